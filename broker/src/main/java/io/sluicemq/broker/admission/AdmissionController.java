@@ -1,5 +1,7 @@
 package io.sluicemq.broker.admission;
 
+import static java.util.Objects.requireNonNull;
+
 import io.sluicemq.api.admin.Counter;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.base.Histogram;
@@ -18,6 +20,7 @@ import java.util.Collection;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Admits, blocks, rejects or drops the requests of one session, or the dead-lettered messages of one virtual host on
@@ -43,7 +46,7 @@ public final class AdmissionController {
     private long nextSequence;
 
     /** Null unless the session defers blocked publishes. */
-    PublishDeferrer deferrer;
+    @Nullable PublishDeferrer deferrer;
 
     /** @param internal whether the requests are the broker's own, which gates serve before producers */
     public AdmissionController(
@@ -85,7 +88,7 @@ public final class AdmissionController {
     public void submit(AdmissionRequest request, Object key, long sinceNanos) {
         request.markSubmitted(nextSequence++, sinceNanos);
         if (!waitQueues.isEmpty() && mustFollow(key, request.targets())) {
-            ProducerWaitQueue queue = waitQueues.get(key);
+            ProducerWaitQueue queue = requireNonNull(waitQueues.get(key));
             BlockedRequest blocked = new BlockedRequest(this, queue, key, request);
             queue.add(blocked);
             blocked.block(queue.first(blocked).account());
@@ -116,7 +119,7 @@ public final class AdmissionController {
      *
      * @param pool capacity granted by a gate, or null
      */
-    void retry(BlockedRequest first, CapacityAccount.Grant pool) {
+    void retry(BlockedRequest first, CapacityAccount.@Nullable Grant pool) {
         ArrayDeque<BlockedRequest> ready = new ArrayDeque<>();
         ready.add(first);
         int fanOut = 0;
@@ -189,7 +192,7 @@ public final class AdmissionController {
     }
 
     /** Admits, rejects or drops the request and returns null, or returns the account on which it must block. */
-    CapacityAccount tryAdmit(AdmissionRequest request, CapacityAccount.Grant pool) {
+    @Nullable CapacityAccount tryAdmit(AdmissionRequest request, CapacityAccount.@Nullable Grant pool) {
         while (true) {
             CapacityAccount full = request.reserve(loop, pool);
             if (full == null) {
@@ -242,7 +245,7 @@ public final class AdmissionController {
     }
 
     /** See {@link PublishDeferrer#divert}. */
-    public RoutingResult divert(Message message, RoutingResult route, CapacityAccount exchange) {
+    public @Nullable RoutingResult divert(Message message, RoutingResult route, @Nullable CapacityAccount exchange) {
         return deferrer == null ? null : deferrer.divert(message, route, exchange);
     }
 

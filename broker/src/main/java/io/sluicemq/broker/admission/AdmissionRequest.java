@@ -10,6 +10,7 @@ import java.util.Arrays;
 import java.util.Collections;
 import java.util.IdentityHashMap;
 import java.util.Set;
+import org.jspecify.annotations.Nullable;
 
 /**
  * An all-or-nothing request for capacity in a set of accounts: a publish, a dead-lettered message, a commit or a
@@ -49,7 +50,7 @@ public abstract class AdmissionRequest {
     public abstract long memoryBytes();
 
     /** The producer to notify when the request blocks, or null. */
-    protected abstract Producer producer();
+    protected abstract @Nullable Producer producer();
 
     /** Called once when the request blocks, because it or a predecessor lacks capacity in {@code account}. */
     protected abstract void onBlocked(CapacityAccount account);
@@ -174,7 +175,7 @@ public abstract class AdmissionRequest {
      * @param pool capacity already granted by a gate, or null
      * @return null on success, otherwise an account that lacks capacity
      */
-    protected CapacityAccount reserve(Loop here, CapacityAccount.Grant pool) {
+    protected @Nullable CapacityAccount reserve(Loop here, CapacityAccount.@Nullable Grant pool) {
         for (int i = 0; i < exchanges.length; i++) {
             if (isChargedTo(exchanges[i])) {
                 CapacityAccount full = exchanges[i].reserve(
@@ -206,7 +207,7 @@ public abstract class AdmissionRequest {
     }
 
     /** Undoes {@link #reserve}. */
-    public void release(Loop here, CapacityAccount.Grant pool) {
+    public void release(Loop here, CapacityAccount.@Nullable Grant pool) {
         for (int i = 0; i < targets.length; i++) {
             if (reserved[i]) {
                 targets[i].queue().account().unreserve(here, bytes(i), messages(i), pool);
@@ -216,7 +217,7 @@ public abstract class AdmissionRequest {
         releaseExchanges(here, exchanges.length, pool);
     }
 
-    private void releaseExchanges(Loop here, int count, CapacityAccount.Grant pool) {
+    private void releaseExchanges(Loop here, int count, CapacityAccount.@Nullable Grant pool) {
         for (int i = 0; i < count; i++) {
             if (isChargedTo(exchanges[i])) {
                 exchanges[i].unreserve(here, exchangeBytes(exchanges[i]), exchangeMessages(exchanges[i]), pool);
@@ -224,7 +225,7 @@ public abstract class AdmissionRequest {
         }
     }
 
-    protected static CapacityAccount[] exchanges(CapacityAccount exchange) {
+    protected static CapacityAccount[] exchanges(@Nullable CapacityAccount exchange) {
         return exchange == null ? NO_ACCOUNTS : new CapacityAccount[] {exchange};
     }
 

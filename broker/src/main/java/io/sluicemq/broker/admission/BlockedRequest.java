@@ -1,5 +1,7 @@
 package io.sluicemq.broker.admission;
 
+import static java.util.Objects.requireNonNull;
+
 import io.sluicemq.api.admin.Counter;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
@@ -8,6 +10,7 @@ import io.sluicemq.broker.capacity.CapacityRequest;
 import io.sluicemq.broker.settings.AddressLimits;
 import io.sluicemq.broker.settings.DeferralQueue;
 import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
 
 /**
  * An admission request that is waiting for capacity. Owned by the submitting loop.
@@ -32,12 +35,12 @@ public final class BlockedRequest implements CapacityRequest.Requester {
     private final Object key;
     private final AdmissionRequest request;
     private int predecessors;
-    private CapacityRequest ticket;
+    private @Nullable CapacityRequest ticket;
     /** The account that last blocked this request or, initially, its predecessor. */
-    private CapacityAccount account;
-    private Loop.Timer timeoutTimer;
+    private @Nullable CapacityAccount account;
+    private Loop.@Nullable Timer timeoutTimer;
     private int unusableGrants;
-    private Loop.Timer backoffTimer;
+    private Loop.@Nullable Timer backoffTimer;
     private boolean admitting;
     private boolean finished;
 
@@ -61,8 +64,9 @@ public final class BlockedRequest implements CapacityRequest.Requester {
         return key;
     }
 
+    /** Call after {@link #block}. */
     CapacityAccount account() {
-        return account;
+        return requireNonNull(account);
     }
 
     void addPredecessor() {
@@ -191,14 +195,14 @@ public final class BlockedRequest implements CapacityRequest.Requester {
             timeoutTimer.cancel();
             timeoutTimer = null;
         }
-        long limitNanos = account.limits().blockTimeoutNanos();
+        long limitNanos = account().limits().blockTimeoutNanos();
         if (limitNanos != AddressLimits.NONE && !admission.isInternal()) {
             long waited = loop.nanoTime() - request.sinceNanos();
             timeoutTimer = loop.schedule(Math.max(0, limitNanos - waited), this::onTimeout);
         } else if (admission.deferrer != null && request instanceof PublishDeferrer.Deferrable) {
             PublishDeferrer deferrer = admission.deferrer;
             long waited = loop.nanoTime() - request.sinceNanos();
-            timeoutTimer = DeferralQueue.isName(account.name())
+            timeoutTimer = DeferralQueue.isName(account().name())
                     ? loop.schedule(Math.max(0, deferrer.delayNanos / 4 - waited), this::overdraw)
                     : loop.schedule(Math.max(0, deferrer.delayNanos - waited), () -> deferrer.onBlockedTooLong(this));
         }
@@ -208,11 +212,12 @@ public final class BlockedRequest implements CapacityRequest.Requester {
     private void overdraw() {
         timeoutTimer = null;
         if (ticket != null && (waitQueue.requests().size() == 1 || parkedBytes() <= MAX_AWAITED_BYTES)) {
-            long bytes = request.neededBytes(account);
-            long messages = request.neededMessages(account);
+            CapacityAccount full = account();
+            long bytes = request.neededBytes(full);
+            long messages = request.neededMessages(full);
             leaveGate();
-            account.overdraw(bytes, messages);
-            admission.retry(this, new CapacityAccount.Grant(account, bytes, messages));
+            full.overdraw(bytes, messages);
+            admission.retry(this, new CapacityAccount.Grant(full, bytes, messages));
         }
     }
 

@@ -8,6 +8,7 @@ import io.sluicemq.broker.capacity.ExchangeUsageCharge;
 import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.eventloop.RoutingResult;
 import io.sluicemq.broker.metrics.LoopCounters;
+import org.jspecify.annotations.Nullable;
 
 /** An admission request for a single message. Owned by the submitting loop. */
 @LoopOwned
@@ -15,11 +16,11 @@ public abstract class MessageAdmissionRequest extends AdmissionRequest {
 
     private final LoopCounters counters;
     private final Message message;
-    protected final CapacityAccount exchange;
+    protected final @Nullable CapacityAccount exchange;
 
     /** @param exchange the exchange's account, or null */
     protected MessageAdmissionRequest(LoopCounters counters, Message message, QueueProxy[] targets,
-            CapacityAccount exchange) {
+            @Nullable CapacityAccount exchange) {
         super(targets, exchanges(exchange));
         this.counters = counters;
         this.message = message;

@@ -1,5 +1,7 @@
 package io.sluicemq.broker.admission;
 
+import static java.util.Objects.requireNonNull;
+
 import io.sluicemq.api.consumer.Delivery;
 import io.sluicemq.api.message.DeadLetterEvent;
 import io.sluicemq.base.Loop;
@@ -13,6 +15,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import org.jspecify.annotations.Nullable;
 
 /**
  * A request that also removes messages, and therefore reserves only its net growth in each account. The capacity of the
@@ -64,7 +67,7 @@ public abstract class NetAdmissionRequest extends AdmissionRequest {
     }
 
     @Override
-    protected final CapacityAccount reserve(Loop here, CapacityAccount.Grant pool) {
+    protected final @Nullable CapacityAccount reserve(Loop here, CapacityAccount.@Nullable Grant pool) {
         computeChanges();
         for (Map.Entry<CapacityAccount, Change> each : changes.entrySet()) {
             CapacityAccount account = each.getKey();
@@ -169,16 +172,16 @@ public abstract class NetAdmissionRequest extends AdmissionRequest {
 
     @Override
     final long neededBytes(CapacityAccount account) {
-        return changes.get(account).neededBytes();
+        return requireNonNull(changes.get(account)).neededBytes();
     }
 
     @Override
     final long neededMessages(CapacityAccount account) {
-        return changes.get(account).neededMessages();
+        return requireNonNull(changes.get(account)).neededMessages();
     }
 
     @Override
-    public final void release(Loop here, CapacityAccount.Grant pool) {
+    public final void release(Loop here, CapacityAccount.@Nullable Grant pool) {
         changes.forEach((account, change) -> {
             if (change.taken) {
                 change.taken = false;

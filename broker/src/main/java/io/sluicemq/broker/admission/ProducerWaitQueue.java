@@ -1,5 +1,7 @@
 package io.sluicemq.broker.admission;
 
+import static java.util.Objects.requireNonNull;
+
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.capacity.CapacityAccount;
 import io.sluicemq.broker.eventloop.QueueProxy;
@@ -68,7 +70,7 @@ public final class ProducerWaitQueue {
     /** Removes the head request for the targets, adding requests left without a predecessor to {@code ready}. */
     void dequeue(BlockedRequest blocked, QueueProxy[] targets, Queue<BlockedRequest> ready) {
         for (QueueProxy target : targets) {
-            ArrayDeque<BlockedRequest> fifo = byQueue.get(target);
+            ArrayDeque<BlockedRequest> fifo = requireNonNull(byQueue.get(target));
             if (fifo.pollFirst() != blocked) {
                 throw new IllegalStateException("admitted request was not first in line for " + target.queue());
             }
@@ -98,7 +100,7 @@ public final class ProducerWaitQueue {
         for (QueueProxy target : first.request().targets()) {
             if (target.queue().account() == account) {
                 int count = 0;
-                for (BlockedRequest each : byQueue.get(target)) {
+                for (BlockedRequest each : requireNonNull(byQueue.get(target))) {
                     if (count++ == MAX_BATCH) {
                         break;
                     }
@@ -118,7 +120,7 @@ public final class ProducerWaitQueue {
         while (first.hasPredecessor()) {
             BlockedRequest behind = first;
             for (QueueProxy target : behind.request().targets()) {
-                BlockedRequest head = byQueue.get(target).peekFirst();
+                BlockedRequest head = requireNonNull(byQueue.get(target)).peekFirst();
                 if (head != behind) {
                     first = head;
                     break;

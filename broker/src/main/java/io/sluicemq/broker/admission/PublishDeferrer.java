@@ -17,6 +17,7 @@ import java.util.function.BiConsumer;
 import java.util.function.Function;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Moves a session's long-blocked publishes and commits to {@link DeferralQueue}s, so that they can be confirmed before
@@ -27,6 +28,7 @@ public final class PublishDeferrer {
     /** A request whose messages can be deferred. */
     public interface Deferrable {
         /** Returns the messages that need capacity in the account; null if some of them cannot be moved. */
+        @Nullable
         List<Message> messagesBlockedBy(CapacityAccount full);
 
         /** Submits the withdrawn request again, passing its messages through {@link PublishDeferrer#divert}. */
@@ -55,7 +57,7 @@ public final class PublishDeferrer {
     }
 
     /** Returns the route that replaces a message's route, or null. */
-    public RoutingResult divert(Message message, RoutingResult route, CapacityAccount exchange) {
+    public @Nullable RoutingResult divert(Message message, RoutingResult route, @Nullable CapacityAccount exchange) {
         QueueProxy target = used ? queues.apply(DeferralQueue.nameFor(message)) : null;
         if (target == null || route.size() == 0 || target.queue().isRemoved()) {
             return null;
@@ -67,7 +69,7 @@ public final class PublishDeferrer {
     }
 
     /** Returns the accounts in which a message with this route needs capacity. */
-    public static Stream<CapacityAccount> accounts(RoutingResult route, CapacityAccount exchange) {
+    public static Stream<CapacityAccount> accounts(RoutingResult route, @Nullable CapacityAccount exchange) {
         Stream<CapacityAccount> targets = Arrays.stream(route.targets())
                 .map(target -> target.queue().account())
                 .flatMap(account -> Stream.of(account, account.parent()));
@@ -83,7 +85,7 @@ public final class PublishDeferrer {
         Set<String> names = messages.stream().map(DeferralQueue::nameFor).collect(Collectors.toSet());
         Completion ready = new Completion(admission.loop) {
             @Override
-            protected void complete(BrokerError error) {
+            protected void complete(@Nullable BrokerError error) {
                 resubmit(blocked, names);
             }
         };

@@ -5,6 +5,7 @@ import io.sluicemq.api.message.Message;
 import io.sluicemq.api.message.MessageFormat;
 import java.util.List;
 import java.util.Map;
+import org.jspecify.annotations.Nullable;
 
 /** The format of a message that only serves to look up a route. It has no content. */
 public enum RouteProbe implements MessageFormat {
@@ -18,7 +19,7 @@ public enum RouteProbe implements MessageFormat {
     }
 
     @Override
-    public Map<String, Object> headers(Message message) {
+    public Map<String, @Nullable Object> headers(Message message) {
         return Map.of();
     }
 
@@ -28,7 +29,7 @@ public enum RouteProbe implements MessageFormat {
     }
 
     @Override
-    public String originalExpiration(Message message) {
+    public @Nullable String originalExpiration(Message message) {
         return null;
     }
 }

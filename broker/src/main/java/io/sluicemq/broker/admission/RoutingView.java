@@ -3,6 +3,7 @@ package io.sluicemq.broker.admission;
 import io.sluicemq.broker.capacity.CapacityAccount;
 import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.routing.RoutingTable;
+import org.jspecify.annotations.Nullable;
 
 /** The read-only view of a virtual host needed to route and admit messages. May be used on any loop. */
 public interface RoutingView {
@@ -12,5 +13,6 @@ public interface RoutingView {
     RoutingTable<QueueProxy> table();
 
     /** Returns the account of the topic or exchange that a message is sent to, or null if it is unlimited. */
+    @Nullable
     CapacityAccount multicastAccount(String exchange, String routingKey);
 }

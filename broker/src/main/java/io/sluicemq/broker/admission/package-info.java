@@ -3,4 +3,7 @@
  * dead-lettered message reserves capacity in its accounts before it is journaled or enqueued. Start at
  * {@code AdmissionController}; see docs/internals/admission.md.
  */
+@NullMarked
 package io.sluicemq.broker.admission;
+
+import org.jspecify.annotations.NullMarked;

@@ -114,7 +114,7 @@ final class BridgeConsumerProxy implements BridgeConsumerHandle, SessionBridgeOp
 
     @Override
     public void drain(Callback<@Nullable Void> callback) {
-        request(callback, response -> queue.consumers().drain(
+        request(callback, (CrossLoopCallback<@Nullable Void> response) -> queue.consumers().drain(
                 opened().consumer(), () -> opened().afterDeliveries(() -> response.done(queue.loop(), null))));
     }
 

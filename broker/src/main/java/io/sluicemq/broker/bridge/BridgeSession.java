@@ -25,7 +25,7 @@ public interface BridgeSession extends BrokerSession, QueueOwner {
     String user();
 
     /** Returns null if the user may read the queue. */
-    BrokerError.AccessRefused checkRead(String queue);
+    BrokerError.@Nullable AccessRefused checkRead(String queue);
 
     /** The steps of a publish, which a bridge runs separately. */
     interface Producers extends ProducerOperations {

@@ -268,10 +268,10 @@ final class StreamReceiver implements InboundStream, StreamMarkRegistry.Receiver
                 return new BrokerError.Unavailable("sequence number " + number + " is not above " + lastNumber);
             }
             lastNumber = Math.max(lastNumber, number);
-            return queue == null ? routeByExchange() : routeToQueue();
+            return queue == null ? routeByExchange() : routeToQueue(queue);
         }
 
-        private @Nullable BrokerError routeToQueue() {
+        private @Nullable BrokerError routeToQueue(String queue) {
             BrokerError denied = session.producers().checkPublishAccess("", queue);
             QueueProxy found = host.table().queue(queue);
             if (denied != null || found == null) {
@@ -328,7 +328,7 @@ final class StreamReceiver implements InboundStream, StreamMarkRegistry.Receiver
             Queue target = target().queue();
             loop.send(target.loop(), () -> {
                 BrokerError error = target.isRemoved()
-                        ? host.noQueue(queue)
+                        ? host.noQueue(target.name())
                         : target.promise(List.of(new PromisedMessage(message)));
                 target.loop().send(loop, () -> {
                     awaitsPromise = false;

@@ -123,7 +123,7 @@ public final class CheckpointCoordinator {
     private void scheduleAt(long at) {
         for (LoopContext context : contexts) {
             // Use a separate task: the callback fires during a publish, before its queues have the message.
-            home.send(context.loop, () -> context.journal().watchEnd(at, () -> home.execute(this::due)));
+            home.send(context.loop, () -> context.requireJournal().watchEnd(at, () -> home.execute(this::due)));
         }
     }
 
@@ -179,7 +179,7 @@ public final class CheckpointCoordinator {
         long freed = journal.bytesAwaitingCheckpoint();
         long threshold = isFull() ? 1 : Math.max(1, lastBytes * GROWTH_FACTOR);
         // Deleting a segment needs two checkpoints at different positions.
-        if (freed >= threshold && (journal.end() != last || contexts[0].journal().appendPadding())) {
+        if (freed >= threshold && (journal.end() != last || contexts[0].requireJournal().appendPadding())) {
             begin();
         }
     }

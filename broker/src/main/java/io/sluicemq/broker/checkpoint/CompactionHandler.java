@@ -136,7 +136,7 @@ public final class CompactionHandler implements CompactionListener {
                 for (Long id : ids) {
                     Queue queue = context.queuesById.get(id);
                     if (queue != null) {
-                        queue.persistence().move(from, to, newPositions::get, context.journal()::moved);
+                        queue.persistence().move(from, to, newPositions::get, context.requireJournal()::moved);
                     }
                 }
                 context.loop.send(home, () -> onLoopDone(moves::markApplied));

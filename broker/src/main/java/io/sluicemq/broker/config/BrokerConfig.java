@@ -10,6 +10,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.function.Function;
 import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The engine's start-up configuration.
@@ -34,7 +35,7 @@ public record BrokerConfig(
         List<MessageFormat> formats,
         AddressSettings addressSettings,
         Map<String, AddressLimits> virtualHostLimits,
-        Function<String, MessageFilter> filters) {
+        Function<String, @Nullable MessageFilter> filters) {
 
     public BrokerConfig {
         virtualHosts = List.copyOf(virtualHosts);
@@ -74,7 +75,7 @@ public record BrokerConfig(
                 names, formats, addressSettings, limits, filters);
     }
 
-    public BrokerConfig withFilters(Function<String, MessageFilter> parser) {
+    public BrokerConfig withFilters(Function<String, @Nullable MessageFilter> parser) {
         return new BrokerConfig(virtualHosts, memoryBudgetBytes, maxTransactionBytes, transactionTimeoutMillis,
                 names, formats, addressSettings, virtualHostLimits, parser);
     }

@@ -1,5 +1,7 @@
 package io.sluicemq.broker.engine;
 
+import static java.util.Objects.requireNonNull;
+
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.Callback;
 import io.sluicemq.api.admin.BrokerAdmin;
@@ -61,6 +63,7 @@ import java.util.function.BiPredicate;
 import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.function.Predicate;
+import org.jspecify.annotations.Nullable;
 
 /** Assembles the broker from virtual hosts and event loops. Callable from any loop; loops own all mutable state. */
 public final class BrokerEngine implements BridgeBroker {
@@ -80,7 +83,7 @@ public final class BrokerEngine implements BridgeBroker {
     private final UUID secret;
     private final String brokerId;
     private final Quota connectionMemory = new Quota();
-    private CheckpointCoordinator checkpoints;
+    private @Nullable CheckpointCoordinator checkpoints;
 
     /** Creates an in-memory broker. Each loop's position in the list must equal its {@link Loop#index}. */
     public BrokerEngine(BrokerConfig config, List<? extends Loop> loops) {
@@ -92,7 +95,7 @@ public final class BrokerEngine implements BridgeBroker {
      * @param stateListener called on an event loop when the journal's state changes
      */
     public BrokerEngine(
-            BrokerConfig config, List<? extends Loop> loops, RecoveredBrokerState store,
+            BrokerConfig config, List<? extends Loop> loops, @Nullable RecoveredBrokerState store,
             Consumer<JournalState> stateListener) {
         MemoryBudget memory = new MemoryBudget(config.memoryBudgetBytes(), loops.get(0));
         DuplicateIdStore duplicateIds = new DuplicateIdStore(memory.limits().duplicateIdCacheBytes());
@@ -181,7 +184,7 @@ public final class BrokerEngine implements BridgeBroker {
         CompletableFuture<Void> done = new CompletableFuture<>();
         homeLoop().execute(() -> {
             if (contexts[0].duplicateIds.removeVirtualHost(virtualHost) && checkpoints != null) {
-                contexts[0].journal().appendPadding(); // the last checkpoint may be at the end of the journal
+                contexts[0].requireJournal().appendPadding(); // the last checkpoint may be at the end of the journal
                 checkpoints.checkpointNow(() -> done.complete(null));
             } else {
                 done.complete(null);
@@ -223,14 +226,14 @@ public final class BrokerEngine implements BridgeBroker {
                 public void onStateChanged(JournalState state) {
                     context.onJournalState(state);
                     if (context == contexts[0]) {
-                        checkpoints.segmentEmptied(); // segments may have been emptied earlier
+                        requireNonNull(checkpoints).segmentEmptied(); // segments may have been emptied earlier
                         stateListener.accept(state);
                     }
                 }
 
                 @Override
                 public void onSegmentEmptied() {
-                    context.loop.send(contexts[0].loop, checkpoints::segmentEmptied);
+                    context.loop.send(contexts[0].loop, requireNonNull(checkpoints)::segmentEmptied);
                 }
             }));
         }
@@ -254,10 +257,11 @@ public final class BrokerEngine implements BridgeBroker {
      */
     public CompletableFuture<Void> finalCheckpoint() {
         CompletableFuture<Void> done = new CompletableFuture<>();
-        if (checkpoints == null) {
+        CheckpointCoordinator coordinator = checkpoints;
+        if (coordinator == null) {
             done.complete(null);
         } else {
-            contexts[0].loop.execute(() -> afterParked(0, () -> checkpoints.checkpointNow(() -> done.complete(null))));
+            contexts[0].loop.execute(() -> afterParked(0, () -> coordinator.checkpointNow(() -> done.complete(null))));
         }
         return done;
     }
@@ -396,7 +400,7 @@ public final class BrokerEngine implements BridgeBroker {
         hosts.forEach((name, host) -> {
             if (host.account() != null) {
                 AddressLimits next = limits.getOrDefault(name, AddressLimits.UNLIMITED);
-                host.home().loop.execute(() -> host.account().limits(next));
+                host.home().loop.execute(() -> requireNonNull(host.account()).limits(next));
             } else if (limits.containsKey(name)) {
                 needRestart.add(name);
             }

@@ -7,6 +7,7 @@ import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Function;
 import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
 
 /** Queries loop-owned state from any thread, one batch per iteration so that message traffic is not delayed. */
 public final class BatchedLoopQuery {
@@ -34,7 +35,7 @@ public final class BatchedLoopQuery {
 
     /** Queries items owned by {@code loop} and returns the non-null results in order. */
     public static <S, T> CompletableFuture<List<T>> query(Loop loop, List<S> items, int batchSize,
-            Function<S, T> query) {
+            Function<S, @Nullable T> query) {
         if (items.isEmpty()) {
             return CompletableFuture.completedFuture(List.of());
         }
@@ -44,7 +45,7 @@ public final class BatchedLoopQuery {
     }
 
     /** Isolates a query: on failure, returns null and rethrows in a separate task on the loop. */
-    public static <T> T guarded(Loop loop, Supplier<T> query) {
+    public static <T> @Nullable T guarded(Loop loop, Supplier<@Nullable T> query) {
         try {
             return query.get();
         } catch (RuntimeException e) {
@@ -72,12 +73,12 @@ public final class BatchedLoopQuery {
         private final Loop loop;
         private final List<S> items;
         private final int batchSize;
-        private final Function<S, T> query;
+        private final Function<S, @Nullable T> query;
         private final List<T> found = new ArrayList<>();
         private final CompletableFuture<List<T>> results = new CompletableFuture<>();
         private int next;
 
-        BatchTask(Loop loop, List<S> items, int batchSize, Function<S, T> query) {
+        BatchTask(Loop loop, List<S> items, int batchSize, Function<S, @Nullable T> query) {
             this.loop = loop;
             this.items = items;
             this.batchSize = batchSize;

@@ -1,5 +1,7 @@
 package io.sluicemq.broker.eventloop;
 
+import static java.util.Objects.requireNonNull;
+
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.Completion;
 import io.sluicemq.base.Loop;
@@ -19,6 +21,7 @@ import java.util.HashMap;
 import java.util.LinkedHashSet;
 import java.util.Map;
 import java.util.Set;
+import org.jspecify.annotations.Nullable;
 
 /** Assembles the services of one event loop. A class that needs only one or two of them takes those instead. */
 @LoopOwned
@@ -43,7 +46,7 @@ public final class LoopContext {
     /** The same queues by id; empty if there is no journal. */
     public final Map<Long, Queue> queuesById = new HashMap<>();
 
-    private BrokerJournal journal;
+    private @Nullable BrokerJournal journal;
 
     public LoopContext(Loop loop, int loops, MemoryBudget budget, DuplicateIdStore duplicateIds,
             BlockedProducerGate.Listener gateListener,
@@ -66,8 +69,13 @@ public final class LoopContext {
     }
 
     /** Returns null for an in-memory broker. */
-    public BrokerJournal journal() {
+    public @Nullable BrokerJournal journal() {
         return journal;
+    }
+
+    /** Returns the journal to a caller that works with journaled or paged-out messages, so that there must be one. */
+    public BrokerJournal requireJournal() {
+        return requireNonNull(journal, "the broker has no journal");
     }
 
     /** Runs {@code task} when this loop's changes so far are durable; immediately if there is no journal. */
@@ -79,7 +87,7 @@ public final class LoopContext {
         // The journal releases the initial count.
         journal.awaitAll(new Completion(loop) {
             @Override
-            protected void complete(BrokerError error) {
+            protected void complete(@Nullable BrokerError error) {
                 task.run();
             }
         });

@@ -10,6 +10,7 @@ import java.util.HashMap;
 import java.util.Map;
 import java.util.TreeSet;
 import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -32,7 +33,7 @@ public final class PeriodicTaskScheduler {
     private final Map<Object, PeriodicTask> tasks = new HashMap<>();
     private final TreeSet<PeriodicTask> order = new TreeSet<>();
     private long lastNumber;
-    private Loop.Timer timer;
+    private Loop.@Nullable Timer timer;
     private long timerNanos;
     /** Whether {@link #runDue} is queued or running. */
     private boolean runPending;

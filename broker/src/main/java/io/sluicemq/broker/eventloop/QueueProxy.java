@@ -15,13 +15,14 @@ import io.sluicemq.broker.queue.checkpoint.RecoveredMessages;
 import io.sluicemq.broker.queue.entry.PromisedMessage;
 import io.sluicemq.broker.queue.entry.QueueConsumer;
 import java.util.List;
+import org.jspecify.annotations.Nullable;
 
 /**
  * An immutable handle through which any loop reaches a queue: by a task, or directly on the queue's own loop.
  *
  * @param declaredBy the user whose queue quota is charged, or null if unknown
  */
-public record QueueProxy(Queue queue, LoopContext home, String declaredBy) {
+public record QueueProxy(Queue queue, LoopContext home, @Nullable String declaredBy) {
 
     /**
      * Enqueues a message. The caller must already have added an obligation to {@code completion}, if there is one.
@@ -31,8 +32,8 @@ public record QueueProxy(Queue queue, LoopContext home, String declaredBy) {
      * @param reserved whether capacity is reserved in the queue's account
      */
     public void enqueue(
-            LoopContext here, Message message, long position, int share, boolean reserved, Completion completion,
-            Producer producer) {
+            LoopContext here, Message message, long position, int share, boolean reserved, @Nullable Completion completion,
+            @Nullable Producer producer) {
         if (here == home) {
             enqueueLocally(message, position, share, reserved, completion, producer);
         } else {
@@ -42,13 +43,13 @@ public record QueueProxy(Queue queue, LoopContext home, String declaredBy) {
         }
     }
 
-    private boolean bypassesLengthLimit(Completion completion) {
+    private boolean bypassesLengthLimit(@Nullable Completion completion) {
         return completion instanceof StreamCompletion once && !once.mayBeRejected()
                 && queue.options().rejectsOverflow();
     }
 
     private void enqueueLocally(
-            Message message, long position, int share, boolean reserved, Completion completion, Producer producer) {
+            Message message, long position, int share, boolean reserved, @Nullable Completion completion, @Nullable Producer producer) {
         long own = queue.isJournaled() ? position : BrokerJournal.NONE;
         BrokerError error = null;
         if (completion instanceof StreamCompletion link && link.isPromised()) {
@@ -144,7 +145,7 @@ public record QueueProxy(Queue queue, LoopContext home, String declaredBy) {
 
     private record EnqueueTask(
             QueueProxy target, LoopContext source, Message message, long position, int share, boolean reserved,
-            Completion completion, Producer producer)
+            @Nullable Completion completion, @Nullable Producer producer)
             implements Runnable {
 
         @Override

@@ -5,6 +5,7 @@ import io.sluicemq.base.RefCount;
 import io.sluicemq.broker.journal.BrokerJournal;
 import io.sluicemq.broker.journal.MessageRecord;
 import java.util.Arrays;
+import org.jspecify.annotations.Nullable;
 
 /** Counts the queues that hold one message, and lets them page it out to a single record. Used by all their loops. */
 public final class SharedMessageState extends RefCount {
@@ -13,7 +14,7 @@ public final class SharedMessageState extends RefCount {
 
     private final QueueProxy[] targets;
     /** The race on this field is benign: the value is immutable, and a loop that misses it writes another record. */
-    private PagedRecord paged;
+    private @Nullable PagedRecord paged;
 
     public SharedMessageState(QueueProxy[] targets) {
         super(targets.length);

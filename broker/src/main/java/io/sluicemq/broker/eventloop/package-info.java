@@ -2,4 +2,7 @@
  * The services of one event loop ({@code LoopContext}) and communication between loops: queue proxies, callbacks,
  * batched queries, and backpressure when another loop or the journal is behind.
  */
+@NullMarked
 package io.sluicemq.broker.eventloop;
+
+import org.jspecify.annotations.NullMarked;

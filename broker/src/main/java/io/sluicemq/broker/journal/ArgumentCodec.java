@@ -13,6 +13,7 @@ import java.util.Collections;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Encodes queue, exchange and binding arguments in journal records, preserving their types and order.
@@ -161,16 +162,16 @@ final class ArgumentCodec {
     // ---- reading -------------------------------------------------------------------------------------------------------
 
     /** Returns an ordered map. It and all nested collections are unmodifiable. */
-    static Map<String, Object> readMap(ByteBuffer in) throws MalformedRecordException {
+    static Map<String, @Nullable Object> readMap(ByteBuffer in) throws MalformedRecordException {
         return readMap(in, 1);
     }
 
-    private static Map<String, Object> readMap(ByteBuffer in, int depth) throws MalformedRecordException {
+    private static Map<String, @Nullable Object> readMap(ByteBuffer in, int depth) throws MalformedRecordException {
         int count = readCount(in, depth);
         if (count == 0) {
             return Map.of();
         }
-        Map<String, Object> map = new LinkedHashMap<>();
+        Map<String, @Nullable Object> map = new LinkedHashMap<>();
         for (int i = 0; i < count; i++) {
             String key = NumberCodec.readText(in);
             if (map.containsKey(key)) {
@@ -198,7 +199,7 @@ final class ArgumentCodec {
         return NumberCodec.readVarint(in, in.remaining());
     }
 
-    private static Object readValue(ByteBuffer in, int depth) throws MalformedRecordException {
+    private static @Nullable Object readValue(ByteBuffer in, int depth) throws MalformedRecordException {
         int type = NumberCodec.readByte(in);
         return switch (type) {
             case NULL -> null;

@@ -11,10 +11,12 @@ import io.sluicemq.store.JournalClient;
 import io.sluicemq.store.JournalListener;
 import io.sluicemq.store.JournalReadCallback;
 import io.sluicemq.store.JournalState;
+import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.List;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Writes one event loop's messages, queue updates and topology changes to the journal, and signals completions when
@@ -75,13 +77,13 @@ public final class BrokerJournal implements JournalListener {
     private final ArrayDeque<PendingRead> pendingReads = new ArrayDeque<>();
     private ReleaseBatch removed = new ReleaseBatch();
     private ReleaseBatch alreadyRemoved = new ReleaseBatch();
-    private ReleaseBatch spareRemoved;
+    private @Nullable ReleaseBatch spareRemoved;
     private final long[] pagedFor = new long[1];
     private int lastLength;
     private int lastQueues = 1;
     private boolean flushScheduled;
     private long watchedEnd = Long.MAX_VALUE;
-    private Runnable endReached;
+    private Runnable endReached = () -> {};
 
     public BrokerJournal(Journal journal, Loop loop, Listener listener) {
         this.journal = journal;
@@ -102,7 +104,7 @@ public final class BrokerJournal implements JournalListener {
     }
 
     /** Appends a message together with its sequence in a link's stream, which may be null. */
-    public long append(Message message, long[] queueIds, StreamSequence sequence) {
+    public long append(Message message, long[] queueIds, @Nullable StreamSequence sequence) {
         return append(JournalRecordType.MESSAGE, message, queueIds, sequence);
     }
 
@@ -162,7 +164,7 @@ public final class BrokerJournal implements JournalListener {
         }
     }
 
-    private long append(int type, Message message, long[] queueIds, StreamSequence sequence) {
+    private long append(int type, Message message, long[] queueIds, @Nullable StreamSequence sequence) {
         byte[] encodedNames = names(message);
         int length = MessageRecord.length(message, encodedNames, queueIds.length)
                 + (sequence == null ? 0 : StreamSequence.BYTES);
@@ -171,7 +173,7 @@ public final class BrokerJournal implements JournalListener {
 
     private long append(
             int type, Message message, byte[] encodedNames, int length, long[] queueIds, long publishedMillis,
-            StreamSequence sequence) {
+            @Nullable StreamSequence sequence) {
         int queues = queueIds.length;
         long position = client.claim(length);
         if (position == JournalClient.NO_CAPACITY) {
@@ -267,7 +269,7 @@ public final class BrokerJournal implements JournalListener {
     // ---- queue updates
 
     /** Records a removal. Once it is durable, releases the message and signals {@code completion}, if not null. */
-    public void removed(long queueId, long position, int share, Completion completion) {
+    public void removed(long queueId, long position, int share, @Nullable Completion completion) {
         updates.removed(queueId, position);
         removed.add(position, share);
         if (completion != null) {
@@ -293,7 +295,7 @@ public final class BrokerJournal implements JournalListener {
     }
 
     /** Like {@code removed}, for a removal already recorded by a commit or a queue deletion. */
-    public void releaseWhenDurable(long position, int share, Completion completion) {
+    public void releaseWhenDurable(long position, int share, @Nullable Completion completion) {
         if (alreadyRemoved.isEmpty()) {
             scheduleFlush();
         }
@@ -530,7 +532,7 @@ public final class BrokerJournal implements JournalListener {
             }
 
             @Override
-            public void onComplete(int records, java.io.IOException failure) {
+            public void onComplete(int records, @Nullable IOException failure) {
                 batch.onComplete(records, failure);
                 startReads();
             }

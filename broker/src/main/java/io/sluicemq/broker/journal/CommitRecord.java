@@ -5,6 +5,7 @@ import io.sluicemq.api.message.Message;
 import java.nio.ByteBuffer;
 import java.util.List;
 import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Commits a transaction atomically: references to its earlier message records, followed by its queue updates.
@@ -52,7 +53,7 @@ public final class CommitRecord {
             long ttlMillis,
             long notBeforeMillis,
             long[] queueIds,
-            DuplicateId duplicateId) {
+            @Nullable DuplicateId duplicateId) {
 
         public Publish(
                 long position, int payloadBytes, int priority, int bodyBytes, long publishedMillis, long ttlMillis,

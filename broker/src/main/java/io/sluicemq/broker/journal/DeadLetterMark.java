@@ -1,6 +1,7 @@
 package io.sluicemq.broker.journal;
 
 import io.sluicemq.api.message.DeadLetterEvent;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Marks a message that has left its queue, and that recovery must dead-letter instead of delivering it. Queue updates
@@ -25,7 +26,7 @@ public enum DeadLetterMark {
     }
 
     /** @param description why this or a linked broker refused the message; null if neither did */
-    public static DeadLetterMark of(DeadLetterEvent.Reason reason, String description) {
+    public static DeadLetterMark of(DeadLetterEvent.Reason reason, @Nullable String description) {
         return switch (reason) {
             case REJECTED -> description == null ? REJECTED : REFUSED;
             case EXPIRED -> EXPIRED;
@@ -40,7 +41,7 @@ public enum DeadLetterMark {
     }
 
     /** Returns the substitute for a refusal's description, which is not stored; null for the other marks. */
-    public String description() {
+    public @Nullable String description() {
         return this == REFUSED ? "refused before the broker restarted" : null;
     }
 
@@ -50,7 +51,7 @@ public enum DeadLetterMark {
     }
 
     /** Returns null if the value is a count of failed deliveries. */
-    public static DeadLetterMark decode(int value) {
+    public static @Nullable DeadLetterMark decode(int value) {
         return value > Integer.MAX_VALUE - ALL.length ? ALL[Integer.MAX_VALUE - value] : null;
     }
 }

@@ -5,6 +5,7 @@ import io.sluicemq.base.RecentIdCache;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.List;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The broker's recent duplicate IDs, and their encoding: {@code scope (i64) high (i64) low (i64)}. Producer sequences
@@ -32,7 +33,7 @@ public final class DuplicateIdStore {
     }
 
     /** Adds a recovered ID, unless it is null. */
-    public void restore(DuplicateId id) {
+    public void restore(@Nullable DuplicateId id) {
         if (id != null) {
             cacheFor(id).add(id, true);
         }

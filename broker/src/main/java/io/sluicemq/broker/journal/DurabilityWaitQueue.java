@@ -1,6 +1,8 @@
 package io.sluicemq.broker.journal;
 
-import java.util.Arrays;
+import static java.util.Objects.requireNonNull;
+
+import org.jspecify.annotations.Nullable;
 
 /** Releases confirms and other actions as journal positions become durable. A ring buffer owned by one loop. */
 public final class DurabilityWaitQueue {
@@ -8,7 +10,7 @@ public final class DurabilityWaitQueue {
     private static final int MIN_CAPACITY = 64;
 
     private long[] positions = new long[MIN_CAPACITY];
-    private Runnable[] actions = new Runnable[MIN_CAPACITY];
+    private @Nullable Runnable[] actions = new @Nullable Runnable[MIN_CAPACITY];
     private long head;
     private long tail;
 
@@ -39,7 +41,7 @@ public final class DurabilityWaitQueue {
 
     private void resize(int length) {
         long[] nextPositions = new long[length];
-        Runnable[] nextActions = new Runnable[length];
+        @Nullable Runnable[] nextActions = new @Nullable Runnable[length];
         int size = size();
         for (int i = 0; i < size; i++) {
             nextPositions[i] = positions[index(head + i)];
@@ -54,14 +56,13 @@ public final class DurabilityWaitQueue {
     /** Runs all actions whose position is below {@code durable}. */
     public void run(long durable) {
         while (head < tail && positions[index(head)] < durable) {
-            Runnable action = actions[index(head)];
+            Runnable action = requireNonNull(actions[index(head)]);
             actions[index(head++)] = null;
             action.run();
         }
         if (isEmpty() && positions.length > MIN_CAPACITY * 64) {
             positions = new long[MIN_CAPACITY];
-            actions = new Runnable[MIN_CAPACITY];
-            Arrays.fill(actions, null);
+            actions = new @Nullable Runnable[MIN_CAPACITY];
             head = 0;
             tail = 0;
         }

@@ -7,6 +7,7 @@ import java.util.LinkedHashMap;
 import java.util.Map;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
+import org.jspecify.annotations.Nullable;
 
 /** Formats broker records for {@code sluicemq journal dump}. */
 public final class JournalRecordFormatter {
@@ -142,7 +143,7 @@ public final class JournalRecordFormatter {
                 + "', key '" + routingKey + "'";
     }
 
-    private static String arguments(Map<String, Object> arguments) {
+    private static String arguments(Map<String, @Nullable Object> arguments) {
         return arguments.isEmpty() ? "" : " with " + String.join(", ", arguments.keySet());
     }
 

@@ -9,6 +9,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.function.Function;
 import java.util.stream.IntStream;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The codec for a published message, stored once for all its target queues.
@@ -152,7 +153,7 @@ public final class MessageRecord {
             long[] queueIds,
             int queues,
             long publishedMillis,
-            StreamSequence sequence) {
+            @Nullable StreamSequence sequence) {
         if (queues > MAX_QUEUES || message.priority() < 0 || message.priority() > MAX_PRIORITY) {
             throw new IllegalArgumentException(
                     "cannot encode a message with " + queues + " queues and priority " + message.priority());
@@ -295,7 +296,7 @@ public final class MessageRecord {
     }
 
     /** The stream and number under which the message arrived from another broker, or null. */
-    public static StreamSequence sequence(ByteBuffer p) {
+    public static @Nullable StreamSequence sequence(ByteBuffer p) {
         if (!isSequenced(p)) {
             return null;
         }
@@ -308,7 +309,7 @@ public final class MessageRecord {
     }
 
     /** The message's duplicate ID, or null. */
-    public static DuplicateId duplicateId(ByteBuffer p) throws MalformedRecordException {
+    public static @Nullable DuplicateId duplicateId(ByteBuffer p) throws MalformedRecordException {
         return isIdentified(p)
                 ? DuplicateIdStore.decode(p.duplicate().position(p.position() + (int) duplicateIdAt(p)))
                 : null;

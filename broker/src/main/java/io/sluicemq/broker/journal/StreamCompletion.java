@@ -2,6 +2,7 @@ package io.sluicemq.broker.journal;
 
 import io.sluicemq.api.Completion;
 import io.sluicemq.base.Loop;
+import org.jspecify.annotations.Nullable;
 
 /** The completion of a publish that must be stored only once: it arrived over a link or has a duplicate ID. */
 public abstract class StreamCompletion extends Completion {
@@ -11,7 +12,7 @@ public abstract class StreamCompletion extends Completion {
     }
 
     /** Returns the sequence to store in the message's record, or null. */
-    public abstract StreamSequence sequence();
+    public abstract @Nullable StreamSequence sequence();
 
     /** Returns whether the target queue has promised capacity under its length limit. Called on the queue's loop. */
     public abstract boolean isPromised();

@@ -37,7 +37,7 @@ public sealed interface TopologyRecord {
             boolean durable,
             boolean exclusive,
             boolean autoDelete,
-            String declaredBy,
+            @Nullable String declaredBy,
             Map<String, @Nullable Object> arguments)
             implements TopologyRecord {
 
@@ -57,7 +57,7 @@ public sealed interface TopologyRecord {
             boolean durable,
             boolean autoDelete,
             boolean internal,
-            Map<String, Object> arguments)
+            Map<String, @Nullable Object> arguments)
             implements TopologyRecord {}
 
     record ExchangeDeleted(String host, String name) implements TopologyRecord {}
@@ -69,7 +69,7 @@ public sealed interface TopologyRecord {
             String destination,
             boolean toExchange,
             String routingKey,
-            Map<String, Object> arguments)
+            Map<String, @Nullable Object> arguments)
             implements TopologyRecord {}
 
     /** The opposite of {@link Bound}, with the same parameters. */
@@ -79,7 +79,7 @@ public sealed interface TopologyRecord {
             String destination,
             boolean toExchange,
             String routingKey,
-            Map<String, Object> arguments)
+            Map<String, @Nullable Object> arguments)
             implements TopologyRecord {}
 
     /** @throws IllegalArgumentException if an argument has an unsupported type or is nested deeper than 64 */
@@ -103,11 +103,9 @@ public sealed interface TopologyRecord {
                         exchange.arguments);
             }
             case ExchangeDeleted exchange -> out.octet(4).text(exchange.host).text(exchange.name);
-            case Bound(String host, String source, String destination, boolean toExchange, String key, Map<String,
-                    Object> arguments) ->
+            case Bound(String host, String source, String destination, boolean toExchange, String key, var arguments) ->
                 writeBinding(out.octet(5), host, source, destination, toExchange, key, arguments);
-            case Unbound(String host, String source, String destination, boolean toExchange, String key, Map<String,
-                    Object> arguments) ->
+            case Unbound(String host, String source, String destination, boolean toExchange, String key, var arguments) ->
                 writeBinding(out.octet(6), host, source, destination, toExchange, key, arguments);
         }
         return out.toByteArray();
@@ -120,7 +118,7 @@ public sealed interface TopologyRecord {
             String destination,
             boolean toExchange,
             String key,
-            Map<String, Object> arguments) {
+            Map<String, @Nullable Object> arguments) {
         out.octet(toExchange ? 1 : 0).text(host).text(source).text(destination).text(key);
         ArgumentCodec.write(out, arguments);
     }
@@ -175,7 +173,7 @@ public sealed interface TopologyRecord {
         String source = NumberCodec.readText(in);
         String destination = NumberCodec.readText(in);
         String key = NumberCodec.readText(in);
-        Map<String, Object> arguments = ArgumentCodec.readMap(in);
+        Map<String, @Nullable Object> arguments = ArgumentCodec.readMap(in);
         return bound
                 ? new Bound(host, source, destination, toExchange, key, arguments)
                 : new Unbound(host, source, destination, toExchange, key, arguments);

@@ -3,4 +3,7 @@
  * documents its little-endian layout, and tests pin the encoded bytes.
  * {@code DurabilityWaitQueue} releases confirms and other responses once their records are synced.
  */
+@NullMarked
 package io.sluicemq.broker.journal;
+
+import org.jspecify.annotations.NullMarked;

@@ -1,6 +1,8 @@
 package io.sluicemq.broker.memory;
 
 import static io.sluicemq.broker.memory.MessageMemoryLimits.ALARM_PERCENT;
+import static java.util.Objects.requireNonNull;
+
 import io.sluicemq.api.producer.ProducerOperations.Reservation;
 import io.sluicemq.base.ConcurrentCounter;
 import io.sluicemq.base.LogEvent;
@@ -15,6 +17,7 @@ import java.util.ArrayList;
 import java.util.Collection;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -59,7 +62,7 @@ public final class MemoryBudget {
     private final List<LoopMemoryTracker> loops = new ArrayList<>();
     private final ArrayDeque<MemoryReservation> waiting = new ArrayDeque<>();
     private final UnackedEntryBudget unackedEntries;
-    private UnsentMessageBudget unsent;
+    private @Nullable UnsentMessageBudget unsent;
     private long reservedBytes;
     private long usedBytes;
     private long largeBytes;
@@ -75,7 +78,7 @@ public final class MemoryBudget {
     private boolean hasLogged;
     /** Alarms raised and cleared without being logged since the last log line. */
     private int suppressed;
-    private Loop.Timer logTimer;
+    private Loop.@Nullable Timer logTimer;
     private boolean collectingHolders;
 
     public MemoryBudget(long budgetBytes, Loop home) {
@@ -97,7 +100,7 @@ public final class MemoryBudget {
     }
 
     public UnsentMessageBudget unsent() {
-        return unsent;
+        return requireNonNull(unsent, "the first loop is not registered");
     }
 
     UnackedEntryBudget unackedEntries() {
@@ -145,7 +148,7 @@ public final class MemoryBudget {
         blocking = countedBytes > (wasBlocking ? limits.resumeBytes() : limits.alarmBytes());
         freeSteps = blocking ? freeSteps(budgetBytes - countedBytes) : RESERVE_STEPS;
         if (wasLow || low) {
-            unsent.startReads();
+            unsent().startReads();
         }
         if (low == wasLow && blocking == wasBlocking && freeSteps == previousSteps) {
             grantNext();
@@ -240,7 +243,7 @@ public final class MemoryBudget {
         here.send(home, () -> {
             waiting.add(reservation);
             grantNext();
-            unsent.startReads();
+            unsent().startReads();
         });
         return reservation;
     }
@@ -262,7 +265,7 @@ public final class MemoryBudget {
         Runnable onPassed = () -> {
             if (--pendingLoops[0] == 0) {
                 reservedBytes -= bytes;
-                unsent.startReads();
+                unsent().startReads();
                 grantNext();
             }
         };
@@ -277,7 +280,7 @@ public final class MemoryBudget {
     }
 
     private boolean exceedsOvershoot(long bytes) {
-        return usedBytes + reservedBytes + unsent.hugeReadBytes() + bytes > limits.maxUsedBytes();
+        return usedBytes + reservedBytes + unsent().hugeReadBytes() + bytes > limits.maxUsedBytes();
     }
 
     /** Grants up to half the budget in total (the free part of it while memory is low), or a single larger reservation. */
@@ -288,8 +291,8 @@ public final class MemoryBudget {
             if (reservedBytes > 0 && reservedBytes + next.bytes() > maxReservedBytes) {
                 return;
             }
-            boolean willShrink = unsent.hugeReadBytes() > 0 || isExceededByLargeMessages();
-            if ((willShrink && exceedsOvershoot(next.bytes())) || unsent.isDelayedByReservations()) {
+            boolean willShrink = unsent().hugeReadBytes() > 0 || isExceededByLargeMessages();
+            if ((willShrink && exceedsOvershoot(next.bytes())) || unsent().isDelayedByReservations()) {
                 return;
             }
             waiting.poll();

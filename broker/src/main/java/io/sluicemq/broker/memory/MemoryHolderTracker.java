@@ -10,6 +10,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
 
 /**
  * During a memory alarm, marks the queues of one loop that exceed their share of the budget, which blocks their
@@ -36,13 +37,13 @@ public final class MemoryHolderTracker {
     /** The bytes that each queue has dead-lettered to marked queues during this alarm. */
     private final Map<Queue, Long> deadLetteredBytes = new IdentityHashMap<>();
 
-    private Consumer<LargestHolders> sessionsInMemory;
-    private Consumer<LargestHolders> sessionsOnDisk;
+    private Consumer<LargestHolders> sessionsInMemory = _ -> {};
+    private Consumer<LargestHolders> sessionsOnDisk = _ -> {};
     private int freeSteps = MemoryBudget.RESERVE_STEPS;
     private boolean stepsChanged;
     private long scannedShareBytes = Long.MAX_VALUE;
     private boolean alarm;
-    private Loop.Timer scanTimer;
+    private Loop.@Nullable Timer scanTimer;
     private boolean refreshScheduled;
 
     MemoryHolderTracker(MemoryBudget budget, Loop loop, Collection<Queue> queues, Runnable pageOut) {

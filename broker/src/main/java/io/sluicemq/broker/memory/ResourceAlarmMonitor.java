@@ -8,6 +8,7 @@ import io.sluicemq.broker.metrics.RecentEventBuffer;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
 
 /** One loop's view of the memory and disk alarms. Every loop receives the same updates. Owned by that loop. */
 @LoopOwned
@@ -26,9 +27,9 @@ public final class ResourceAlarmMonitor {
     private final Loop loop;
     private final Observer observer;
     private final RecentEventBuffer events;
-    private Runnable listener;
+    private Runnable listener = () -> {};
     private String diskReason = "";
-    private String memoryReason;
+    private @Nullable String memoryReason;
     private boolean journalStopped;
     private boolean memoryExhausted;
     private boolean active;
@@ -60,7 +61,7 @@ public final class ResourceAlarmMonitor {
      * @param reason null to clear the alarm
      * @param exhausted whether the whole budget is in use, which blocks all producers
      */
-    public void memoryAlarm(String reason, boolean exhausted) {
+    public void memoryAlarm(@Nullable String reason, boolean exhausted) {
         if ((reason == null) != (memoryReason == null) || exhausted != memoryExhausted) {
             memoryReason = reason;
             memoryExhausted = exhausted;
@@ -116,7 +117,7 @@ public final class ResourceAlarmMonitor {
     }
 
     /** Returns null without a memory alarm. */
-    public String memoryReason() {
+    public @Nullable String memoryReason() {
         return memoryReason;
     }
 
@@ -129,7 +130,7 @@ public final class ResourceAlarmMonitor {
     }
 
     /** The reason for the active alarm, or null. */
-    public String reason() {
+    public @Nullable String reason() {
         return hasDiskAlarm() ? diskReason : memoryReason;
     }
 

@@ -1,5 +1,7 @@
 package io.sluicemq.broker.memory;
 
+import static java.util.Objects.requireNonNull;
+
 import io.sluicemq.api.admin.Counter;
 import io.sluicemq.api.session.OutputHold;
 import io.sluicemq.base.Loop;
@@ -12,6 +14,7 @@ import java.util.LinkedHashSet;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Limits the memory of large deliveries that have not reached their sockets, which paging cannot free. Owned by the
@@ -97,7 +100,7 @@ public final class UnsentMessageBudget {
      * @param receiver null if the hold ends without a client's help
      * @param retained whether a queue counts the message in message memory meanwhile
      */
-    public OutputHold hold(Receiver receiver, byte[] content, long bytes, boolean retained) {
+    public OutputHold hold(@Nullable Receiver receiver, byte[] content, long bytes, boolean retained) {
         if (bytes < OutputHold.MIN_BYTES) {
             return OutputHold.NONE;
         }
@@ -107,13 +110,13 @@ public final class UnsentMessageBudget {
     }
 
     private final class Hold {
-        final Receiver receiver;
+        final @Nullable Receiver receiver;
         final byte[] array;
         final long bytes;
         final boolean retained;
         boolean sampled;
 
-        Hold(Receiver receiver, byte[] array, long bytes, boolean retained) {
+        Hold(@Nullable Receiver receiver, byte[] array, long bytes, boolean retained) {
             this.receiver = receiver;
             this.array = array;
             this.bytes = bytes;
@@ -211,7 +214,7 @@ public final class UnsentMessageBudget {
     private void checkReceivers() {
         Map<Receiver, Boolean> continued = new LinkedHashMap<>();
         for (Hold hold : holds) {
-            boolean contended = isContended(sizeClass(contents.get(hold.array).bytes));
+            boolean contended = isContended(sizeClass(requireNonNull(contents.get(hold.array)).bytes));
             if (contended) {
                 continued.merge(hold.receiver, hold.sampled, Boolean::logicalOr);
             }

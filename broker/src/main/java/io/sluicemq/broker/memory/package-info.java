@@ -3,4 +3,7 @@
  * which triggers paging, raises the memory alarm and grants reservations for large messages. Memory and disk alarms
  * block producers while consumers continue.
  */
+@NullMarked
 package io.sluicemq.broker.memory;
+
+import org.jspecify.annotations.NullMarked;

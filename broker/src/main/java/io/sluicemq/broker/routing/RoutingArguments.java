@@ -20,12 +20,12 @@ public final class RoutingArguments {
 
     public static final RoutingArguments NONE = new RoutingArguments(Map.of(), Map.of(), BindingFilter.NONE);
 
-    private final Map<String, Object> original;
+    private final Map<String, @Nullable Object> original;
     private final Map<String, Object> normalized;
     private final int hash;
     private final BindingFilter filter;
 
-    private RoutingArguments(Map<String, Object> original, Map<String, Object> normalized, BindingFilter filter) {
+    private RoutingArguments(Map<String, @Nullable Object> original, Map<String, Object> normalized, BindingFilter filter) {
         this.filter = filter;
         this.original = original;
         this.normalized = normalized;
@@ -33,7 +33,7 @@ public final class RoutingArguments {
     }
 
     /** Copies the map, whose values may be null. */
-    public static RoutingArguments of(Map<String, Object> original) {
+    public static RoutingArguments of(Map<String, @Nullable Object> original) {
         if (original.isEmpty()) {
             return NONE;
         }

@@ -23,6 +23,7 @@ import io.sluicemq.broker.vhost.TopologyWriter;
 import io.sluicemq.broker.vhost.VirtualHost;
 import java.util.HashSet;
 import java.util.Set;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Checks one session's requests against its user's permissions. Each check returns the error, or null if the request is
@@ -55,8 +56,8 @@ final class Authorizer {
     /** Temporary topics that this session declared and has not deleted. */
     private final Set<String> ownTopics = new HashSet<>(0);
 
-    private UserAccess cachedAccess;
-    private VirtualHostPermissions permissions;
+    private @Nullable UserAccess cachedAccess;
+    private VirtualHostPermissions permissions = VirtualHostPermissions.NONE;
 
     Authorizer(UserPrincipal user, VirtualHost host, LoopMetrics metrics, BrokerSession session) {
         this.user = user;
@@ -82,7 +83,7 @@ final class Authorizer {
 
     // ---- topology
 
-    BrokerError declareExchange(ExchangeSpec exchange) {
+    @Nullable BrokerError declareExchange(ExchangeSpec exchange) {
         String name = exchange.name();
         if (isTemporaryTopic(exchange)) {
             return null;
@@ -104,14 +105,14 @@ final class Authorizer {
     }
 
     /** Makes the session the owner of a new temporary topic, unless the returned callback reports a failure. */
-    Callback<Void> trackOwnership(ExchangeSpec exchange, Callback<Void> callback) {
+    Callback<@Nullable Void> trackOwnership(ExchangeSpec exchange, Callback<@Nullable Void> callback) {
         if (!isTemporaryTopic(exchange) || host.table().exchange(exchange.name()) != null
                 || !ownTopics.add(exchange.name())) {
             return callback;
         }
         return new Callback<>() {
             @Override
-            public void onSuccess(Void result) {
+            public void onSuccess(@Nullable Void result) {
                 callback.onSuccess(null);
             }
 
@@ -123,13 +124,13 @@ final class Authorizer {
         };
     }
 
-    BrokerError deleteExchange(String name) {
+    @Nullable BrokerError deleteExchange(String name) {
         return ownTopics.remove(name) || permissions().allows(Permission.CONFIGURE, name)
                 ? null
                 : deny(Permission.CONFIGURE, Kind.EXCHANGE, name);
     }
 
-    BrokerError bind(BindingSpec binding) {
+    @Nullable BrokerError bind(BindingSpec binding) {
         String destination = binding.destination();
         boolean writes = permissions().allows(Permission.WRITE, destination)
                 || (binding.toExchange() ? ownTopics.contains(destination) : isOwn(destination));
@@ -139,12 +140,12 @@ final class Authorizer {
         return bindFrom(binding.source(), binding.routingKey());
     }
 
-    private BrokerError bindFrom(String exchange, String key) {
+    private @Nullable BrokerError bindFrom(String exchange, String key) {
         return mayReadFrom(exchange, key) ? null : deny(Permission.READ, Kind.EXCHANGE, exchange);
     }
 
     /** @param topic the initial binding if the queue is a subscription, otherwise null */
-    BrokerError declareQueue(QueueSpec queue, TopologyWriter.InitialBinding topic) {
+    @Nullable BrokerError declareQueue(QueueSpec queue, TopologyWriter.@Nullable InitialBinding topic) {
         if (DeferralQueue.isName(queue.name())) {
             return deny(Permission.CONFIGURE, Kind.QUEUE, queue.name());
         }
@@ -174,7 +175,7 @@ final class Authorizer {
         return name.endsWith(suffix) && name.lastIndexOf(':', name.length() - suffix.length() - 1) >= 0;
     }
 
-    private BrokerError checkDeadLetterTargets(QueueSpec queue, String name, boolean own) {
+    private @Nullable BrokerError checkDeadLetterTargets(QueueSpec queue, String name, boolean own) {
         Object exchange = queue.arguments().get(DEAD_LETTER_EXCHANGE);
         Object expiry = queue.arguments().get(EXPIRY_ADDRESS);
         if (exchange == null && expiry == null) {
@@ -189,7 +190,7 @@ final class Authorizer {
         return error == null && expiry != null ? publishTo(DEFAULT_EXCHANGE, expiry.toString()) : error;
     }
 
-    BrokerError deleteQueue(String name) {
+    @Nullable BrokerError deleteQueue(String name) {
         return permissions().allows(Permission.CONFIGURE, name) || isOwn(name) || isReadableSubscription(name)
                 ? null
                 : deny(Permission.CONFIGURE, Kind.QUEUE, name);
@@ -198,7 +199,7 @@ final class Authorizer {
     // ---- messages
 
     /** Checks consume, get and purge. */
-    BrokerError.AccessRefused read(String queue) {
+    BrokerError.@Nullable AccessRefused read(String queue) {
         return mayRead(queue) ? null : deny(Permission.READ, Kind.QUEUE, queue);
     }
 
@@ -210,12 +211,13 @@ final class Authorizer {
     }
 
     /** @param key the routing key, or null to require permission for all keys */
-    BrokerError publishTo(String exchange, String key) {
+    @Nullable BrokerError publishTo(String exchange, @Nullable String key) {
         if (mayPublish(exchange, key)) {
             return null;
         }
-        boolean address = exchange.equals(DEFAULT_EXCHANGE) && key != null;
-        return deny(Permission.WRITE, address ? Kind.QUEUE : Kind.EXCHANGE, address ? key : exchange);
+        return key != null && exchange.equals(DEFAULT_EXCHANGE)
+                ? deny(Permission.WRITE, Kind.QUEUE, key)
+                : deny(Permission.WRITE, Kind.EXCHANGE, exchange);
     }
 
     boolean mayPublish(Message message) {
@@ -235,7 +237,7 @@ final class Authorizer {
         return true;
     }
 
-    private boolean mayPublish(String exchange, String key) {
+    private boolean mayPublish(String exchange, @Nullable String key) {
         VirtualHostPermissions granted = permissions();
         if (exchange.equals(DEFAULT_EXCHANGE)) {
             return key == null
@@ -249,7 +251,7 @@ final class Authorizer {
     }
 
     /** @param key the binding key, or null to require permission for all keys */
-    private boolean mayReadFrom(String exchange, String key) {
+    private boolean mayReadFrom(String exchange, @Nullable String key) {
         return permissions().allows(Permission.READ, exchange)
                 || exchange.startsWith(TopologyOperations.TEMPORARY_TOPIC_PREFIX)
                         && (!isClientChosen(exchange) || ownTopics.contains(exchange))

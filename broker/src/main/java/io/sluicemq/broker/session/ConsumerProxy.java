@@ -12,6 +12,7 @@ import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.queue.Queue;
 import io.sluicemq.broker.queue.entry.QueueConsumer;
 import io.sluicemq.broker.queue.entry.QueueEntry;
+import org.jspecify.annotations.Nullable;
 
 /** A consumer's handle on the session's loop; forwards each call to the queue's loop. */
 @LoopOwned
@@ -52,9 +53,9 @@ final class ConsumerProxy implements ConsumerHandle {
     }
 
     @Override
-    public void cancel(Callback<Void> callback) {
+    public void cancel(Callback<@Nullable Void> callback) {
         session.consumers().removeConsumer(this);
-        CrossLoopCallback<Void> response = new CrossLoopCallback<>(session.loop(), callback);
+        CrossLoopCallback<@Nullable Void> response = new CrossLoopCallback<>(session.loop(), callback);
         proxy.run(session.loop(), () -> {
             Queue queue = proxy.queue();
             queue.consumers().cancel(consumer);
@@ -79,9 +80,9 @@ final class ConsumerProxy implements ConsumerHandle {
     }
 
     @Override
-    public void drain(Callback<Void> callback) {
+    public void drain(Callback<@Nullable Void> callback) {
         requireLimit();
-        CrossLoopCallback<Void> response = new CrossLoopCallback<>(session.loop(), callback);
+        CrossLoopCallback<@Nullable Void> response = new CrossLoopCallback<>(session.loop(), callback);
         proxy.run(session.loop(), () -> {
             Queue queue = proxy.queue();
             queue.consumers().drain(consumer, () -> consumer.afterDeliveries(() -> response.done(queue.loop(), null)));
@@ -95,8 +96,8 @@ final class ConsumerProxy implements ConsumerHandle {
     }
 
     @Override
-    public void exclude(Delivery delivery, Callback<Void> callback) {
-        CrossLoopCallback<Void> response = new CrossLoopCallback<>(session.loop(), callback);
+    public void exclude(Delivery delivery, Callback<@Nullable Void> callback) {
+        CrossLoopCallback<@Nullable Void> response = new CrossLoopCallback<>(session.loop(), callback);
         proxy.run(session.loop(), () -> {
             Queue queue = proxy.queue();
             if (delivery.origin() instanceof QueueEntry entry) {

@@ -7,6 +7,7 @@ import io.sluicemq.api.consumer.ConsumerTarget;
 import io.sluicemq.api.consumer.Delivery;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.base.LoopOwned;
+import org.jspecify.annotations.Nullable;
 
 /** A direct reply-to address, which delivers to its consumer without a queue. Owned by the session's loop. */
 @LoopOwned
@@ -129,7 +130,7 @@ final class DirectReplyAddress implements ReplyAddress {
         }
 
         @Override
-        public void settle(Outcome outcome, Completion completion) {
+        public void settle(Outcome outcome, @Nullable Completion completion) {
             throw new IllegalStateException("a direct reply is pre-settled and cannot be acknowledged");
         }
     }

@@ -22,6 +22,7 @@ import io.sluicemq.broker.journal.StreamCompletion;
 import io.sluicemq.broker.journal.StreamSequence;
 import java.util.List;
 import java.util.Set;
+import org.jspecify.annotations.Nullable;
 
 /**
  * A session's publish path: reserve capacity, append to the journal, enqueue. In the common case of no limits and free
@@ -30,7 +31,6 @@ import java.util.Set;
 @LoopOwned
 final class PublishHandler {
 
-    private static final boolean[] NOTHING_RESERVED = null;
     private static final boolean[] ONE_RESERVED = {true};
 
     private final LoopContext context;
@@ -44,22 +44,23 @@ final class PublishHandler {
     }
 
     /** @param exchange the exchange's account, or null */
-    void publish(Message message, RoutingResult route, CapacityAccount exchange, Completion completion,
-            Producer producer) {
-        if (producer != null && producer.credit() != null) {
-            publishOnCredit(message, route, exchange, completion, producer);
-        } else
-            if (admission.divert(message, route, exchange) instanceof RoutingResult deferred
-                    && !admission.mustFollow(producer == null ? this : producer, route.targets())) {
-                        publish(message, deferred, null, completion, producer, null);
-                    } else {
-                        publish(message, route, exchange, completion, producer, null);
-                    }
+    void publish(Message message, RoutingResult route, @Nullable CapacityAccount exchange, @Nullable Completion completion,
+            @Nullable Producer producer) {
+        if (producer != null && producer.credit() instanceof CreditReservation credit) {
+            publishOnCredit(message, route, exchange, completion, producer, credit);
+            return;
+        }
+        RoutingResult deferred = admission.divert(message, route, exchange);
+        if (deferred != null && !admission.mustFollow(producer == null ? this : producer, route.targets())) {
+            publish(message, deferred, null, completion, producer, null);
+        } else {
+            publish(message, route, exchange, completion, producer, null);
+        }
     }
 
     private void publishOnCredit(
-            Message message, RoutingResult route, CapacityAccount exchange, Completion completion, Producer producer) {
-        CreditReservation credit = (CreditReservation) producer.credit();
+            Message message, RoutingResult route, @Nullable CapacityAccount exchange, @Nullable Completion completion,
+            Producer producer, CreditReservation credit) {
         credit.onRouted(route);
         if (!admission.isIdle() && admission.mustFollow(producer, route.targets())) {
             credit.spendBlocked();
@@ -78,12 +79,12 @@ final class PublishHandler {
 
     /** @param credit the producer's credit, which does not cover this message, or null */
     void publish(
-            Message message, RoutingResult route, CapacityAccount exchange, Completion completion, Producer producer,
-            CreditReservation credit) {
+            Message message, RoutingResult route, @Nullable CapacityAccount exchange, @Nullable Completion completion, @Nullable Producer producer,
+            @Nullable CreditReservation credit) {
         Object key = producer == null ? this : producer;
         boolean limited = exchange != null || route.isLimited();
         if (!limited && (admission.isIdle() || !admission.mustFollow(key, route.targets()))) {
-            proceed(message, route, NOTHING_RESERVED, completion, producer);
+            proceed(message, route, null, completion, producer);
             return;
         }
         if (exchange == null && route.size() == 1 && admission.isIdle()) {
@@ -102,13 +103,17 @@ final class PublishHandler {
         }
     }
 
-    /** Stores an admitted message unless it is a duplicate. A link has its own sequence numbers. */
+    /**
+     * Stores an admitted message unless it is a duplicate. A link has its own sequence numbers.
+     *
+     * @param reserved for each target, whether capacity is reserved in it; null if in none
+     */
     private void proceed(
-            Message message, RoutingResult route, boolean[] reserved, Completion completion, Producer producer) {
+            Message message, RoutingResult route, boolean @Nullable [] reserved, @Nullable Completion completion, @Nullable Producer producer) {
         if (completion == null && producer != null && producer.reportsQueueOverflow() && route.rejectsOverflow()) {
             Completion report = new Completion(context.loop) {
                 @Override
-                protected void complete(BrokerError rejection) {
+                protected void complete(@Nullable BrokerError rejection) {
                     if (rejection != null) {
                         producer.onRejected(rejection);
                     }
@@ -128,7 +133,7 @@ final class PublishHandler {
 
     /** Journals a message if it is durable, then enqueues it. */
     private void store(
-            Message message, RoutingResult route, boolean[] reserved, Completion completion, Producer producer) {
+            Message message, RoutingResult route, boolean @Nullable [] reserved, @Nullable Completion completion, @Nullable Producer producer) {
         if (route.size() > 1) {
             message.share(new SharedMessageState(route.targets()));
             context.memory.charge(message.sizeBytes());
@@ -143,24 +148,24 @@ final class PublishHandler {
             park(message, route, reserved, completion, producer);
             return;
         }
-        enqueue(message, route, reserved, position, journaled ? context.journal().lastShare() : 0, completion,
+        enqueue(message, route, reserved, position, journaled ? context.requireJournal().lastShare() : 0, completion,
                 producer);
     }
 
     /** Returns the position, or {@link BrokerJournal#NONE} if the journal is full. The confirm waits for the sync. */
-    private long append(Message message, RoutingResult route, Completion completion) {
+    private long append(Message message, RoutingResult route, @Nullable Completion completion) {
         StreamSequence sequence = completion instanceof StreamCompletion link ? link.sequence() : null;
-        long position = context.journal().append(message, route.journaledIds(), sequence);
+        long position = context.requireJournal().append(message, route.journaledIds(), sequence);
         if (position != BrokerJournal.NONE && completion != null) {
             completion.addPending();
-            context.journal().await(position, completion);
+            context.requireJournal().await(position, completion);
         }
         return position;
     }
 
     /** Parks the publish until the journal has capacity. */
-    private void park(Message message, RoutingResult route, boolean[] reserved, Completion completion,
-            Producer producer) {
+    private void park(Message message, RoutingResult route, boolean @Nullable [] reserved, @Nullable Completion completion,
+            @Nullable Producer producer) {
         if (completion != null) {
             completion.addPending();
         }
@@ -173,7 +178,7 @@ final class PublishHandler {
                 return;
             }
             context.memory.release(message.sizeBytes());
-            enqueue(message, route, reserved, position, journaled ? context.journal().lastShare() : 0, completion,
+            enqueue(message, route, reserved, position, journaled ? context.requireJournal().lastShare() : 0, completion,
                     producer);
             if (completion != null) {
                 completion.succeed(context.loop);
@@ -182,8 +187,8 @@ final class PublishHandler {
     }
 
     private void enqueue(
-            Message message, RoutingResult route, boolean[] reserved, long position, int share, Completion completion,
-            Producer producer) {
+            Message message, RoutingResult route, boolean @Nullable [] reserved, long position, int share, @Nullable Completion completion,
+            @Nullable Producer producer) {
         if (completion instanceof StreamCompletion link) {
             link.onStored(route.size());
         }
@@ -195,7 +200,7 @@ final class PublishHandler {
                 completion.addPending();
             }
             targets[i].enqueue(
-                    context, message, position, share, reserved != NOTHING_RESERVED && reserved[i], completion,
+                    context, message, position, share, reserved != null && reserved[i], completion,
                     producer);
         }
     }
@@ -208,12 +213,12 @@ final class PublishHandler {
     private final class PublishRequest extends MessageAdmissionRequest implements PublishDeferrer.Deferrable {
 
         private final RoutingResult route;
-        private final Completion completion;
-        private final Producer producer;
+        private final @Nullable Completion completion;
+        private final @Nullable Producer producer;
         private boolean blocked;
 
-        PublishRequest(Message message, RoutingResult route, CapacityAccount exchange, Completion completion,
-                Producer producer) {
+        PublishRequest(Message message, RoutingResult route, @Nullable CapacityAccount exchange, @Nullable Completion completion,
+                @Nullable Producer producer) {
             super(context.counters, message, route.targets(), exchange);
             this.route = route;
             this.completion = completion;
@@ -221,7 +226,7 @@ final class PublishHandler {
         }
 
         @Override
-        protected Producer producer() {
+        protected @Nullable Producer producer() {
             return producer;
         }
 

@@ -10,6 +10,7 @@ import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.queue.Queue;
 import java.util.HashSet;
 import java.util.Set;
+import org.jspecify.annotations.Nullable;
 
 /** The queues that one channel has asked to lock. Owned by the session's loop; each queue records its own holder. */
 @LoopOwned
@@ -34,13 +35,13 @@ final class QueueLockHolder implements QueueLocks {
     }
 
     @Override
-    public void lock(String name, Callback<Void> callback) {
+    public void lock(String name, Callback<@Nullable Void> callback) {
         BrokerError error = authorizer.read(name) instanceof BrokerError refused ? refused : reserveEntry();
         if (error != null) {
             callback.onFailure(error);
         } else if (session.topology().accessibleQueue(name, callback) instanceof QueueProxy proxy) {
             names.add(name);
-            CrossLoopCallback<Void> response = new CrossLoopCallback<>(session.loop(), callback);
+            CrossLoopCallback<@Nullable Void> response = new CrossLoopCallback<>(session.loop(), callback);
             proxy.run(session.loop(), () -> {
                 Queue queue = proxy.queue();
                 if (session.topology().checkLock(queue) instanceof BrokerError locked) {
@@ -54,7 +55,7 @@ final class QueueLockHolder implements QueueLocks {
     }
 
     /** Forgets deleted queues whenever the reserved entries run out. */
-    private BrokerError reserveEntry() {
+    private @Nullable BrokerError reserveEntry() {
         if (names.size() < reservedEntries || names.removeIf(name -> session.host().table().queue(name) == null)) {
             return null;
         }
@@ -68,7 +69,7 @@ final class QueueLockHolder implements QueueLocks {
     public void release(Runnable done) {
         Completion released = new Completion(session.loop()) {
             @Override
-            protected void complete(BrokerError error) {
+            protected void complete(@Nullable BrokerError error) {
                 done.run();
             }
         };

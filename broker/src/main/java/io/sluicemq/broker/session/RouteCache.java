@@ -1,5 +1,7 @@
 package io.sluicemq.broker.session;
 
+import static java.util.Objects.requireNonNull;
+
 import io.sluicemq.api.auth.VirtualHostPermissions;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.message.MessageFilter;
@@ -17,6 +19,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.function.LongConsumer;
+import org.jspecify.annotations.Nullable;
 
 /**
  * A direct-mapped cache of a session's recent routes; most producers use few keys. A route stays valid while its
@@ -29,32 +32,32 @@ final class RouteCache {
     private static final int MAX_TARGETS = 64;
 
     private static final class Entry {
-        String exchange;
-        String routingKey;
-        Object version;
-        Object stamp;
-        RoutingResult route;
+        String exchange = "";
+        String routingKey = "";
+        @Nullable Object version;
+        @Nullable Object stamp;
+        RoutingResult route = RoutingResult.EMPTY;
         /** The permissions that allowed this route, or null if unchecked. */
-        VirtualHostPermissions allowedBy;
+        @Nullable VirtualHostPermissions allowedBy;
     }
 
     /** Routing buffers shared by a loop's sessions. Decodes a message's headers only if an exchange needs them. */
     static final class Scratch implements MessageHeaderSupplier {
 
         private final TargetQueueSet<QueueProxy> routes = new TargetQueueSet<>(MessageFilter.MAX_COST);
-        private Message message;
-        private Map<String, Object> decoded;
+        private @Nullable Message message;
+        private @Nullable Map<String, @Nullable Object> decoded;
 
-        private Scratch of(Message message) {
+        private Scratch of(@Nullable Message message) {
             this.message = message;
             this.decoded = null;
             return this;
         }
 
         @Override
-        public Map<String, Object> headers() {
+        public Map<String, @Nullable Object> headers() {
             if (decoded == null) {
-                decoded = message.headers();
+                decoded = requireNonNull(message).headers();
             }
             return decoded;
         }
@@ -62,7 +65,7 @@ final class RouteCache {
 
     private final Scratch scratch;
     private final LongConsumer onWork;
-    private Entry[] slots;
+    private Entry @Nullable [] slots;
 
     /** @param onWork receives the matching work of each route that was not cached */
     RouteCache(Scratch scratch, LongConsumer onWork) {
@@ -71,29 +74,29 @@ final class RouteCache {
     }
 
     /** Returns a {@link RoutingResult} or a refusal. A null authorizer skips the permission check. */
-    PublishResult find(RoutingTable<QueueProxy> table, Message message, Authorizer authorizer) {
+    PublishResult find(RoutingTable<QueueProxy> table, Message message, @Nullable Authorizer authorizer) {
         boolean plain = message.extraKeys().isEmpty() && message.hiddenKeys().isEmpty();
         if (!plain && message.exceedsKeyLimit()) {
             return PublishRefusal.MATCHING_LIMIT;
         }
         Entry entry = plain ? entry(message.exchange(), message.routingKey()) : null;
-        boolean cached = entry != null
+        Entry cached = entry != null
                 && entry.version != null
                 && entry.routingKey.equals(message.routingKey())
-                && entry.exchange.equals(message.exchange());
+                && entry.exchange.equals(message.exchange()) ? entry : null;
         if (authorizer != null) {
             VirtualHostPermissions permissions = authorizer.permissions();
-            if (!cached || entry.allowedBy != permissions) {
+            if (cached == null || cached.allowedBy != permissions) {
                 if (!authorizer.mayPublish(message)) {
                     return PublishRefusal.NO_ACCESS;
                 }
-                if (cached) {
-                    entry.allowedBy = permissions;
+                if (cached != null) {
+                    cached.allowedBy = permissions;
                 }
             }
         }
-        if (cached && entry.version == table.version()) {
-            return entry.route;
+        if (cached != null && cached.version == table.version()) {
+            return cached.route;
         }
         Exchange<QueueProxy> exchange = table.exchange(message.exchange());
         if (exchange == null) {
@@ -103,9 +106,9 @@ final class RouteCache {
             return PublishRefusal.INTERNAL_EXCHANGE;
         }
         Object stamp = plain ? table.routeStamp(exchange) : null;
-        if (cached && stamp != null && entry.stamp == stamp) {
-            entry.version = table.version();
-            return entry.route;
+        if (cached != null && stamp != null && cached.stamp == stamp) {
+            cached.version = table.version();
+            return cached.route;
         }
         TargetQueueSet<QueueProxy> routes = scratch.routes;
         RoutingResult route;
@@ -119,7 +122,7 @@ final class RouteCache {
             onWork.accept(routes.work());
             routes.clear();
         }
-        if (stamp != null && route.size() <= MAX_TARGETS && route.filterCount() <= MAX_TARGETS) {
+        if (entry != null && stamp != null && route.size() <= MAX_TARGETS && route.filterCount() <= MAX_TARGETS) {
             entry.exchange = message.exchange();
             entry.routingKey = message.routingKey();
             entry.version = table.version();

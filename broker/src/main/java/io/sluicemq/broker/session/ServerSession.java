@@ -36,6 +36,7 @@ import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Set;
 import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The life cycle of one client connection to a virtual host: its identity, quotas and closing. Its parts handle the
@@ -71,7 +72,7 @@ public final class ServerSession implements BridgeSession, UnsentMessageBudget.R
     private int openChannels;
 
     /** Null unless the connection is a link to another broker. */
-    private SessionBridgeOperations links;
+    private @Nullable SessionBridgeOperations links;
 
     ServerSession(SessionSpec spec, VirtualHost host, SessionRegistry registry, SessionBudget budget) {
         this.spec = spec;
@@ -177,7 +178,7 @@ public final class ServerSession implements BridgeSession, UnsentMessageBudget.R
     }
 
     @Override
-    public BrokerError openChannel() {
+    public @Nullable BrokerError openChannel() {
         Quota quota = spec.user().usage().channels();
         if (!quota.tryAcquire()) {
             return registry.limitReached("channels", spec.user().name(), host.name(), quota.limit(), this);
@@ -210,13 +211,13 @@ public final class ServerSession implements BridgeSession, UnsentMessageBudget.R
     }
 
     /** Returns a callback that any loop may complete, and that runs on the session's loop. */
-    <T> CrossLoopCallback<T> crossLoop(Callback<T> callback) {
+    <T extends @Nullable Object> CrossLoopCallback<T> crossLoop(Callback<T> callback) {
         context.loop.assertCurrent();
         return new CrossLoopCallback<>(context.loop, callback);
     }
 
     /** Fails the callback and returns true if there is a rejection. */
-    static boolean rejectIf(BrokerError rejection, Callback<?> callback) {
+    static boolean rejectIf(@Nullable BrokerError rejection, Callback<?> callback) {
         if (rejection != null) {
             callback.onFailure(rejection);
         }
@@ -224,7 +225,7 @@ public final class ServerSession implements BridgeSession, UnsentMessageBudget.R
     }
 
     /** Requests a close if the user lost access. Returns the consumers to recheck, or null if there are none. */
-    List<ConsumerProxy> accessChanged() {
+    @Nullable List<ConsumerProxy> accessChanged() {
         if (closed) {
             return null;
         }
@@ -245,7 +246,7 @@ public final class ServerSession implements BridgeSession, UnsentMessageBudget.R
 
     /** Returns null if the user may read the queue or the session is closed. */
     @Override
-    public BrokerError.AccessRefused checkRead(String queue) {
+    public BrokerError.@Nullable AccessRefused checkRead(String queue) {
         return closed ? null : authorizer.read(queue);
     }
 
@@ -261,7 +262,7 @@ public final class ServerSession implements BridgeSession, UnsentMessageBudget.R
     // ---- closing
 
     @Override
-    public void close(Callback<Void> callback) {
+    public void close(Callback<@Nullable Void> callback) {
         context.loop.assertCurrent();
         if (closed) {
             throw new IllegalStateException("session " + spec.name() + " is already closed");
@@ -278,13 +279,13 @@ public final class ServerSession implements BridgeSession, UnsentMessageBudget.R
         consumers.closeReplyAddresses();
         Completion ended = new Completion(context.loop) {
             @Override
-            protected void complete(BrokerError rejection) {
+            protected void complete(@Nullable BrokerError rejection) {
                 finishClose(callback);
             }
         };
-        Callback<Void> met = new Callback<>() {
+        Callback<@Nullable Void> met = new Callback<>() {
             @Override
-            public void onSuccess(Void result) {
+            public void onSuccess(@Nullable Void result) {
                 ended.succeed(context.loop);
             }
 
@@ -299,7 +300,7 @@ public final class ServerSession implements BridgeSession, UnsentMessageBudget.R
         }
         for (QueueProxy owned : List.copyOf(ownedQueues)) {
             ended.addPending();
-            CrossLoopCallback<Void> response = new CrossLoopCallback<>(context.loop, met);
+            CrossLoopCallback<@Nullable Void> response = new CrossLoopCallback<>(context.loop, met);
             owned.run(context.loop, () -> {
                 owned.queue().remove();
                 host.respondAfterRemoval(owned.queue().loop(), response, null);
@@ -313,7 +314,7 @@ public final class ServerSession implements BridgeSession, UnsentMessageBudget.R
     }
 
     /** Releases the quotas and the client ID last, once consumers and owned queues are gone. */
-    private void finishClose(Callback<Void> callback) {
+    private void finishClose(Callback<@Nullable Void> callback) {
         spec.user().usage().channels().release(openChannels);
         spec.user().usage().connections().release(1);
         host.usage().connections().release(1);
@@ -321,7 +322,7 @@ public final class ServerSession implements BridgeSession, UnsentMessageBudget.R
     }
 
     @Override
-    public void claimClientId(String id, Callback<Void> callback) {
+    public void claimClientId(String id, Callback<@Nullable Void> callback) {
         if (id.isEmpty() || !clientId.isEmpty()) {
             callback.onFailure(new BrokerError.IdentityInUse(clientId, host.name()));
             return;
@@ -334,7 +335,7 @@ public final class ServerSession implements BridgeSession, UnsentMessageBudget.R
     }
 
     @Override
-    public void releaseClientId(Callback<Void> callback) {
+    public void releaseClientId(Callback<@Nullable Void> callback) {
         String released = clientId;
         clientId = "";
         if (released.isEmpty()) {
@@ -386,7 +387,7 @@ public final class ServerSession implements BridgeSession, UnsentMessageBudget.R
     }
 
     /** Returns null for an admin session. */
-    public ConnectionView view() {
+    public @Nullable ConnectionView view() {
         context.loop.assertCurrent();
         return admin
                 ? null

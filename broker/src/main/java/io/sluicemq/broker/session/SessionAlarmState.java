@@ -9,6 +9,7 @@ import io.sluicemq.broker.eventloop.RoutingResult;
 import io.sluicemq.broker.memory.ResourceAlarmMonitor;
 import io.sluicemq.broker.transaction.SessionTransactions;
 import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Decides whether the resource alarms block one session, and notifies its listener. A memory alarm blocks a session
@@ -40,7 +41,7 @@ final class SessionAlarmState {
     private long bufferedBytes;
     private boolean blocked;
     private boolean closed;
-    private Loop.Timer transactionTimeout;
+    private Loop.@Nullable Timer transactionTimeout;
 
     SessionAlarmState(LoopContext context, SessionSpec spec) {
         this.context = context;
@@ -108,7 +109,7 @@ final class SessionAlarmState {
             return;
         }
         blocked = !blocked;
-        if (blocked) {
+        if (reason != null) {
             alarms.onSessionBlocked(reason, spec.virtualHost(), spec.name());
             listener.onResourceAlarm(reason);
         } else {
@@ -120,7 +121,7 @@ final class SessionAlarmState {
     }
 
     /** Returns the reason of the alarm that blocks a publish of this session, or null. */
-    String reason(RoutingResult target, boolean persistent) {
+    @Nullable String reason(RoutingResult target, boolean persistent) {
         if (alarms.hasDiskAlarm() && (alarms.blocksAllProducers() || waitsForJournal(target, persistent))) {
             return alarms.reason();
         }

@@ -8,6 +8,7 @@ import io.sluicemq.api.session.ConnectionMemory;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.base.Quota;
 import io.sluicemq.broker.routing.HeapSizeEstimator;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Charges a session's state to connection memory, and its routing to the loop's matching work.
@@ -47,7 +48,7 @@ final class SessionBudget implements ConnectionMemory {
     }
 
     /** Charges the connection itself; returns the error, or null. An operator's action is never refused. */
-    BrokerError open() {
+    @Nullable BrokerError open() {
         return spec.listener() instanceof ServerSession.AdminListener
                 ? null
                 : reserve(CONNECTION_BYTES, memory.limit() / 16);
@@ -59,11 +60,11 @@ final class SessionBudget implements ConnectionMemory {
     }
 
     @Override
-    public BrokerError reserve(long bytes) {
+    public @Nullable BrokerError reserve(long bytes) {
         return reserve(bytes, usedBytes + bytes <= SMALL_HOLDER_BYTES ? 0 : memory.limit() / 8);
     }
 
-    private BrokerError reserve(long bytes, long headroom) {
+    private @Nullable BrokerError reserve(long bytes, long headroom) {
         if (closed || memory.tryAcquire(bytes, headroom)) {
             usedBytes += bytes;
             return null;

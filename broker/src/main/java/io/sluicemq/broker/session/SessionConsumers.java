@@ -25,6 +25,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
 
 /** A session's consumers, gets and direct reply-to addresses. */
 @LoopOwned
@@ -112,14 +113,14 @@ public final class SessionConsumers implements ConsumerOperations {
     }
 
     @Override
-    public void get(String name, boolean settled, DeliveryConstraint constraint, Callback<Delivery> callback) {
+    public void get(String name, boolean settled, @Nullable DeliveryConstraint constraint, Callback<@Nullable Delivery> callback) {
         get(name, settled, constraint, reason -> session.requestClose("acknowledgement timed out. " + reason), callback);
     }
 
     @Override
     public void get(
-            String name, boolean settled, DeliveryConstraint constraint, Consumer<String> onAckTimeout,
-            Callback<Delivery> callback) {
+            String name, boolean settled, @Nullable DeliveryConstraint constraint, Consumer<String> onAckTimeout,
+            Callback<@Nullable Delivery> callback) {
         if (rejectIf(authorizer.read(name), callback)) {
             return;
         }
@@ -127,7 +128,7 @@ public final class SessionConsumers implements ConsumerOperations {
         if (proxy == null) {
             return;
         }
-        CrossLoopCallback<Delivery> response = session.crossLoop(callback);
+        CrossLoopCallback<@Nullable Delivery> response = session.crossLoop(callback);
         ConsumerSpec once = new ConsumerSpec(
                 name, "", settled, false, false, 0, false, 0,
                 session.isAdmin() ? Map.of(QueueConsumer.ADMIN_ARGUMENT, true) : Map.of());
@@ -149,7 +150,7 @@ public final class SessionConsumers implements ConsumerOperations {
     }
 
     /** Receives the single message of a get. */
-    private record GetTarget(DeliveryConstraint constraint, Consumer<String> onTimeout, Callback<Delivery> callback)
+    private record GetTarget(@Nullable DeliveryConstraint constraint, Consumer<String> onTimeout, Callback<@Nullable Delivery> callback)
             implements ConsumerTarget {
 
         @Override

@@ -32,6 +32,7 @@ import java.time.Duration;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Set;
+import org.jspecify.annotations.Nullable;
 
 /** Routes a session's messages and applies flow control to its producers and transactions. */
 @LoopOwned
@@ -136,13 +137,13 @@ public final class SessionProducers implements BridgeSession.Producers, CreditRe
     }
 
     @Override
-    public BrokerError checkPublishAccess(String exchange, String routingKey) {
+    public @Nullable BrokerError checkPublishAccess(String exchange, @Nullable String routingKey) {
         context.loop.assertCurrent();
         return authorizer.publishTo(exchange, routingKey);
     }
 
     @Override
-    public PublishRefusal checkExchange(String name) {
+    public @Nullable PublishRefusal checkExchange(String name) {
         Exchange<QueueProxy> exchange = host.table().exchange(name);
         if (exchange == null) {
             boolean remote =
@@ -153,7 +154,7 @@ public final class SessionProducers implements BridgeSession.Producers, CreditRe
     }
 
     @Override
-    public PublishResult publish(Message message, Completion completion, Producer producer) {
+    public PublishResult publish(Message message, @Nullable Completion completion, @Nullable Producer producer) {
         assert context.loop.isCurrent();
         if (isDirectReply(message)) {
             spendUnreserved(producer);
@@ -187,7 +188,7 @@ public final class SessionProducers implements BridgeSession.Producers, CreditRe
                         queue, null, Callback.of(_ -> done.run(), _ -> done.run()))));
     }
 
-    private static void spendUnreserved(Producer producer) {
+    private static void spendUnreserved(@Nullable Producer producer) {
         if (producer != null && producer.credit() instanceof CreditReservation credit) {
             credit.spendUnreserved();
         }
@@ -325,7 +326,7 @@ public final class SessionProducers implements BridgeSession.Producers, CreditRe
     public void publishRouted(
             Message message,
             RoutingResult route,
-            CapacityAccount multicast,
+            @Nullable CapacityAccount multicast,
             Completion completion,
             Producer producer,
             boolean onCredit) {

@@ -24,6 +24,7 @@ import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -115,9 +116,9 @@ public final class SessionRegistry {
             return;
         }
         SessionBudget budget = new SessionBudget(this, spec);
-        Callback<Void> acquired = new Callback<>() {
+        Callback<@Nullable Void> acquired = new Callback<>() {
             @Override
-            public void onSuccess(Void result) {
+            public void onSuccess(@Nullable Void result) {
                 openSession(spec, host, budget, callback);
             }
 

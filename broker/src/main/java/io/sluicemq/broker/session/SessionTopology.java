@@ -19,6 +19,7 @@ import io.sluicemq.broker.vhost.QueueRedeclarationCheck;
 import io.sluicemq.broker.vhost.TopologyWriter;
 import io.sluicemq.broker.vhost.VirtualHost;
 import java.util.List;
+import org.jspecify.annotations.Nullable;
 
 /** Authorizes a session's topology requests and sends each to the loop of its virtual host or queue. */
 @LoopOwned
@@ -37,18 +38,18 @@ public final class SessionTopology implements TopologyOperations {
     }
 
     @Override
-    public void declareExchange(ExchangeSpec exchange, Callback<Void> callback) {
+    public void declareExchange(ExchangeSpec exchange, Callback<@Nullable Void> callback) {
         if (rejectIf(authorizer.declareExchange(exchange), callback)
                 || rejectIf(ArgumentValidator.EXCHANGE.check(exchange.name(), host.name(), exchange.arguments()),
                         callback)) {
             return;
         }
-        CrossLoopCallback<Void> response = session.crossLoop(authorizer.trackOwnership(exchange, callback));
+        CrossLoopCallback<@Nullable Void> response = session.crossLoop(authorizer.trackOwnership(exchange, callback));
         host.change(context.loop, topology -> topology.declareExchange(session, exchange, response));
     }
 
     @Override
-    public void findExchange(String name, Callback<Void> callback) {
+    public void findExchange(String name, Callback<@Nullable Void> callback) {
         context.loop.assertCurrent();
         if (host.table().exchange(name) == null) {
             callback.onFailure(host.noExchange(name));
@@ -72,31 +73,31 @@ public final class SessionTopology implements TopologyOperations {
     }
 
     @Override
-    public void deleteExchange(String name, boolean ifUnused, Callback<Void> callback) {
+    public void deleteExchange(String name, boolean ifUnused, Callback<@Nullable Void> callback) {
         if (rejectIf(authorizer.deleteExchange(name), callback)) {
             return;
         }
-        CrossLoopCallback<Void> response = session.crossLoop(callback);
+        CrossLoopCallback<@Nullable Void> response = session.crossLoop(callback);
         host.change(context.loop, topology -> topology.deleteExchange(name, ifUnused, response));
     }
 
     @Override
-    public void bind(BindingSpec binding, Callback<Void> callback) {
+    public void bind(BindingSpec binding, Callback<@Nullable Void> callback) {
         if (rejectIf(authorizer.bind(binding), callback)
                 || rejectIf(ArgumentValidator.BINDING.check(binding.source(), host.name(), binding.arguments()),
                         callback)) {
             return;
         }
-        CrossLoopCallback<Void> response = session.crossLoop(callback);
+        CrossLoopCallback<@Nullable Void> response = session.crossLoop(callback);
         host.change(context.loop, topology -> topology.bind(session, binding, response));
     }
 
     @Override
-    public void unbind(BindingSpec binding, Callback<Void> callback) {
+    public void unbind(BindingSpec binding, Callback<@Nullable Void> callback) {
         if (rejectIf(authorizer.bind(binding), callback)) {
             return;
         }
-        CrossLoopCallback<Void> response = session.crossLoop(callback);
+        CrossLoopCallback<@Nullable Void> response = session.crossLoop(callback);
         host.change(context.loop, topology -> topology.unbind(session, binding, response));
     }
 
@@ -115,13 +116,13 @@ public final class SessionTopology implements TopologyOperations {
     }
 
     @Override
-    public void isBound(String exchange, String queue, String routingKey, Callback<BindingStatus> callback) {
+    public void isBound(String exchange, @Nullable String queue, @Nullable String routingKey, Callback<BindingStatus> callback) {
         context.loop.assertCurrent();
         callback.onSuccess(bound(host.table(), exchange, queue, routingKey));
     }
 
     private static BindingStatus bound(
-            RoutingTable<QueueProxy> table, String exchange, String queue, String routingKey) {
+            RoutingTable<QueueProxy> table, String exchange, @Nullable String queue, @Nullable String routingKey) {
         if (table.exchange(exchange) == null) {
             return BindingStatus.NO_EXCHANGE;
         }
@@ -147,7 +148,7 @@ public final class SessionTopology implements TopologyOperations {
         declareQueue(queue, new TopologyWriter.InitialBinding(exchange, routingKey), callback);
     }
 
-    private void declareQueue(QueueSpec queue, TopologyWriter.InitialBinding bound, Callback<QueueStatus> callback) {
+    private void declareQueue(QueueSpec queue, TopologyWriter.@Nullable InitialBinding bound, Callback<QueueStatus> callback) {
         if (rejectIf(authorizer.declareQueue(queue, bound), callback)
                 || rejectIf(ArgumentValidator.QUEUE.check(queue.name(), host.name(), queue.arguments()), callback)) {
             return;
@@ -155,7 +156,7 @@ public final class SessionTopology implements TopologyOperations {
         declareAuthorized(host.policies().withDefaultType(queue, session.addresses().queueSpec(queue.name())), bound, callback);
     }
 
-    void declareAuthorized(QueueSpec queue, TopologyWriter.InitialBinding bound,
+    void declareAuthorized(QueueSpec queue, TopologyWriter.@Nullable InitialBinding bound,
             Callback<QueueStatus> callback) {
         CrossLoopCallback<QueueStatus> response = session.crossLoop(callback);
         QueueOptions options;
@@ -175,7 +176,7 @@ public final class SessionTopology implements TopologyOperations {
     }
 
     /** Returns the queue, or fails the callback and returns null if it is missing or locked. */
-    QueueProxy accessibleQueue(String name, Callback<?> callback) {
+    @Nullable QueueProxy accessibleQueue(String name, Callback<?> callback) {
         context.loop.assertCurrent();
         QueueProxy proxy = host.table().queue(name);
         if (proxy == null) {
@@ -195,7 +196,7 @@ public final class SessionTopology implements TopologyOperations {
     }
 
     /** Returns the error if another connection has locked the queue, otherwise null. Call on the queue's loop. */
-    BrokerError checkLock(Queue queue) {
+    @Nullable BrokerError checkLock(Queue queue) {
         return !session.isAdmin() && queue.lockHolder() instanceof QueueLockHolder holder && !holder.belongsTo(session)
                 ? new BrokerError.Locked(queue.name(), host.name())
                 : null;
@@ -275,10 +276,10 @@ public final class SessionTopology implements TopologyOperations {
         }
     }
 
-    public void pauseQueue(String name, boolean paused, Callback<Void> callback) {
+    public void pauseQueue(String name, boolean paused, Callback<@Nullable Void> callback) {
         QueueProxy proxy = accessibleQueue(name, callback);
         if (proxy != null) {
-            CrossLoopCallback<Void> response = session.crossLoop(callback);
+            CrossLoopCallback<@Nullable Void> response = session.crossLoop(callback);
             proxy.run(context.loop, () -> {
                 Queue queue = proxy.queue();
                 queue.consumers().pauseDeliveries(paused);

@@ -1,5 +1,6 @@
 package io.sluicemq.broker.transaction;
 
+import io.sluicemq.api.message.DuplicateId;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.eventloop.LoopContext;
 import io.sluicemq.broker.eventloop.QueueProxy;
@@ -40,7 +41,7 @@ public final class AdmittedTransaction {
 
     /** Call once the queues have their batches. */
     public void onHeld() {
-        publishes.forEach(publish -> publish.onEnqueued(here.journal()));
+        publishes.forEach(publish -> publish.onEnqueued(here));
     }
 
     public long memoryBytes() {
@@ -54,16 +55,18 @@ public final class AdmittedTransaction {
         if (commit) {
             request.transferCapacity(here.loop);
             publishes.forEach(publish -> publish.onCommitted(here));
-            publishes.stream().filter(publish -> publish.duplicateId != null).forEach(this::recordDuplicateId);
+            publishes.forEach(this::recordDuplicateId);
         } else {
             request.release(here.loop, null);
         }
     }
 
     private void recordDuplicateId(PendingPublish publish) {
-        here.duplicateIds.cacheFor(publish.duplicateId).add(publish.duplicateId, publish.isJournaled());
-        if (publish.isJournaled()) {
-            here.journal().append(publish.duplicateId);
+        if (publish.duplicateId instanceof DuplicateId id) {
+            here.duplicateIds.cacheFor(id).add(id, publish.isJournaled());
+            if (publish.isJournaled()) {
+                here.requireJournal().append(id);
+            }
         }
     }
 }

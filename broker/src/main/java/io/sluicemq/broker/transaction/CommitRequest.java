@@ -1,5 +1,7 @@
 package io.sluicemq.broker.transaction;
 
+import static java.util.Objects.requireNonNull;
+
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.Callback;
 import io.sluicemq.api.Completion;
@@ -25,6 +27,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.function.BiPredicate;
+import org.jspecify.annotations.Nullable;
 
 /** Reserves the capacity of one commit in every account, and then in every queue that may reject its messages. */
 @LoopOwned
@@ -38,13 +41,13 @@ final class CommitRequest extends NetAdmissionRequest implements PublishDeferrer
     /** The publishes routed to each queue. */
     final Map<QueueProxy, List<PendingPublish>> batches;
     final List<PendingSettlement> acks;
-    final Callback<Void> callback;
+    final Callback<@Nullable Void> callback;
     private final LoopContext here;
     private final Map<CapacityAccount, long[]> exchanges;
 
     private CommitRequest(
             LocalTransaction transaction, TransactionBuffer buffer, List<PendingPublish> all,
-            Map<QueueProxy, List<PendingPublish>> batches, List<PendingSettlement> acks, Callback<Void> callback,
+            Map<QueueProxy, List<PendingPublish>> batches, List<PendingSettlement> acks, Callback<@Nullable Void> callback,
             Map<CapacityAccount, long[]> exchanges) {
         super(batches.keySet().toArray(QueueProxy[]::new), exchanges.keySet().toArray(CapacityAccount[]::new));
         this.transaction = transaction;
@@ -59,7 +62,7 @@ final class CommitRequest extends NetAdmissionRequest implements PublishDeferrer
 
     static void submit(
             LocalTransaction transaction, TransactionBuffer buffer, List<PendingSettlement> acks,
-            Callback<Void> callback, long sinceNanos) {
+            Callback<@Nullable Void> callback, long sinceNanos) {
         AdmissionController admission = transaction.session.admission();
         List<PendingPublish> all = buffer.seal();
         all.forEach(publish -> publish.divert(admission));
@@ -75,7 +78,11 @@ final class CommitRequest extends NetAdmissionRequest implements PublishDeferrer
     }
 
     List<CommittedMessage> messagesFor(QueueProxy queue) {
-        return Collections.unmodifiableList(batches.get(queue));
+        return Collections.unmodifiableList(batchOf(queue));
+    }
+
+    private List<PendingPublish> batchOf(QueueProxy queue) {
+        return requireNonNull(batches.get(queue));
     }
 
     @Override
@@ -104,7 +111,7 @@ final class CommitRequest extends NetAdmissionRequest implements PublishDeferrer
     @Override
     protected long bytes(int target) {
         long bytes = 0;
-        for (PendingPublish publish : batches.get(targets()[target])) {
+        for (PendingPublish publish : batchOf(targets()[target])) {
             bytes += publish.sizeBytes();
         }
         return bytes;
@@ -112,7 +119,7 @@ final class CommitRequest extends NetAdmissionRequest implements PublishDeferrer
 
     @Override
     protected long messages(int target) {
-        return batches.get(targets()[target]).size();
+        return batchOf(targets()[target]).size();
     }
 
     @Override
@@ -131,7 +138,7 @@ final class CommitRequest extends NetAdmissionRequest implements PublishDeferrer
     }
 
     @Override
-    protected Producer producer() {
+    protected @Nullable Producer producer() {
         return null;
     }
 
@@ -170,14 +177,14 @@ final class CommitRequest extends NetAdmissionRequest implements PublishDeferrer
     }
 
     @Override
-    public List<Message> messagesBlockedBy(CapacityAccount full) {
+    public @Nullable List<Message> messagesBlockedBy(CapacityAccount full) {
         List<PendingPublish> blocked = all.stream()
                 .filter(each -> PublishDeferrer.accounts(each.route, each.exchange).anyMatch(full::equals))
                 .toList();
         // A record names its queues.
         return blocked.stream().anyMatch(PendingPublish::hasRecord)
                 ? null
-                : blocked.stream().map(PendingPublish::message).toList();
+                : blocked.stream().map(PendingPublish::residentMessage).toList();
     }
 
     @Override
@@ -198,10 +205,10 @@ final class CommitRequest extends NetAdmissionRequest implements PublishDeferrer
     @Override
     protected void onDropped(int target, CapacityAccount full) {
         QueueProxy queue = targets()[target];
-        for (PendingPublish publish : batches.remove(queue)) {
+        for (PendingPublish publish : requireNonNull(batches.remove(queue))) {
             here.counters.increment(Counter.DROPPED_BY_POLICY);
             full.recordDropped();
-            publish.removeTarget(queue, here.journal());
+            publish.removeTarget(queue, here);
         }
         all.removeIf(publish -> publish.route.size() == 0);
         recountExchanges();
@@ -213,7 +220,7 @@ final class CommitRequest extends NetAdmissionRequest implements PublishDeferrer
             if (publish.exchange == exchange) {
                 here.counters.increment(Counter.DROPPED_BY_POLICY);
                 exchange.recordDropped();
-                publish.discard(here.journal());
+                publish.discard(here);
             }
         }
         all.removeIf(publish -> publish.exchange == exchange);
@@ -246,7 +253,7 @@ final class CommitRequest extends NetAdmissionRequest implements PublishDeferrer
         List<QueueProxy> reserved = new ArrayList<>();
         Completion reservations = new Completion(here.loop) {
             @Override
-            protected void complete(BrokerError rejection) {
+            protected void complete(@Nullable BrokerError rejection) {
                 if (rejection != null) {
                     for (QueueProxy proxy : reserved) {
                         proxy.run(here.loop, () -> proxy.queue().withdraw(messagesFor(proxy)));

@@ -19,6 +19,7 @@ import io.sluicemq.broker.transaction.LocalTransaction.PendingSettlement;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
 
 /**
  * An admitted commit. Message bodies are journaled first, over several iterations if necessary. One commit record
@@ -32,10 +33,10 @@ final class CommitTask implements Runnable {
     private final LocalTransaction.Owner session;
     private final LoopContext here;
     /** Null unless an XA branch takes over before the commit record. */
-    private final Consumer<AdmittedTransaction> onAdmitted;
+    private final @Nullable Consumer<AdmittedTransaction> onAdmitted;
     private final List<PendingPublish> all;
     private final List<PendingSettlement> acks;
-    private final Callback<Void> callback;
+    private final Callback<@Nullable Void> callback;
     private final Completion done;
     private final TransactionIds ids;
     private int next;
@@ -52,8 +53,8 @@ final class CommitTask implements Runnable {
         this.callback = request.callback;
         this.done = new Completion(here.loop) {
             @Override
-            protected void complete(BrokerError rejection) {
-                request.all.forEach(publish -> publish.onEnqueued(here.journal()));
+            protected void complete(@Nullable BrokerError rejection) {
+                request.all.forEach(publish -> publish.onEnqueued(here));
                 ids.release(true);
                 request.buffer.releaseReplies(true);
                 callback.onSuccess(null);

@@ -16,6 +16,7 @@ import io.sluicemq.broker.eventloop.RoutingResult;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Publishes and acknowledgements that commit atomically. A commit first reserves capacity in every account and every
@@ -69,7 +70,7 @@ public final class LocalTransaction implements Transaction {
     private final TransactionIdleTimer idleTimer;
     private TransactionBuffer uncommitted;
     /** Set if an XA branch takes over the admitted commit. */
-    Consumer<AdmittedTransaction> onAdmitted;
+    @Nullable Consumer<AdmittedTransaction> onAdmitted;
 
     private List<PendingSettlement> settlements = new ArrayList<>();
 
@@ -144,7 +145,7 @@ public final class LocalTransaction implements Transaction {
     }
 
     @Override
-    public void commit(Callback<Void> callback) {
+    public void commit(Callback<@Nullable Void> callback) {
         List<PendingSettlement> acks = settlements;
         TransactionBuffer buffer = reset();
         if (buffer.failure() != null) {

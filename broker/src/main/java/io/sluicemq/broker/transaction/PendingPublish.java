@@ -1,5 +1,7 @@
 package io.sluicemq.broker.transaction;
 
+import static java.util.Objects.requireNonNull;
+
 import io.sluicemq.api.admin.Counter;
 import io.sluicemq.api.message.DuplicateId;
 import io.sluicemq.api.message.Message;
@@ -16,6 +18,7 @@ import io.sluicemq.broker.queue.Queue;
 import io.sluicemq.broker.queue.entry.CommittedMessage;
 import io.sluicemq.broker.queue.index.PagedIndex;
 import java.util.Arrays;
+import org.jspecify.annotations.Nullable;
 
 /**
  * An uncommitted message and its journal records: a body record for the queues in which it survives a restart and, once
@@ -24,22 +27,22 @@ import java.util.Arrays;
 final class PendingPublish implements CommittedMessage {
 
     /** The exchange's account, or null. */
-    CapacityAccount exchange;
+    @Nullable CapacityAccount exchange;
     RoutingResult route;
     private final Metadata metadata;
     final boolean durable;
     /** The application's duplicate ID, or null. A client library never resends a committed transaction. */
-    final DuplicateId duplicateId;
+    final @Nullable DuplicateId duplicateId;
 
-    private Message message;
-    private MessageCapacityCharge charge;
+    private @Nullable Message message;
+    private @Nullable MessageCapacityCharge charge;
     private long bodyPosition = BrokerJournal.NONE;
     private int bodyRecordBytes;
     private int bodyShare;
     private long pagedLocation = PagedIndex.IN_MEMORY;
     private int pagedShare;
 
-    PendingPublish(Message message, RoutingResult route, CapacityAccount exchange) {
+    PendingPublish(Message message, RoutingResult route, @Nullable CapacityAccount exchange) {
         this.duplicateId = message.duplicateId() instanceof DuplicateId id && !id.isSequence() ? id : null;
         this.message = message.duplicateId(null);
         this.metadata = Metadata.of(message);
@@ -49,8 +52,13 @@ final class PendingPublish implements CommittedMessage {
     }
 
     @Override
-    public Message message() {
+    public @Nullable Message message() {
         return message;
+    }
+
+    /** Returns the message of a publish that is not paged out. */
+    Message residentMessage() {
+        return requireNonNull(message);
     }
 
     @Override
@@ -59,7 +67,7 @@ final class PendingPublish implements CommittedMessage {
     }
 
     @Override
-    public MessageCapacityCharge charge() {
+    public @Nullable MessageCapacityCharge charge() {
         return charge;
     }
 
@@ -91,7 +99,7 @@ final class PendingPublish implements CommittedMessage {
 
     /** Follows the deferred messages of its address, if there are any. */
     void divert(AdmissionController admission) {
-        if (!hasRecord() && admission.divert(message, route, exchange) instanceof RoutingResult deferred) {
+        if (!hasRecord() && admission.divert(residentMessage(), route, exchange) instanceof RoutingResult deferred) {
             route = deferred;
             exchange = null;
         }
@@ -108,7 +116,7 @@ final class PendingPublish implements CommittedMessage {
     /** Writes the body record if it is needed and missing; returns false if the journal is full. */
     boolean appendBody(BrokerJournal journal) {
         if (isJournaled() && bodyPosition == BrokerJournal.NONE) {
-            bodyPosition = journal.appendBody(message, route.journaledIds());
+            bodyPosition = journal.appendBody(residentMessage(), route.journaledIds());
             if (bodyPosition == BrokerJournal.NONE) {
                 return false;
             }
@@ -126,7 +134,7 @@ final class PendingPublish implements CommittedMessage {
         long[] others = Arrays.stream(route.targets()).map(QueueProxy::queue)
                 .filter(queue -> !durable || !queue.isJournaled()).mapToLong(Queue::id).toArray();
         if (others.length > 0) {
-            long position = journal.pageOut(message, others);
+            long position = journal.pageOut(residentMessage(), others);
             if (position == BrokerJournal.NONE) {
                 return false;
             }
@@ -156,33 +164,33 @@ final class PendingPublish implements CommittedMessage {
     }
 
     /** Call once the queues have the message. Until then, compaction could not move its records. */
-    void onEnqueued(BrokerJournal journal) {
+    void onEnqueued(LoopContext here) {
         if (message == null && bodyPosition != BrokerJournal.NONE) {
-            journal.onMovable(bodyPosition);
+            here.requireJournal().onMovable(bodyPosition);
         }
         if (pagedLocation != PagedIndex.IN_MEMORY) {
-            journal.onMovable(PagedIndex.position(pagedLocation));
+            here.requireJournal().onMovable(PagedIndex.position(pagedLocation));
         }
     }
 
-    void removeTarget(QueueProxy target, BrokerJournal journal) {
-        releaseShare(target, journal);
+    void removeTarget(QueueProxy target, LoopContext here) {
+        releaseShare(target, here);
         route = RoutingResult
                 .of(Arrays.stream(route.targets()).filter(each -> each != target).toArray(QueueProxy[]::new));
     }
 
     /** Removes all targets and releases the records. */
-    void discard(BrokerJournal journal) {
+    void discard(LoopContext here) {
         for (QueueProxy target : route.targets()) {
-            releaseShare(target, journal);
+            releaseShare(target, here);
         }
         route = RoutingResult.EMPTY;
     }
 
-    private void releaseShare(QueueProxy target, BrokerJournal journal) {
+    private void releaseShare(QueueProxy target, LoopContext here) {
         boolean journaled = target.queue().isJournaled();
         if (location(journaled) >= 0) {
-            journal.releasePaged(PagedIndex.position(location(journaled)), share(journaled));
+            here.requireJournal().releasePaged(PagedIndex.position(location(journaled)), share(journaled));
         }
     }
 }

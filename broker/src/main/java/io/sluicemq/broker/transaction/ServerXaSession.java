@@ -17,6 +17,7 @@ import java.util.Map;
 import java.util.function.BiConsumer;
 import java.util.function.Consumer;
 import java.util.function.Predicate;
+import org.jspecify.annotations.Nullable;
 
 /** Buffers a session's work on its own loop, and forwards its requests to the resource manager's loop. */
 @LoopOwned
@@ -34,7 +35,7 @@ public final class ServerXaSession implements XaSession {
     /** The branches that this session is preparing, which may wait for capacity. */
     private final List<XaId> preparing = new ArrayList<>(0);
 
-    private XaId current;
+    private @Nullable XaId current;
     private boolean closed;
 
     public ServerXaSession(XaBranchRegistry registry, LocalTransaction.Owner owner, LoopContext here, String user,
@@ -75,7 +76,7 @@ public final class ServerXaSession implements XaSession {
     @Override
     public void end(XaId xid, EndMode mode, Consumer<XaResult> callback) {
         XaParticipant participant = participants.get(xid);
-        if (isAssociated(xid)) {
+        if (participant != null && participant.associations > 0) {
             participant.restartIdleTimeout();
             dissociate(participant);
         }
@@ -98,18 +99,18 @@ public final class ServerXaSession implements XaSession {
     }
 
     @Override
-    public XaId current() {
+    public @Nullable XaId current() {
         return current;
     }
 
-    private boolean isAssociated(XaId xid) {
+    private boolean isAssociated(@Nullable XaId xid) {
         return participants.get(xid) instanceof XaParticipant participant && participant.associations > 0;
     }
 
     @Override
     public PublishResult publish(XaId xid, Message message) {
-        if (acceptsWork(xid)) {
-            return participants.get(xid).publish(message);
+        if (openParticipant(xid) instanceof XaParticipant participant) {
+            return participant.publish(message);
         }
         // The result must still report routing errors.
         LocalTransaction discarded = new LocalTransaction(owner, here, _ -> {});
@@ -126,19 +127,21 @@ public final class ServerXaSession implements XaSession {
                 copy.forEach(delivery -> delivery.settle(Delivery.Outcome.REQUEUED));
             }
         };
-        if (!acceptsWork(xid)) {
+        if (!(openParticipant(xid) instanceof XaParticipant participant)) {
             undo.run();
         } else if (!copy.isEmpty()) {
-            participants.get(xid).acknowledge(copy, undo);
+            participant.acknowledge(copy, undo);
         }
     }
 
-    private boolean acceptsWork(XaId xid) {
-        boolean accepts = isAssociated(xid) && participants.get(xid).isOpen();
-        if (!accepts) {
-            fail(xid, "it received work outside start and end");
+    /** Returns null, and fails the branch, unless it accepts work from this session. */
+    private @Nullable XaParticipant openParticipant(XaId xid) {
+        XaParticipant participant = participants.get(xid);
+        if (participant != null && participant.associations > 0 && participant.isOpen()) {
+            return participant;
         }
-        return accepts;
+        fail(xid, "it received work outside start and end");
+        return null;
     }
 
     @Override
@@ -185,7 +188,7 @@ public final class ServerXaSession implements XaSession {
     @Override
     public void rollback(XaId xid, Consumer<XaResult> callback) {
         XaParticipant participant = participants.get(xid);
-        while (isAssociated(xid)) {
+        while (participant != null && participant.associations > 0) {
             dissociate(participant);
         }
         fail(xid, "the client requested it"); // ends a prepare that waits for capacity

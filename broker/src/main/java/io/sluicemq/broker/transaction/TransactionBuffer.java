@@ -9,6 +9,7 @@ import io.sluicemq.broker.memory.MemoryBudget;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The uncommitted messages of one transaction. They are paged out to the journal as the transaction grows. A transaction
@@ -37,7 +38,7 @@ final class TransactionBuffer {
     private final List<Runnable> retained = new ArrayList<>(0);
     private final List<Message> replies = new ArrayList<>(0);
     /** Fails the commit while it waits for the journal; otherwise null. */
-    private Consumer<BrokerError> abortCommit;
+    private @Nullable Consumer<BrokerError> abortCommit;
     private long queueEntries;
     private long sizeBytes;
     private int largestBytes;
@@ -50,7 +51,7 @@ final class TransactionBuffer {
     private long pageableBytes;
     private boolean awaitingJournal;
     private boolean sealed;
-    private BrokerError failure;
+    private @Nullable BrokerError failure;
 
     TransactionBuffer(LocalTransaction.Owner session, LoopContext here) {
         this.session = session;
@@ -136,8 +137,8 @@ final class TransactionBuffer {
         while (nextToPage < publishes.size() && canPage()) {
             PendingPublish publish = publishes.get(nextToPage);
             int bytes = publish.sizeBytes();
-            boolean fits = here.journal().fits(publish.message(), publish.route.size());
-            if (fits && !publish.pageOut(here.journal())) {
+            boolean fits = here.requireJournal().fits(publish.residentMessage(), publish.route.size());
+            if (fits && !publish.pageOut(here.requireJournal())) {
                 return false;
             }
             nextToPage++;
@@ -179,7 +180,7 @@ final class TransactionBuffer {
         }
     }
 
-    void onAbort(Consumer<BrokerError> failCommit) {
+    void onAbort(@Nullable Consumer<BrokerError> failCommit) {
         abortCommit = failCommit;
     }
 
@@ -202,7 +203,7 @@ final class TransactionBuffer {
     }
 
     /** Returns the limit that the transaction exceeded, or null. */
-    BrokerError failure() {
+    @Nullable BrokerError failure() {
         return failure;
     }
 
@@ -214,7 +215,7 @@ final class TransactionBuffer {
 
     /** Releases the messages' memory and records. */
     void discard() {
-        seal().forEach(publish -> publish.discard(here.journal()));
+        seal().forEach(publish -> publish.discard(here));
         replies.clear();
         releaseMemory();
     }

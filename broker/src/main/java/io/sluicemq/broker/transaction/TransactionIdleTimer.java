@@ -3,6 +3,7 @@ package io.sluicemq.broker.transaction;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
 import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
 
 /** Detects an abandoned transaction. Runs from the transaction's first work until its commit or rollback begins. */
 @LoopOwned
@@ -13,7 +14,7 @@ final class TransactionIdleTimer {
     private final Runnable onTimeout;
     private final long timeoutNanos;
 
-    private Loop.Timer timer;
+    private Loop.@Nullable Timer timer;
     private long activeNanos;
 
     TransactionIdleTimer(LocalTransaction.Owner session, Loop loop, Runnable onTimeout) {

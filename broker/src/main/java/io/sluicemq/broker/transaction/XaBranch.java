@@ -1,5 +1,7 @@
 package io.sluicemq.broker.transaction;
 
+import static java.util.Objects.requireNonNull;
+
 import io.sluicemq.api.Completion;
 import io.sluicemq.api.admin.Counter;
 import io.sluicemq.api.admin.XaBranchView;
@@ -22,6 +24,7 @@ import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The state machine of one branch (X/Open XA, chapter 6). Owned by the resource manager's loop. Requests wait while a
@@ -49,9 +52,9 @@ final class XaBranch {
     private final Set<Queue> queues = new LinkedHashSet<>();
     private final ArrayDeque<Runnable> waiting = new ArrayDeque<>(0);
     /** The state in the journal; null before the branch is prepared. */
-    private State state;
+    private @Nullable State state;
     /** Why the branch was rolled back before it was prepared, or null. */
-    private XaResult failure;
+    private @Nullable XaResult failure;
 
     private int suspended;
     private boolean busy;
@@ -59,7 +62,7 @@ final class XaBranch {
     private long acknowledgements;
     private long chargedBytes;
     private long timeoutMillis;
-    private Loop.Timer timer;
+    private Loop.@Nullable Timer timer;
 
     XaBranch(XaBranchRegistry registry, long number, XaId xid, String user, long startedMillis) {
         this.registry = registry;
@@ -100,11 +103,11 @@ final class XaBranch {
         return XaResult.OK;
     }
 
-    boolean includes(XaParticipant participant) {
+    boolean includes(@Nullable XaParticipant participant) {
         return participants.containsKey(participant);
     }
 
-    XaResult end(XaParticipant participant, XaSession.EndMode mode) {
+    XaResult end(@Nullable XaParticipant participant, XaSession.EndMode mode) {
         if (failure != null) {
             return failure;
         }
@@ -128,7 +131,7 @@ final class XaBranch {
     }
 
     void onSessionClosed(XaParticipant participant) {
-        if (failure == null && (suspended > 0 || participants.get(participant) > 0)) {
+        if (failure == null && (suspended > 0 || requireNonNull(participants.get(participant)) > 0)) {
             if (participants.size() == 1) {
                 // A client that reconnects may replay the whole branch under the same XID.
                 registry.remove(this);
@@ -366,7 +369,7 @@ final class XaBranch {
     private void write(State next) {
         setState(next);
         if (home.journal() != null) {
-            home.journal().append(toRecord());
+            home.journal().append(requireNonNull(toRecord()));
         }
     }
 
@@ -376,7 +379,7 @@ final class XaBranch {
     }
 
     /** Returns null before the branch is prepared. */
-    XaRecord.Branch toRecord() {
+    XaRecord.@Nullable Branch toRecord() {
         return state == null ? null : new XaRecord.Branch(number, state, startedMillis, registry.host, xid, user);
     }
 

@@ -29,6 +29,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.function.BiConsumer;
 import java.util.function.Consumer;
 import java.util.function.LongSupplier;
+import org.jspecify.annotations.Nullable;
 
 /** The XA branches of one virtual host. Owned by the host's home loop; methods that return a future are thread-safe. */
 @LoopOwned
@@ -94,12 +95,12 @@ public final class XaBranchRegistry {
     }
 
     /** Returns the branch if it belongs to the user, otherwise null. */
-    XaBranch find(XaId xid, String user) {
+    @Nullable XaBranch find(XaId xid, String user) {
         return branches.get(xid) instanceof XaBranch branch && branch.user.equals(user) ? branch : null;
     }
 
     /** Runs a request once its branch is between transitions. {@code user} is null for an operator. */
-    void request(XaId xid, String user, Consumer<XaResult> reply, BiConsumer<XaBranch, Consumer<XaResult>> action) {
+    void request(XaId xid, @Nullable String user, Consumer<XaResult> reply, BiConsumer<XaBranch, Consumer<XaResult>> action) {
         XaBranch branch = branches.get(xid);
         if (branch == null) {
             reply.accept(unknown(xid));
@@ -156,7 +157,7 @@ public final class XaBranchRegistry {
     static Completion completion(Loop loop, Runnable done) {
         return new Completion(loop) {
             @Override
-            protected void complete(BrokerError error) {
+            protected void complete(@Nullable BrokerError error) {
                 done.run();
             }
         };

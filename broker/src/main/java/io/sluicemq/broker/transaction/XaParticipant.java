@@ -1,5 +1,7 @@
 package io.sluicemq.broker.transaction;
 
+import static java.util.Objects.requireNonNull;
+
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.consumer.Delivery;
 import io.sluicemq.api.message.Message;
@@ -16,6 +18,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
 
 /** One session's work in one branch. Owned by the session's loop, and may outlive the session. */
 @LoopOwned
@@ -35,7 +38,7 @@ final class XaParticipant {
     private final LocalTransaction transaction;
     private final List<Delivery> deliveries = new ArrayList<>(0);
     private final List<Runnable> undoAcknowledgements = new ArrayList<>(0);
-    private AdmittedTransaction admitted;
+    private @Nullable AdmittedTransaction admitted;
     private boolean open = true;
     private boolean completed;
 
@@ -104,9 +107,10 @@ final class XaParticipant {
             }
         }
         long sends = batches.values().stream().mapToLong(batch -> batch.messages().size()).sum();
-        Consumer<Queue> hold = queue -> queue.prepared().hold(
-                branch, batches.get(queue).messages(), batches.get(queue).reserved(),
-                entries.getOrDefault(queue, List.of()));
+        Consumer<Queue> hold = queue -> {
+            AdmittedTransaction.Batch batch = requireNonNull(batches.get(queue));
+            queue.prepared().hold(branch, batch.messages(), batch.reserved(), entries.getOrDefault(queue, List.of()));
+        };
         session.registry.onQueues(loop, batches.keySet(), hold, () -> {
             result.onHeld();
             held.accept(new Holdings(batches.keySet(), sends, deliveries.size(), result.memoryBytes()));

@@ -13,6 +13,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.function.Function;
+import org.jspecify.annotations.Nullable;
 
 /** Creates routing table entries from binding requests, and compiles their {@link BindingFilter}. */
 final class BindingFactory {
@@ -36,8 +37,8 @@ final class BindingFactory {
      * @param session the declaring connection; null during recovery
      * @throws IllegalArgumentException if the filter is invalid
      */
-    static Binding compile(BindingSpec spec, Function<String, MessageFilter> selectors, QueueOwner session) {
-        Map<String, Object> arguments = spec.arguments();
+    static Binding compile(BindingSpec spec, Function<String, @Nullable MessageFilter> selectors, @Nullable QueueOwner session) {
+        Map<String, @Nullable Object> arguments = spec.arguments();
         if (arguments.get(BindingFilter.SELECTOR) instanceof Object value && !(value instanceof CharSequence)) {
             throw new IllegalArgumentException("expected a string, got '" + value + "'");
         }
@@ -58,7 +59,7 @@ final class BindingFactory {
     }
 
     /** Earlier versions stored selectors without parsing them. An invalid one keeps matching every message. */
-    static Binding restore(TopologyRecord.Bound stored, Function<String, MessageFilter> selectors) {
+    static Binding restore(TopologyRecord.Bound stored, Function<String, @Nullable MessageFilter> selectors) {
         BindingSpec spec = new BindingSpec(
                 stored.source(), stored.destination(), stored.toExchange(), stored.routingKey(), stored.arguments());
         try {
@@ -74,7 +75,7 @@ final class BindingFactory {
                 || !spec.arguments().containsKey(BindingFilter.SELECTOR)) {
             return spec;
         }
-        Map<String, Object> arguments = new LinkedHashMap<>(spec.arguments());
+        Map<String, @Nullable Object> arguments = new LinkedHashMap<>(spec.arguments());
         arguments.put(BindingFilter.NO_LOCAL, true);
         return new BindingSpec(spec.source(), spec.destination(), false, spec.routingKey(), arguments);
     }

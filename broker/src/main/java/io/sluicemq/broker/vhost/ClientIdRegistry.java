@@ -1,5 +1,7 @@
 package io.sluicemq.broker.vhost;
 
+import static java.util.Objects.requireNonNull;
+
 import io.sluicemq.base.LoopOwned;
 import java.util.HashMap;
 import java.util.Map;
@@ -24,7 +26,7 @@ final class ClientIdRegistry {
     }
 
     void release(String clientId) {
-        int left = holders.get(clientId) - 1;
+        int left = requireNonNull(holders.get(clientId)) - 1;
         if (left <= 0) {
             holders.remove(clientId);
         } else {

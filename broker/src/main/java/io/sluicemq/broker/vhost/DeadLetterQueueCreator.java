@@ -13,6 +13,7 @@ import io.sluicemq.broker.eventloop.CrossLoopCallback;
 import io.sluicemq.broker.queue.options.QueueOptions;
 import java.util.Map;
 import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -20,7 +21,7 @@ import org.slf4j.LoggerFactory;
 @LoopOwned
 final class DeadLetterQueueCreator {
 
-    private static final Map<String, Object> ARGUMENTS = Map.of("x-max-priority", 9, QueueSpec.AUTO_CREATED, true);
+    private static final Map<String, @Nullable Object> ARGUMENTS = Map.of("x-max-priority", 9, QueueSpec.AUTO_CREATED, true);
     private static final Logger LOG = LoggerFactory.getLogger(DeadLetterQueueCreator.class);
 
     private final LogRateLimiter failures = new LogRateLimiter(TimeUnit.MINUTES.toNanos(1));
@@ -36,7 +37,7 @@ final class DeadLetterQueueCreator {
         create(settings.expiryAddress());
     }
 
-    void create(String name) {
+    void create(@Nullable String name) {
         if (name == null || host.isDeleted() || host.table().queue(name) != null) {
             return;
         }

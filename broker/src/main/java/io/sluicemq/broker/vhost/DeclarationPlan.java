@@ -77,14 +77,14 @@ public final class DeclarationPlan {
         return rejections;
     }
 
-    private void reject(Object spec, BrokerError error, Runnable remember) {
+    private void reject(Object spec, @Nullable BrokerError error, Runnable remember) {
         if (error != null) {
             rejections.add(new Rejection(spec, error));
             remember.run();
         }
     }
 
-    private BrokerError plan(ExchangeSpec spec) {
+    private @Nullable BrokerError plan(ExchangeSpec spec) {
         BrokerError error = TopologyErrors.check(spec, hostName);
         error = error != null ? error : ArgumentValidator.EXCHANGE.check(spec.name(), hostName, spec.arguments());
         if (error != null) {
@@ -98,7 +98,7 @@ public final class DeclarationPlan {
                 (owner, done) -> host.topology().declareExchange(owner, spec, crossLoop(done)));
     }
 
-    private BrokerError plan(QueueSpec declared) {
+    private @Nullable BrokerError plan(QueueSpec declared) {
         String name = declared.name();
         addExistingQueue(name);
         QueueSpec current = planned.queue(name);
@@ -125,7 +125,7 @@ public final class DeclarationPlan {
                 (owner, done) -> host.topology().declareQueue(owner, spec, options, null, crossLoop(done)));
     }
 
-    private BrokerError plan(BindingSpec spec) {
+    private @Nullable BrokerError plan(BindingSpec spec) {
         String destination = spec.destination();
         Kind kind = spec.toExchange() ? Kind.EXCHANGE : Kind.QUEUE;
         if (rejectedExchanges.contains(spec.source())
@@ -143,7 +143,8 @@ public final class DeclarationPlan {
         try {
             binding = BindingFactory.compile(spec, filters, null);
         } catch (IllegalArgumentException e) {
-            return new BrokerError.InvalidArgument(kind, destination, hostName, BindingFilter.SELECTOR, e.getMessage());
+            return new BrokerError.InvalidArgument(kind, destination, hostName, BindingFilter.SELECTOR,
+                    String.valueOf(e.getMessage()));
         }
         if (existing.bind(binding) instanceof RoutingTableUpdateResult.Unchanged<QueueProxy>) {
             return null;
@@ -155,7 +156,7 @@ public final class DeclarationPlan {
                 (owner, done) -> host.topology().bind(owner, spec, crossLoop(done)));
     }
 
-    private BrokerError plan(Object spec, RoutingTableUpdateResult<QueueSpec> outcome, Kind kind, String name,
+    private @Nullable BrokerError plan(Object spec, RoutingTableUpdateResult<QueueSpec> outcome, Kind kind, String name,
             BiConsumer<QueueOwner, Callback<Object>> action) {
         if (adopt(outcome)) {
             changes.add(new PlannedChange(spec, action));
@@ -189,7 +190,7 @@ public final class DeclarationPlan {
         return new BrokerError.NotAllowed(kind, name, hostName, "the name is reserved");
     }
 
-    private <T> CrossLoopCallback<T> crossLoop(Callback<Object> done) {
+    private <T extends @Nullable Object> CrossLoopCallback<T> crossLoop(Callback<Object> done) {
         return new CrossLoopCallback<>(host.home().loop, Callback.of(done::onSuccess, done::onFailure));
     }
 

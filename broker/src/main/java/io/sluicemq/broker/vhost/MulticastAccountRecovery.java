@@ -13,6 +13,7 @@ import java.util.Arrays;
 import java.util.Collection;
 import java.util.List;
 import org.agrona.collections.Long2ObjectHashMap;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -28,7 +29,7 @@ public final class MulticastAccountRecovery {
     private static final class PendingCharge {
         private final CapacityAccount account;
         private final int queues;
-        private ExchangeUsageCharge charge;
+        private @Nullable ExchangeUsageCharge charge;
 
         PendingCharge(CapacityAccount account, int queues) {
             this.account = account;

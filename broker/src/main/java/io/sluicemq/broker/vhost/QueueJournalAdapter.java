@@ -1,5 +1,7 @@
 package io.sluicemq.broker.vhost;
 
+import static java.util.Objects.requireNonNull;
+
 import io.sluicemq.api.Completion;
 import io.sluicemq.api.admin.Counter;
 import io.sluicemq.api.message.Message;
@@ -21,6 +23,7 @@ import io.sluicemq.store.JournalReadCallback;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -42,8 +45,8 @@ final class QueueJournalAdapter implements QueueJournal {
     }
 
     @Override
-    public void recordRemoval(long position, int share, Completion completion) {
-        context.journal().removed(queue.id(), position, share, completion);
+    public void recordRemoval(long position, int share, @Nullable Completion completion) {
+        context.requireJournal().removed(queue.id(), position, share, completion);
         if (hasTombstone() && !queue.persistence().hasJournaledDeadLetters()) {
             shard.deleteFromJournal(queue);
         }
@@ -54,8 +57,8 @@ final class QueueJournalAdapter implements QueueJournal {
     }
 
     @Override
-    public void releaseRecord(long position, int share, Completion completion) {
-        context.journal().releaseWhenDurable(position, share, completion);
+    public void releaseRecord(long position, int share, @Nullable Completion completion) {
+        context.requireJournal().releaseWhenDurable(position, share, completion);
     }
 
     @Override
@@ -66,27 +69,27 @@ final class QueueJournalAdapter implements QueueJournal {
 
     @Override
     public void recordDelivered() {
-        context.journal().beforeFlush(() -> {
+        context.requireJournal().beforeFlush(() -> {
             long upTo = queue.persistence().takeDeliveredUpTo();
             if (!queue.isRemoved()) {
-                context.journal().delivered(queue.id(), upTo);
+                context.requireJournal().delivered(queue.id(), upTo);
             }
         });
     }
 
     @Override
     public void recordTransfers(BridgeRecord.Transfers transfers) {
-        context.journal().append(transfers);
+        context.requireJournal().append(transfers);
     }
 
     @Override
     public void recordXa(XaRecord record) {
-        context.journal().append(record);
+        context.requireJournal().append(record);
     }
 
     @Override
     public boolean isReplicated() {
-        return queue.isJournaled() && context.journal().isReplicated();
+        return queue.isJournaled() && context.requireJournal().isReplicated();
     }
 
     @Override
@@ -96,25 +99,25 @@ final class QueueJournalAdapter implements QueueJournal {
 
     @Override
     public void recordFailedDelivery(long position, int count) {
-        context.journal().failed(queue.id(), position, count);
+        context.requireJournal().failed(queue.id(), position, count);
     }
 
     @Override
     public long writeTransient(Message message) {
         long position = message.holders() instanceof SharedMessageState shared
-                ? shared.pageOut(message, queue.id(), context.journal())
-                : context.journal().pageOut(message, queue.id());
+                ? shared.pageOut(message, queue.id(), context.requireJournal())
+                : context.requireJournal().pageOut(message, queue.id());
         return position >= 0 ? position : position == BrokerJournal.TOO_LARGE ? TOO_LARGE : JOURNAL_FULL;
     }
 
     @Override
     public int lastRecordBytes() {
-        return context.journal().lastShare();
+        return context.requireJournal().lastShare();
     }
 
     @Override
     public void releaseTransient(long position, int share) {
-        context.journal().releasePaged(position, share);
+        context.requireJournal().releasePaged(position, share);
     }
 
     @Override
@@ -154,8 +157,8 @@ final class QueueJournalAdapter implements QueueJournal {
     }
 
     private void startRead(long[] positions, int count, long bytes, boolean large, MessageReadCallback batch) {
-        context.journal().read(positions, count, new JournalReadCallback() {
-            private IOException decodeError;
+        context.requireJournal().read(positions, count, new JournalReadCallback() {
+            private @Nullable IOException decodeError;
             private int decoded;
 
             @Override
@@ -174,7 +177,7 @@ final class QueueJournalAdapter implements QueueJournal {
             }
 
             @Override
-            public void onComplete(int records, IOException failure) {
+            public void onComplete(int records, @Nullable IOException failure) {
                 context.memory.reads().release(bytes);
                 batch.onComplete(decoded, decodeError == null ? failure : decodeError);
                 if (large) {
@@ -203,7 +206,7 @@ final class QueueJournalAdapter implements QueueJournal {
             for (int left = BATCH_SIZE; left > 0 && !messages.isEmpty(); left--) {
                 long position = messages.firstPosition();
                 if (position < 0) {
-                    Message message = messages.firstMessage();
+                    Message message = requireNonNull(messages.firstMessage());
                     if (message.charge() != null) {
                         message.charge().onRemoved(context.loop);
                     }

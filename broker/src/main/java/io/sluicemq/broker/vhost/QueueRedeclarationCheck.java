@@ -13,6 +13,7 @@ import java.util.Objects;
 import java.util.Set;
 import java.util.TreeSet;
 import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Checks that a redeclaration would have the same effect as the declaration of an existing queue. An explicit default
@@ -30,7 +31,7 @@ public final class QueueRedeclarationCheck {
     private QueueRedeclarationCheck() {}
 
     /** Returns the first difference, or null if the queues are equivalent. */
-    public static BrokerError mismatch(QueueSpec current, QueueSpec received, String virtualHost) {
+    public static @Nullable BrokerError mismatch(QueueSpec current, QueueSpec received, String virtualHost) {
         if (isAutoCreated(received)) {
             return null;
         }
@@ -43,7 +44,7 @@ public final class QueueRedeclarationCheck {
         if (RoutingArguments.of(current.arguments()).equals(RoutingArguments.of(received.arguments()))) {
             return null;
         }
-        Map<String, Object> wanted = new HashMap<>(isAutoCreated(current) ? current.arguments() : Map.of());
+        Map<String, @Nullable Object> wanted = new HashMap<>(isAutoCreated(current) ? current.arguments() : Map.of());
         wanted.putAll(received.arguments());
         Set<String> names = new TreeSet<>(COMPARED_BY_VALUE);
         QueueOptions effect = effect(current, current.arguments());
@@ -63,7 +64,7 @@ public final class QueueRedeclarationCheck {
     }
 
     /** Finds an argument that changes the effect. Bisects, because a declaration can have thousands of arguments. */
-    private static String firstEffectiveDifference(QueueSpec current, QueueOptions effect, Map<String, Object> wanted) {
+    private static String firstEffectiveDifference(QueueSpec current, @Nullable QueueOptions effect, Map<String, @Nullable Object> wanted) {
         List<String> names = Stream.concat(current.arguments().keySet().stream(), wanted.keySet().stream())
                 .distinct()
                 .sorted()
@@ -72,7 +73,7 @@ public final class QueueRedeclarationCheck {
         int different = names.size();
         while (different - same > 1) {
             int middle = (same + different) / 2;
-            Map<String, Object> mixed = new HashMap<>(current.arguments());
+            Map<String, @Nullable Object> mixed = new HashMap<>(current.arguments());
             names.subList(0, middle).forEach(name -> mixed.compute(name, (_, _) -> wanted.get(name)));
             if (Objects.equals(effect, effect(current, mixed))) {
                 same = middle;
@@ -84,8 +85,8 @@ public final class QueueRedeclarationCheck {
     }
 
     /** Returns the options that the queue would have with these arguments, or null if they are invalid. */
-    private static QueueOptions effect(QueueSpec queue, Map<String, Object> arguments) {
-        Map<String, Object> parsed = new HashMap<>(arguments);
+    private static @Nullable QueueOptions effect(QueueSpec queue, Map<String, @Nullable Object> arguments) {
+        Map<String, @Nullable Object> parsed = new HashMap<>(arguments);
         parsed.keySet().removeAll(COMPARED_BY_VALUE);
         try {
             return QueueOptions.parse(
@@ -99,7 +100,7 @@ public final class QueueRedeclarationCheck {
         return Boolean.TRUE.equals(queue.arguments().get(QueueSpec.AUTO_CREATED));
     }
 
-    private static Map<String, Object> entry(String name, Object value) {
+    private static Map<String, @Nullable Object> entry(String name, @Nullable Object value) {
         return value == null ? Map.of() : Map.of(name, value);
     }
 
@@ -110,7 +111,7 @@ public final class QueueRedeclarationCheck {
     }
 
     /** Formats an argument value, adding its type unless the values visibly differ. */
-    static String describe(Object value, Object other) {
+    static String describe(@Nullable Object value, @Nullable Object other) {
         if (value != null && other != null && !value.toString().equals(other.toString())) {
             return "'" + value + "'";
         }

@@ -11,6 +11,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.UUID;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Routes messages for the temporary destinations of linked brokers. Each generated name ends with a hash of its node's
@@ -40,7 +41,7 @@ public final class ReplyRoutes {
     }
 
     /** Returns the route to the reply queue of the link that leads to a destination, or null. */
-    public RoutingResult find(String name) {
+    public @Nullable RoutingResult find(@Nullable String name) {
         Map<String, RoutingResult> known = routes.get();
         return known.isEmpty() || name == null || name.length() <= SUFFIX_LENGTH
                 ? null

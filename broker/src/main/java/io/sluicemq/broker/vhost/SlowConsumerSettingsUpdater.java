@@ -16,6 +16,7 @@ import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Resolves each queue's slow consumer settings from its name or topic bindings and sends changes to the queue. Owned by
@@ -26,7 +27,7 @@ import java.util.Set;
 @LoopOwned
 final class SlowConsumerSettingsUpdater {
 
-    private record AppliedSettings(SlowConsumerSettings rule, SubscriptionKind kind) {}
+    private record AppliedSettings(@Nullable SlowConsumerSettings rule, SubscriptionKind kind) {}
 
     private static final AppliedSettings NONE = new AppliedSettings(null, SubscriptionKind.NONE);
 
@@ -34,7 +35,7 @@ final class SlowConsumerSettingsUpdater {
     private final Map<QueueProxy, AppliedSettings> applied = new HashMap<>();
     private AddressSettings settings;
     /** Null while no address has slow consumer settings. */
-    private TopicBindingCounter topics;
+    private @Nullable TopicBindingCounter topics;
 
     /** @param table a routing table without queues */
     SlowConsumerSettingsUpdater(Loop home, AddressSettings settings, RoutingTable<QueueProxy> table) {
@@ -96,7 +97,7 @@ final class SlowConsumerSettingsUpdater {
     }
 
     private void refresh(QueueProxy proxy) {
-        AppliedSettings next = topics == null ? NONE : resolve(proxy.queue());
+        AppliedSettings next = topics == null ? NONE : resolve(proxy.queue(), topics);
         if (next.equals(applied.getOrDefault(proxy, NONE))) {
             return;
         }
@@ -108,7 +109,7 @@ final class SlowConsumerSettingsUpdater {
         proxy.run(home, () -> apply(proxy, next));
     }
 
-    private AppliedSettings resolve(Queue queue) {
+    private AppliedSettings resolve(Queue queue, TopicBindingCounter topics) {
         SlowConsumerSettings byName = settings.ruleOf(queue.spec()).slowConsumer();
         SlowConsumerSettings rule = byName != null ? byName : topics.rule(queue.name());
         return rule == null ? NONE : new AppliedSettings(rule, kind(queue, topics.has(queue.name())));

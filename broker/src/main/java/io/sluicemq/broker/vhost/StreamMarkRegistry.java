@@ -1,5 +1,7 @@
 package io.sluicemq.broker.vhost;
 
+import static java.util.Objects.requireNonNull;
+
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
@@ -12,6 +14,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.function.Predicate;
+import org.jspecify.annotations.Nullable;
 
 /** The high-water marks of a virtual host's inbound link streams. Owned by the host's home loop. */
 @LoopOwned
@@ -34,7 +37,7 @@ public final class StreamMarkRegistry {
         /** Raised by the receiver's loop directly after each append, so a checkpoint's barrier covers it. */
         final SnapshotRef<BridgeRecord.Mark> mark;
 
-        Receiver receiver;
+        @Nullable Receiver receiver;
 
         StreamState(BridgeRecord.Mark mark) {
             this.mark = new SnapshotRef<>(mark);
@@ -93,7 +96,7 @@ public final class StreamMarkRegistry {
             add(mark);
             append(mark);
         }
-        StreamState stream = streams.get(name);
+        StreamState stream = requireNonNull(streams.get(name));
         String owner = stream.mark.get().user();
         if (!owner.equals(user) && !revoked.test(owner)) {
             String reason = "the link's stream belongs to another user; log in as the previous user, or remove its"
@@ -134,7 +137,7 @@ public final class StreamMarkRegistry {
     }
 
     /** Removes a receiver that has no writes in flight. Has no effect if it was replaced. */
-    public void close(String name, Receiver receiver, boolean forget) {
+    public void close(String name, @Nullable Receiver receiver, boolean forget) {
         StreamState stream = streams.get(name);
         if (stream == null || stream.receiver != receiver) {
             return;
@@ -151,8 +154,8 @@ public final class StreamMarkRegistry {
 
     /** Removes a stream of a deleted virtual host, even if its receiver has not closed yet. */
     void forget(String name) {
-        if (streams.containsKey(name)) {
-            close(name, streams.get(name).receiver, true);
+        if (streams.get(name) instanceof StreamState stream) {
+            close(name, stream.receiver, true);
         }
     }
 

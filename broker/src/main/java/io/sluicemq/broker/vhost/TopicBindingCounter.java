@@ -10,6 +10,7 @@ import io.sluicemq.broker.settings.SlowConsumerTopicRules;
 import java.util.HashMap;
 import java.util.Map;
 import java.util.TreeMap;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Counts each queue's topic bindings by the first topic rule that covers them, so that a bind or unbind matches only
@@ -86,7 +87,7 @@ final class TopicBindingCounter {
     }
 
     /** The slow consumer settings for the queue's topics, or null. */
-    SlowConsumerSettings rule(String queue) {
+    @Nullable SlowConsumerSettings rule(String queue) {
         BindingCounts counts = queues.get(queue);
         return counts == null || counts.byRule.isEmpty()
                 ? null

@@ -5,6 +5,7 @@ import io.sluicemq.api.BrokerError.Kind;
 import io.sluicemq.api.topology.TopologyOperations.ExchangeSpec;
 import io.sluicemq.broker.routing.ExchangeType;
 import io.sluicemq.broker.routing.RoutingTableUpdateError;
+import org.jspecify.annotations.Nullable;
 
 /** The errors with which changes to exchanges and bindings are rejected. */
 final class TopologyErrors {
@@ -12,7 +13,7 @@ final class TopologyErrors {
     private TopologyErrors() {}
 
     /** Returns the error for an invalid type or alternate exchange, or null. */
-    static BrokerError check(ExchangeSpec spec, String host) {
+    static @Nullable BrokerError check(ExchangeSpec spec, String host) {
         if (ExchangeType.fromLabel(spec.type()) == null) {
             return new BrokerError.UnknownExchangeType(spec.name(), spec.type());
         }

@@ -35,6 +35,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The single writer of a virtual host's exchanges, queues and bindings, owned by the host's home loop. Each change
@@ -90,7 +91,7 @@ public final class TopologyWriter {
 
     // ---- exchanges and bindings
 
-    public void declareExchange(QueueOwner session, ExchangeSpec spec, CrossLoopCallback<Void> response) {
+    public void declareExchange(QueueOwner session, ExchangeSpec spec, CrossLoopCallback<@Nullable Void> response) {
         BrokerError invalid = TopologyErrors.check(spec, host.name());
         if (invalid != null) {
             response.failed(home.loop, invalid);
@@ -124,12 +125,12 @@ public final class TopologyWriter {
                 Objects.toString(spec.arguments().get(ALTERNATE), null), RoutingArguments.of(spec.arguments()));
     }
 
-    public void deleteExchange(String name, boolean ifUnused, CrossLoopCallback<Void> response) {
+    public void deleteExchange(String name, boolean ifUnused, CrossLoopCallback<@Nullable Void> response) {
         // publish() journals the deletion and everything it cascades to.
         apply(published.get().deleteExchange(name, ifUnused), null, true, Kind.EXCHANGE, name, response);
     }
 
-    public void bind(QueueOwner session, BindingSpec spec, CrossLoopCallback<Void> response) {
+    public void bind(QueueOwner session, BindingSpec spec, CrossLoopCallback<@Nullable Void> response) {
         QueueProxy queue = spec.toExchange() ? null : published.get().queue(spec.destination());
         if (queue != null && queue.queue().isLockedFor(session)) {
             response.failed(home.loop, new BrokerError.Locked(spec.destination(), host.name()));
@@ -142,7 +143,7 @@ public final class TopologyWriter {
             binding = BindingFactory.compile(effective, host.filters(), session);
         } catch (IllegalArgumentException e) {
             response.failed(home.loop, new BrokerError.InvalidArgument(
-                    kind, spec.destination(), host.name(), BindingFilter.SELECTOR, e.getMessage()));
+                    kind, spec.destination(), host.name(), BindingFilter.SELECTOR, String.valueOf(e.getMessage())));
             return;
         }
         RoutingTableUpdateResult<QueueProxy> outcome = published.get().bind(binding);
@@ -198,7 +199,7 @@ public final class TopologyWriter {
                 && !binding.arguments().asMap().containsKey(TRANSIENT_BINDING);
     }
 
-    public void unbind(QueueOwner session, BindingSpec spec, CrossLoopCallback<Void> response) {
+    public void unbind(QueueOwner session, BindingSpec spec, CrossLoopCallback<@Nullable Void> response) {
         QueueProxy queue = spec.toExchange() ? null : published.get().queue(spec.destination());
         if (queue != null && queue.queue().isLockedFor(session)) {
             response.failed(home.loop, new BrokerError.Locked(spec.destination(), host.name()));
@@ -217,8 +218,8 @@ public final class TopologyWriter {
 
     /** @param added the journal record for a durable addition, or null */
     private void apply(
-            RoutingTableUpdateResult<QueueProxy> outcome, TopologyRecord added, boolean removal, Kind kind, String name,
-            CrossLoopCallback<Void> response) {
+            RoutingTableUpdateResult<QueueProxy> outcome, @Nullable TopologyRecord added, boolean removal, Kind kind, String name,
+            CrossLoopCallback<@Nullable Void> response) {
         switch (outcome) {
             case RoutingTableUpdateResult.Applied<QueueProxy> applied ->
                 respond(publish(applied, added), response, null);
@@ -232,7 +233,7 @@ public final class TopologyWriter {
     }
 
     /** Responds once all changes so far are durable; a transient change does not wait for the journal. */
-    private <T> void respond(boolean durable, CrossLoopCallback<T> response, T result) {
+    private <T extends @Nullable Object> void respond(boolean durable, CrossLoopCallback<T> response, T result) {
         if (durable) {
             home.whenDurable(() -> response.done(home.loop, result));
         } else {
@@ -241,7 +242,7 @@ public final class TopologyWriter {
     }
 
     /** Journals the change and publishes the new table; returns whether the change is durable. */
-    private boolean publish(RoutingTableUpdateResult.Applied<QueueProxy> applied, TopologyRecord added) {
+    private boolean publish(RoutingTableUpdateResult.Applied<QueueProxy> applied, @Nullable TopologyRecord added) {
         boolean durable = added != null;
         home.counters.add(Counter.EXCHANGES, -applied.deletedExchanges().size());
         home.counters.add(Counter.BINDINGS, -applied.removedBindings().size());
@@ -281,7 +282,7 @@ public final class TopologyWriter {
     }
 
     private void append(TopologyRecord record) {
-        home.journal().append(record);
+        home.requireJournal().append(record);
     }
 
     // ---- queues
@@ -296,7 +297,7 @@ public final class TopologyWriter {
 
     /** @param bound a binding to create in the same change, or null */
     public void declareQueue(
-            QueueOwner session, QueueSpec spec, QueueOptions options, InitialBinding bound,
+            QueueOwner session, QueueSpec spec, QueueOptions options, @Nullable InitialBinding bound,
             CrossLoopCallback<QueueStatus> response) {
         if (bound != null && published.get().exchange(bound.exchange) == null) {
             response.failed(home.loop, host.noExchange(bound.exchange));
@@ -329,7 +330,7 @@ public final class TopologyWriter {
         if (bound != null) {
             bind(session, bound.binding(name), new CrossLoopCallback<>(home.loop, new Callback<>() {
                 @Override
-                public void onSuccess(Void result) {
+                public void onSuccess(@Nullable Void result) {
                     respondWithExisting(session, spec, options, bound, existing, response);
                 }
 
@@ -344,7 +345,7 @@ public final class TopologyWriter {
     }
 
     private void respondWithExisting(
-            QueueOwner session, QueueSpec spec, QueueOptions options, InitialBinding bound, QueueProxy existing,
+            QueueOwner session, QueueSpec spec, QueueOptions options, @Nullable InitialBinding bound, QueueProxy existing,
             CrossLoopCallback<QueueStatus> response) {
         Queue queue = existing.queue();
         existing.run(home.loop, () -> {
@@ -360,7 +361,7 @@ public final class TopologyWriter {
     }
 
     private void create(
-            QueueOwner session, QueueSpec spec, QueueOptions options, InitialBinding bound,
+            QueueOwner session, QueueSpec spec, QueueOptions options, @Nullable InitialBinding bound,
             CrossLoopCallback<QueueStatus> response) {
         if (!host.usage().queues().tryAcquire()) {
             long limit = host.usage().queues().limit();
@@ -403,12 +404,12 @@ public final class TopologyWriter {
         if (durable) {
             record = declared(queue, user.name());
             // Journal the queue before it becomes routable: recovery discards messages for unknown queues.
-            if (!home.journal().tryAppend(record)) {
+            if (!home.requireJournal().tryAppend(record)) {
                 budget.release(bytes);
                 host.usage().queues().release(1);
                 host.queuesByUser().release(user.name());
-                if (home.journal().state().isFinal()) {
-                    response.failed(home.loop, new BrokerError.Unavailable(home.journal().state().reason()));
+                if (home.requireJournal().state().isFinal()) {
+                    response.failed(home.loop, new BrokerError.Unavailable(home.requireJournal().state().reason()));
                     return;
                 }
                 host.postpone(() -> declareQueue(session, spec, options, bound, response));
@@ -452,7 +453,7 @@ public final class TopologyWriter {
         }
     }
 
-    private TopologyRecord declared(Queue queue, String by) {
+    private TopologyRecord declared(Queue queue, @Nullable String by) {
         QueueSpec spec = queue.spec();
         return new TopologyRecord.QueueDeclared(
                 host.name(), queue.id(), spec.name(), spec.durable(), spec.exclusive(), spec.autoDelete(),

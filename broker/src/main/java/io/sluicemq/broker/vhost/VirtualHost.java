@@ -42,6 +42,7 @@ import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
 import java.util.function.Function;
+import org.jspecify.annotations.Nullable;
 
 /**
  * A tenant with its own exchanges, queues and bindings. Any loop may read its published {@link RoutingTable};
@@ -73,7 +74,7 @@ public final class VirtualHost implements RoutingView {
     private boolean journalFull;
     private final ConcurrentCounter queueIds;
     private final SnapshotRef<Boolean> deleted = new SnapshotRef<>(false);
-    private final SnapshotRef<CapacityAccount> account;
+    private final SnapshotRef<@Nullable CapacityAccount> account;
 
     private final SnapshotRef<AddressSettings> settings;
     private final SlowConsumerSettingsUpdater slowConsumerSettings;
@@ -111,7 +112,7 @@ public final class VirtualHost implements RoutingView {
             shards[i] = new VirtualHostShard(this, contexts[i]);
         }
         AddressLimits ownLimits = config.virtualHostLimits().get(name);
-        this.account = new SnapshotRef<>(
+        this.account = new SnapshotRef<@Nullable CapacityAccount>(
                 ownLimits == null
                         ? null
                         : newAccount(CapacityAccount.Kind.VIRTUAL_HOST, name, null, home.loop, ownLimits));
@@ -182,14 +183,14 @@ public final class VirtualHost implements RoutingView {
     // ---- client IDs
 
     /** May fail with {@link BrokerError.IdentityInUse}. */
-    public void acquireClientId(Loop here, String clientId, boolean exclusive, CrossLoopCallback<Void> response) {
+    public void acquireClientId(Loop here, String clientId, boolean exclusive, CrossLoopCallback<@Nullable Void> response) {
         here.send(home.loop, () -> response.complete(
                 home.loop,
                 clientIds.acquire(clientId, exclusive) ? null : new BrokerError.IdentityInUse(clientId, name),
                 null));
     }
 
-    public void releaseClientId(Loop here, String clientId, CrossLoopCallback<Void> response) {
+    public void releaseClientId(Loop here, String clientId, CrossLoopCallback<@Nullable Void> response) {
         here.send(home.loop, () -> {
             clientIds.release(clientId);
             response.done(home.loop, null);
@@ -199,7 +200,7 @@ public final class VirtualHost implements RoutingView {
     // ---- accounts
 
     /** The parent of all queue accounts, or null if the host is unlimited. */
-    public CapacityAccount account() {
+    public @Nullable CapacityAccount account() {
         return account.get();
     }
 
@@ -218,7 +219,7 @@ public final class VirtualHost implements RoutingView {
         return newAccount(CapacityAccount.Kind.QUEUE, queue.name(), parent, loop, settings.get().limitsOf(queue));
     }
 
-    private CapacityAccount newAccount(CapacityAccount.Kind kind, String address, CapacityAccount parent, Loop loop,
+    private CapacityAccount newAccount(CapacityAccount.Kind kind, String address, @Nullable CapacityAccount parent, Loop loop,
             AddressLimits limits) {
         CapacityAccount created = new CapacityAccount(kind, address, name, parent, loop, limits);
         created.gate().onRecall(() -> {
@@ -283,7 +284,7 @@ public final class VirtualHost implements RoutingView {
     }
 
     @Override
-    public CapacityAccount multicastAccount(String exchange, String routingKey) {
+    public @Nullable CapacityAccount multicastAccount(String exchange, String routingKey) {
         CapacityAccount topic =
                 exchange.equals(AddressOperations.TOPIC_EXCHANGE) ? topicAccounts.accountOf(routingKey) : null;
         return topic != null ? topic : exchangeAccount(exchange);
@@ -297,7 +298,7 @@ public final class VirtualHost implements RoutingView {
     }
 
     /** Returns the exchange's account, or null if it is unlimited. */
-    public CapacityAccount exchangeAccount(String exchange) {
+    public @Nullable CapacityAccount exchangeAccount(String exchange) {
         HashMap<String, CapacityAccount> accounts = exchangeAccounts.get();
         CapacityAccount found = accounts.isEmpty() ? null : accounts.getOrElse(exchange, null);
         return found == null || !found.isLimited() ? null : found;
@@ -476,7 +477,7 @@ public final class VirtualHost implements RoutingView {
     }
 
     /** The selector parser, or null if selectors are unsupported. */
-    public Function<String, MessageFilter> filters() {
+    public Function<String, @Nullable MessageFilter> filters() {
         return config.filters();
     }
 
@@ -531,7 +532,7 @@ public final class VirtualHost implements RoutingView {
     }
 
     /** Responds through the topology's loop, so that the routing table reflects earlier removals by then. */
-    public <T> void respondAfterRemoval(Loop here, CrossLoopCallback<T> response, T result) {
+    public <T extends @Nullable Object> void respondAfterRemoval(Loop here, CrossLoopCallback<T> response, T result) {
         here.send(home.loop, () -> response.done(home.loop, result));
     }
 

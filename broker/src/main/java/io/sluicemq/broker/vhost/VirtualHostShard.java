@@ -88,8 +88,8 @@ public final class VirtualHostShard implements QueueHost {
         context.memory.holders().onRemoved(queue);
         context.periodicTasks.cancel(queue);
         if (queue.persistence().hasJournaledDeadLetters()) {
-            queue.persistence().recordDeadLetters(context.journal()::append);
-            context.journal().append(queue.persistence().tombstone());
+            queue.persistence().recordDeadLetters(context.requireJournal()::append);
+            context.requireJournal().append(queue.persistence().tombstone());
         } else {
             deleteFromJournal(queue);
         }
@@ -101,7 +101,7 @@ public final class VirtualHostShard implements QueueHost {
             context.queuesById.remove(queue.id());
         }
         if (queue.isJournaled()) {
-            context.journal().append(new TopologyRecord.QueueDeleted(queue.id()));
+            context.requireJournal().append(new TopologyRecord.QueueDeleted(queue.id()));
         }
     }
 

@@ -10,6 +10,7 @@ import io.sluicemq.broker.settings.AddressLimits;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The accounts in which a producer's credit is reserved: the queue, virtual host and exchange accounts that are limited
@@ -21,8 +22,8 @@ final class CreditAccountSet {
     private static final int[] NO_WEIGHTS = {};
 
     private final RoutingResult route;
-    private final CapacityAccount exchange;
-    private final CapacityAccount reservedExchange;
+    private final @Nullable CapacityAccount exchange;
+    private final @Nullable CapacityAccount reservedExchange;
     private final boolean[] reserved;
     private final QueueProxy[] reservedTargets;
     /** The distinct accounts; {@code weights} gives how many times a message is charged to each. */
@@ -30,12 +31,12 @@ final class CreditAccountSet {
 
     private final int[] weights;
     /** For each target, the limits of its account and its parent; then those of the exchange. */
-    private final AddressLimits[] limits;
+    private final @Nullable AddressLimits[] limits;
     /** Whether the plan includes every limited account on the route. */
     private final boolean complete;
 
     /** @param exchange the exchange's account, or null if it is unlimited */
-    CreditAccountSet(RoutingResult route, CapacityAccount exchange) {
+    CreditAccountSet(RoutingResult route, @Nullable CapacityAccount exchange) {
         QueueProxy[] targets = route.targets();
         this.route = route;
         this.exchange = exchange;
@@ -89,9 +90,9 @@ final class CreditAccountSet {
                 && AdmissionRequest.policy(account) == AddressFullPolicy.BLOCK;
     }
 
-    private static AddressLimits[] limits(RoutingResult route, CapacityAccount exchange) {
+    private static @Nullable AddressLimits[] limits(RoutingResult route, @Nullable CapacityAccount exchange) {
         QueueProxy[] targets = route.targets();
-        AddressLimits[] found = new AddressLimits[targets.length * 2 + 1];
+        @Nullable AddressLimits[] found = new @Nullable AddressLimits[targets.length * 2 + 1];
         for (int i = 0; i < targets.length; i++) {
             CapacityAccount account = targets[i].queue().account();
             found[2 * i] = account.limits();
@@ -110,7 +111,7 @@ final class CreditAccountSet {
     }
 
     /** Returns null if nothing is reserved in the exchange's account. */
-    CapacityAccount reservedExchange() {
+    @Nullable CapacityAccount reservedExchange() {
         return reservedExchange;
     }
 
@@ -144,7 +145,7 @@ final class CreditAccountSet {
     }
 
     /** Whether a message on that route needs capacity in exactly this plan's accounts. */
-    boolean covers(RoutingResult other, CapacityAccount otherExchange) {
+    boolean covers(RoutingResult other, @Nullable CapacityAccount otherExchange) {
         if (!complete || otherExchange != exchange || !hasSameTargets(other)) {
             return false;
         }
@@ -161,7 +162,7 @@ final class CreditAccountSet {
         return other == route || Arrays.equals(other.targets(), route.targets());
     }
 
-    boolean isValidFor(RoutingResult other, CapacityAccount otherExchange) {
+    boolean isValidFor(RoutingResult other, @Nullable CapacityAccount otherExchange) {
         return otherExchange == exchange && hasSameTargets(other) && hasSameLimits();
     }
 

@@ -1,5 +1,7 @@
 package io.sluicemq.broker.admission.credit;
 
+import static java.util.Objects.requireNonNull;
+
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.admission.RoutingView;
 import io.sluicemq.broker.capacity.CapacityAccount;
@@ -40,7 +42,7 @@ public final class CreditRegistry {
 
     void unregister(CapacityAccount account, CreditReservation credit) {
         account.addCreditHolders(-1);
-        Set<CreditReservation> credits = holders.get(account);
+        Set<CreditReservation> credits = requireNonNull(holders.get(account));
         credits.remove(credit);
         if (credits.isEmpty()) {
             holders.remove(account);

@@ -9,6 +9,7 @@ import io.sluicemq.broker.admission.AdmissionRequest;
 import io.sluicemq.broker.capacity.CapacityAccount;
 import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.eventloop.RoutingResult;
+import org.jspecify.annotations.Nullable;
 
 /** Requests capacity for as many messages as fit, and at least one. */
 @LoopOwned
@@ -29,7 +30,7 @@ final class CreditRequest extends AdmissionRequest {
     /** Whether a target no longer needs a reservation, in which case none is kept. */
     private boolean obsolete;
     /** The account that lacked capacity in the latest attempt. */
-    private CapacityAccount blockedBy;
+    private @Nullable CapacityAccount blockedBy;
 
     /**
      * @param wanted the number of messages, or 0 to {@linkplain #reserveExtra reserve only extra bytes}
@@ -48,7 +49,7 @@ final class CreditRequest extends AdmissionRequest {
     }
 
     @Override
-    protected CapacityAccount reserve(Loop here, CapacityAccount.Grant pool) {
+    protected @Nullable CapacityAccount reserve(Loop here, CapacityAccount.@Nullable Grant pool) {
         credit.register();
         if (wanted > 0) {
             size = grantable(pool);
@@ -81,7 +82,7 @@ final class CreditRequest extends AdmissionRequest {
                 || CreditAccountSet.blocksProducers(plan.reservedExchange());
     }
 
-    private int grantable(CapacityAccount.Grant pool) {
+    private int grantable(CapacityAccount.@Nullable Grant pool) {
         long max = wanted;
         for (CapacityAccount account : plan.accounts()) {
             long accountBytes = plan.bytesIn(account, each, 1);
@@ -109,7 +110,7 @@ final class CreditRequest extends AdmissionRequest {
     }
 
     /** Returns null unless the latest attempt found an account full. */
-    BlockedReason blockedReason() {
+    @Nullable BlockedReason blockedReason() {
         return blockedBy == null ? null : blockedBy.blockedReason();
     }
 
@@ -198,7 +199,7 @@ final class CreditRequest extends AdmissionRequest {
     }
 
     @Override
-    protected Producer producer() {
+    protected @Nullable Producer producer() {
         return null;
     }
 

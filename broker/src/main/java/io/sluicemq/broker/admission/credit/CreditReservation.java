@@ -14,6 +14,7 @@ import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.eventloop.RoutingResult;
 import io.sluicemq.broker.routing.RoutingTable;
 import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Capacity reserved in advance for one producer, in every account of its {@link CreditAccountSet}. A publish covered by the
@@ -66,7 +67,7 @@ public final class CreditReservation implements ProducerCredits {
     /** An empty message used to look up the producer's route. */
     private final Message probe;
 
-    private RoutingTable<QueueProxy> table;
+    private @Nullable RoutingTable<QueueProxy> table;
     private CreditAccountSet plan = new CreditAccountSet(RoutingResult.EMPTY, null);
     private boolean registered;
     /** The producer's credit; {@code reserved} of these messages are backed by capacity. */
@@ -84,7 +85,7 @@ public final class CreditReservation implements ProducerCredits {
     private long requestedNanos;
 
     /** The request submitted for admission, or null. */
-    private CreditRequest request;
+    private @Nullable CreditRequest request;
     /** An unsatisfied request is retried when the credit falls to this value. */
     private int retryAt = NEVER;
     /** The credit limit; reset to 1 when idle credit is revoked. */
@@ -100,7 +101,7 @@ public final class CreditReservation implements ProducerCredits {
 
     private boolean used;
     private long activeNanos;
-    private Loop.Timer idleTimer;
+    private Loop.@Nullable Timer idleTimer;
     /** Whether the block timeout expired while waiting for credit; the next message inherits that wait. */
     private boolean timedOut;
 
@@ -163,7 +164,7 @@ public final class CreditReservation implements ProducerCredits {
     }
 
     @Override
-    public BlockedReason blockedReason() {
+    public @Nullable BlockedReason blockedReason() {
         return request == null ? null : request.blockedReason();
     }
 
@@ -207,7 +208,7 @@ public final class CreditReservation implements ProducerCredits {
     // ---- spending credit
 
     /** Spends one credit. Returns which targets have capacity reserved, or null if the message needs admission. */
-    public boolean[] spend(int sizeBytes, RoutingResult route, CapacityAccount exchange) {
+    public boolean @Nullable [] spend(int sizeBytes, RoutingResult route, @Nullable CapacityAccount exchange) {
         if (messages == 0) {
             return null;
         }
