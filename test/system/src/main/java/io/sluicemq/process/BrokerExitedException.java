@@ -11,7 +11,7 @@ public final class BrokerExitedException extends IOException {
     private final String output;
 
     BrokerExitedException(int exitCode, String output, String lastLines) {
-        super("the broker has not started, exit code " + exitCode + ":\n" + lastLines);
+        super("the broker has not started, exit code " + exitCode + ": " + lastLines);
         this.exitCode = exitCode;
         this.output = output;
     }
