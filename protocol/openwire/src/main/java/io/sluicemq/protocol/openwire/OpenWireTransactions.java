@@ -36,6 +36,7 @@ final class OpenWireTransactions {
     private final OpenWireConnection connection;
     private final Map<Long, LocalWork> locals = new HashMap<>();
     private @Nullable XaSession xa;
+    private @Nullable XaPublisher latestBranch;
 
     OpenWireTransactions(OpenWireConnection connection) {
         this.connection = connection;
@@ -59,9 +60,17 @@ final class OpenWireTransactions {
     TransactionalPublisher publisher(@Nullable TransactionKey key) {
         return switch (key) {
             case null -> null;
-            case XaKey(XaId xid) -> message -> xa().publish(xid, message);
+            case XaKey(XaId xid) -> xaPublisher(xid);
             case LocalKey _ -> active(key) instanceof LocalWork local ? local : _ -> PublishResult.UNROUTABLE;
         };
+    }
+
+    /** Reuses the publisher of the latest branch, so that a send does not allocate one. */
+    private XaPublisher xaPublisher(XaId xid) {
+        if (latestBranch == null || !latestBranch.xid().equals(xid)) {
+            latestBranch = new XaPublisher(xa(), xid);
+        }
+        return latestBranch;
     }
 
     /** @param restore takes the deliveries back if the transaction does not commit */
@@ -160,6 +169,13 @@ final class OpenWireTransactions {
         locals.clear();
         if (xa != null) {
             xa.close();
+        }
+    }
+
+    private record XaPublisher(XaSession branches, XaId xid) implements TransactionalPublisher {
+        @Override
+        public PublishResult publish(Message message) {
+            return branches.publish(xid, message);
         }
     }
 
