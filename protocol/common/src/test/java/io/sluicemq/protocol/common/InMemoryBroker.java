@@ -1,0 +1,205 @@
+package io.sluicemq.protocol.common;
+
+import static io.sluicemq.broker.settings.AddressConfigKeys.ADDRESS_FULL_POLICY;
+import static io.sluicemq.broker.settings.AddressConfigKeys.MAX_SIZE_MESSAGES;
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.sluicemq.api.BrokerError;
+import io.sluicemq.api.Callback;
+import io.sluicemq.api.auth.Authenticator;
+import io.sluicemq.api.auth.SaslExchange;
+import io.sluicemq.api.auth.SaslStep;
+import io.sluicemq.api.auth.UserAccess;
+import io.sluicemq.api.auth.UserPrincipal;
+import io.sluicemq.api.transport.Protocol;
+import io.sluicemq.api.transport.ProtocolEngine;
+import io.sluicemq.base.Loop;
+import io.sluicemq.broker.config.BrokerConfig;
+import io.sluicemq.broker.engine.BrokerEngine;
+import io.sluicemq.broker.metrics.BrokerCounters;
+import io.sluicemq.broker.settings.AddressFullPolicy;
+import io.sluicemq.broker.settings.AddressRule;
+import io.sluicemq.broker.settings.AddressSettings;
+import io.sluicemq.testkit.FakeTransportConnection;
+import io.sluicemq.testkit.ManualLoopGroup;
+import java.nio.ByteBuffer;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Set;
+
+/** The real broker with one protocol, on manually driven loops and without a journal. */
+public final class InMemoryBroker implements AutoCloseable {
+    /** The password of every user. */
+    public static final String PASSWORD = "secret";
+
+    /** A queue that blocks its producers while it holds a message. */
+    public static final String SMALL_QUEUE = "small";
+
+    public static final int MAX_MESSAGE_BYTES = 1 << 20;
+    public static final Duration HANDSHAKE_TIMEOUT = Duration.ofSeconds(10);
+
+    private static final Duration TRANSACTION_TIMEOUT = Duration.ofMinutes(10);
+    private static final ProtocolSettings SETTINGS = new ProtocolSettings(
+            "1", Set.of("/"), 16, 4096, Duration.ofMinutes(1), HANDSHAKE_TIMEOUT, MAX_MESSAGE_BYTES, 1 << 20, 100, true,
+            _ -> null);
+
+    private final ManualLoopGroup loops = new ManualLoopGroup(2);
+    private final List<Connection> connections = new ArrayList<>();
+    private final BrokerEngine engine;
+    private final Protocol protocol;
+
+    public InMemoryBroker(ProtocolProvider provider) {
+        BrokerConfig config = new BrokerConfig(List.of("/"), 64 << 20)
+                .withAddressSettings(new AddressSettings(List.of(AddressRule.of(SMALL_QUEUE)
+                        .with(MAX_SIZE_MESSAGES, 1L)
+                        .with(ADDRESS_FULL_POLICY, AddressFullPolicy.BLOCK))))
+                .withTransactionTimeoutMillis(TRANSACTION_TIMEOUT.toMillis())
+                .withFormats(List.of(provider.format()));
+        engine = new BrokerEngine(config, List.of(loops.get(0), loops.get(1)));
+        protocol = provider.create(new ProtocolContext(engine, new OnePassword(), SETTINGS));
+    }
+
+    /** Connections alternate between the loops. */
+    public Connection connect() {
+        Connection connection = new Connection(new FakeTransportConnection(loops.get(connections.size() % 2)));
+        connections.add(connection);
+        return connection;
+    }
+
+    public void advance(Duration time) {
+        loops.advance(time.toNanos());
+        settle();
+    }
+
+    private void settle() {
+        boolean progress;
+        do {
+            loops.runAll();
+            progress = false;
+            for (Connection connection : connections) {
+                progress |= connection.flush();
+            }
+        } while (progress);
+    }
+
+    public BrokerCounters counters() {
+        var counters = engine.counters();
+        settle();
+        return counters.resultNow();
+    }
+
+    /** Drops all connections, and checks that they left nothing behind except messages in queues. */
+    @Override
+    public void close() {
+        connections.forEach(Connection::drop);
+        if (!isClean(counters())) {
+            advance(TRANSACTION_TIMEOUT); // an XA branch that has ended outlives its connection
+        }
+        assertThat(counters()).matches(InMemoryBroker::isClean, "has no leaked resources");
+    }
+
+    private static boolean isClean(BrokerCounters left) {
+        return left.connections() == 0 && left.channels() == 0 && left.consumers() == 0
+                && left.unsettledMessages() == 0 && (left.messageBytes() == 0 || left.readyMessages() > 0);
+    }
+
+    /** The client's end of a connection whose frames start with their length as a 32-bit integer. */
+    public final class Connection {
+        private final FakeTransportConnection wire;
+        private final ProtocolEngine server;
+        private final List<byte[]> sent = new ArrayList<>();
+        private final List<byte[]> received = new ArrayList<>();
+        private boolean dropped;
+
+        private Connection(FakeTransportConnection wire) {
+            this.wire = wire;
+            this.server = wire.loop().call(() -> protocol.open(wire));
+            wire.engine(server);
+        }
+
+        /** Delivers the bytes, and runs the broker until it is idle. */
+        public void send(byte[] bytes) {
+            deliver(bytes);
+            settle();
+        }
+
+        /** Delivers the bytes, and leaves the requests that they start pending. */
+        public void deliver(byte[] bytes) {
+            sent.add(bytes);
+            if (!dropped) {
+                wire.receive(bytes);
+            }
+        }
+
+        /** Returns the arguments of all calls to {@link #send} and {@link #deliver}. */
+        public List<byte[]> sent() {
+            return List.copyOf(sent);
+        }
+
+        /** Returns the broker's frames since the last call, without their lengths. */
+        public List<byte[]> takeFrames() {
+            List<byte[]> frames = List.copyOf(received);
+            received.clear();
+            return frames;
+        }
+
+        public boolean isClosed() {
+            return wire.ended();
+        }
+
+        /** Closes the socket without a protocol exchange. */
+        public void drop() {
+            if (!dropped) {
+                dropped = true;
+                wire.loop().run(server::closed);
+                settle();
+            }
+        }
+
+        /** Does what the transport does after an iteration, and returns whether there was anything to do. */
+        private boolean flush() {
+            if (dropped) {
+                return false;
+            }
+            ByteBuffer output = ByteBuffer.wrap(wire.writtenBytes());
+            while (output.hasRemaining()) {
+                byte[] frame = new byte[output.getInt()];
+                output.get(frame);
+                received.add(frame);
+            }
+            if (wire.ended()) {
+                dropped = true;
+                wire.loop().run(server::closed);
+            } else if (output.capacity() > 0) {
+                wire.loop().run(server::flushed);
+            }
+            return dropped || output.capacity() > 0;
+        }
+    }
+
+    private static final class OnePassword implements Authenticator {
+        @Override
+        public List<String> mechanisms(Peer peer) {
+            return List.of("PLAIN");
+        }
+
+        @Override
+        public SaslExchange begin(String mechanism, Peer peer, Loop loop) {
+            return (response, reply) -> loop.execute(() -> {
+                String[] fields = new String(response, UTF_8).split("\0");
+                if (fields.length == 3 && fields[2].equals(PASSWORD)) {
+                    reply.onSuccess(new SaslStep.Success(UserPrincipal.named(fields[1], UserAccess.ALL), null));
+                } else {
+                    reply.onFailure(new BrokerError.LoginRefused("wrong password"));
+                }
+            });
+        }
+
+        @Override
+        public void renew(UserPrincipal user, byte[] secret, Peer peer, Loop loop, Callback<UserPrincipal> reply) {
+            throw new AssertionError("unexpected renewal of a secret");
+        }
+    }
+}
