@@ -24,5 +24,17 @@
       <artifactId>sluicemq-testkit</artifactId>
       <scope>test</scope>
     </dependency>
+    <dependency>
+      <groupId>io.sluicemq</groupId>
+      <artifactId>sluicemq-broker</artifactId>
+      <scope>test</scope>
+    </dependency>
+    <dependency>
+      <groupId>io.sluicemq</groupId>
+      <artifactId>sluicemq-protocol-common</artifactId>
+      <version>${project.version}</version>
+      <type>test-jar</type>
+      <scope>test</scope>
+    </dependency>
   </dependencies>
 </project>
