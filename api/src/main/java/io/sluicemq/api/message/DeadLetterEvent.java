@@ -55,7 +55,7 @@ public record DeadLetterEvent(
         EXPIRED("expired"),
         MAX_LENGTH("maxlen"),
         DELIVERY_LIMIT("delivery_limit"),
-        /** {@link Delivery.Outcome#POISONED} in a queue without a dead-letter destination. */
+        /** {@code Delivery.Outcome.POISONED} in a queue without a dead-letter destination. */
         POISONED("poisoned");
 
         private final String label;

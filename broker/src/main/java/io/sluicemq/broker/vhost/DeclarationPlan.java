@@ -1,5 +1,7 @@
 package io.sluicemq.broker.vhost;
 
+import static java.util.Objects.requireNonNull;
+
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.BrokerError.Kind;
 import io.sluicemq.api.Callback;
@@ -42,7 +44,7 @@ public final class DeclarationPlan {
 
     private record PlannedChange(Object spec, BiConsumer<QueueOwner, Callback<Object>> action) {}
 
-    private final VirtualHost host;
+    private final @Nullable VirtualHost host;
     private final String hostName;
     private final RoutingTable<QueueProxy> existing;
     private final VirtualHostPolicies defaults;
@@ -57,7 +59,7 @@ public final class DeclarationPlan {
 
     /** @param host null to plan for an empty virtual host, without {@link #apply} */
     public DeclarationPlan(
-            TopologyDeclarations wanted, VirtualHost host, String defaultQueueType,
+            TopologyDeclarations wanted, @Nullable VirtualHost host, String defaultQueueType,
             Function<String, @Nullable MessageFilter> filters) {
         this.host = host;
         this.hostName = wanted.virtualHost();
@@ -95,7 +97,7 @@ public final class DeclarationPlan {
             return reserved(Kind.EXCHANGE, spec.name());
         }
         return plan(spec, planned.declareExchange(TopologyWriter.routingSpec(spec)), Kind.EXCHANGE, spec.name(),
-                (owner, done) -> host.topology().declareExchange(owner, spec, crossLoop(done)));
+                (owner, done) -> host().topology().declareExchange(owner, spec, crossLoop(done)));
     }
 
     private @Nullable BrokerError plan(QueueSpec declared) {
@@ -122,7 +124,7 @@ public final class DeclarationPlan {
                     : QueueRedeclarationCheck.mismatch(current, spec, hostName);
         }
         return plan(declared, planned.addQueue(name, spec), Kind.QUEUE, name,
-                (owner, done) -> host.topology().declareQueue(owner, spec, options, null, crossLoop(done)));
+                (owner, done) -> host().topology().declareQueue(owner, spec, options, null, crossLoop(done)));
     }
 
     private @Nullable BrokerError plan(BindingSpec spec) {
@@ -153,7 +155,7 @@ public final class DeclarationPlan {
         addExistingExchange(destination);
         addExistingQueue(destination);
         return plan(spec, planned.bind(binding), kind, destination,
-                (owner, done) -> host.topology().bind(owner, spec, crossLoop(done)));
+                (owner, done) -> host().topology().bind(owner, spec, crossLoop(done)));
     }
 
     private @Nullable BrokerError plan(Object spec, RoutingTableUpdateResult<QueueSpec> outcome, Kind kind, String name,
@@ -191,7 +193,7 @@ public final class DeclarationPlan {
     }
 
     private <T extends @Nullable Object> CrossLoopCallback<T> crossLoop(Callback<Object> done) {
-        return new CrossLoopCallback<>(host.home().loop, Callback.of(done::onSuccess, done::onFailure));
+        return new CrossLoopCallback<>(host().home().loop, Callback.of(done::onSuccess, done::onFailure));
     }
 
     /** Makes the changes durable, and completes with all rejections. Call once. */
@@ -212,12 +214,16 @@ public final class DeclarationPlan {
                 applyFrom(first + batch.size(), done);
             }
         };
-        QueueOwner owner = new BrokerQueueOwner(host, "the broker's definitions");
-        Loop loop = host.home().loop;
+        QueueOwner owner = new BrokerQueueOwner(host(), "the broker's definitions");
+        Loop loop = host().home().loop;
         loop.execute(() -> {
             pending = batch.size();
-            batch.forEach(change -> host.change(loop, _ -> change.action().accept(owner, Callback.of(
+            batch.forEach(change -> host().change(loop, _ -> change.action().accept(owner, Callback.of(
                     _ -> finished.run(), error -> reject(change.spec(), error, finished)))));
         });
+    }
+
+    private VirtualHost host() {
+        return requireNonNull(host, "a plan for an empty virtual host cannot be applied");
     }
 }

@@ -90,7 +90,7 @@ public final class PolicyMapper {
         // The exchange for a dead-letter routing key may come from the queue's own arguments.
         QueueSpec sample = new QueueSpec("", true, false, false, new HashMap<>(arguments))
                 .with("x-dead-letter-exchange", "");
-        BrokerError error = ArgumentValidator.QUEUE.check("", "", arguments);
+        BrokerError error = ArgumentValidator.QUEUE.check("", "", new HashMap<>(arguments));
         try {
             QueueOptions.checkDeadLetterStrategy(sample, "");
             QueueOptions.parse(sample, "");
