@@ -15,12 +15,14 @@ import io.sluicemq.protocol.amqp10.codec.PerformativeCodec;
 import io.sluicemq.protocol.amqp10.message.Amqp10MessageParser;
 import io.sluicemq.protocol.amqp10.peer.PeerConnection;
 import io.sluicemq.protocol.amqp10.terminus.Amqp10Error;
+import io.sluicemq.protocol.amqp10.terminus.LinkKey;
 import io.sluicemq.protocol.amqp10.terminus.TerminusResolver;
 import io.sluicemq.protocol.common.connection.ConnectionLimits;
 import io.sluicemq.protocol.common.connection.ConnectionLogger;
 import io.sluicemq.protocol.common.connection.ProtocolConnection;
 import io.sluicemq.protocol.common.connection.ReadPauseTracker.Reason;
 import java.util.Arrays;
+import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Locale;
@@ -55,7 +57,7 @@ final class Amqp10Connection extends ProtocolConnection {
     private final SuspendedProducerLinks suspendedLinks = new SuspendedProducerLinks(this);
     private final DetachedTermini detachedTermini = new DetachedTermini(this);
     private final LargeTransferTracker largeMessages = new LargeTransferTracker(this);
-    private final LinkNameIndex linkNames = new LinkNameIndex();
+    private final Map<LinkKey, Amqp10Link> linkNames = new HashMap<>();
     private final Amqp10MessageParser parser = new Amqp10MessageParser();
 
     private PeerLinkInitiator initiator;
@@ -102,7 +104,7 @@ final class Amqp10Connection extends ProtocolConnection {
         return transactions;
     }
 
-    LinkNameIndex linkNames() {
+    Map<LinkKey, Amqp10Link> linkNames() {
         return linkNames;
     }
 
@@ -421,10 +423,6 @@ final class Amqp10Connection extends ProtocolConnection {
 
     ResumableLinkRegistry links() {
         return links;
-    }
-
-    void discardSuspended(Amqp10Link link) {
-        links.discard(loop(), key(link));
     }
 
     /** Returns the broker-wide identity of a link. */

@@ -6,6 +6,7 @@ import io.sluicemq.base.LoopOwned;
 import io.sluicemq.protocol.amqp10.codec.Amqp10Exception;
 import io.sluicemq.protocol.amqp10.terminus.Amqp10Error;
 import io.sluicemq.protocol.amqp10.terminus.LinkEndCause;
+import io.sluicemq.protocol.amqp10.terminus.LinkKey;
 import org.apache.qpid.protonj2.types.Symbol;
 import org.apache.qpid.protonj2.types.transport.AmqpError;
 import org.apache.qpid.protonj2.types.transport.Attach;
@@ -13,6 +14,8 @@ import org.apache.qpid.protonj2.types.transport.Detach;
 import org.apache.qpid.protonj2.types.transport.ErrorCondition;
 import org.apache.qpid.protonj2.types.transport.Flow;
 import org.apache.qpid.protonj2.types.transport.LinkError;
+import org.apache.qpid.protonj2.types.transport.ReceiverSettleMode;
+import org.apache.qpid.protonj2.types.transport.Role;
 
 /**
  * The attach and detach life cycle common to all links (part 2, §2.6).
@@ -34,9 +37,8 @@ abstract sealed class Amqp10Link permits TerminusLink, ControlMessageLink, Manag
     }
 
     private final Amqp10Session session;
-    private final String name;
+    private final Attach remoteAttach;
     private final int handle;
-    private final long remoteHandle;
     private Phase phase = Phase.PENDING;
     private int memoryBytes;
     private boolean attachSent;
@@ -53,8 +55,7 @@ abstract sealed class Amqp10Link permits TerminusLink, ControlMessageLink, Manag
 
     Amqp10Link(Amqp10Session session, Attach attach, int handle) {
         this.session = session;
-        this.name = attach.getName();
-        this.remoteHandle = attach.getHandle();
+        this.remoteAttach = attach;
         this.handle = handle;
     }
 
@@ -67,7 +68,7 @@ abstract sealed class Amqp10Link permits TerminusLink, ControlMessageLink, Manag
     }
 
     final ConnectionDetails.Link details() {
-        return new ConnectionDetails.Link(name, roleName(), address(), remainingCredit());
+        return new ConnectionDetails.Link(name(), roleName(), address(), remainingCredit());
     }
 
     /** Returns the peer's role, as shown in the admin API. */
@@ -78,8 +79,16 @@ abstract sealed class Amqp10Link permits TerminusLink, ControlMessageLink, Manag
 
     abstract long remainingCredit();
 
+    final Attach remoteAttach() {
+        return remoteAttach;
+    }
+
     final String name() {
-        return name;
+        return remoteAttach.getName();
+    }
+
+    final LinkKey key() {
+        return new LinkKey(name(), fromPeer());
     }
 
     /** Returns the local handle. */
@@ -109,10 +118,6 @@ abstract sealed class Amqp10Link permits TerminusLink, ControlMessageLink, Manag
         return memoryBytes;
     }
 
-    final long remoteHandle() {
-        return remoteHandle;
-    }
-
     final boolean attached() {
         return phase == Phase.ATTACHED;
     }
@@ -122,7 +127,9 @@ abstract sealed class Amqp10Link permits TerminusLink, ControlMessageLink, Manag
     }
 
     /** Returns whether the peer is the sender. */
-    abstract boolean fromPeer();
+    final boolean fromPeer() {
+        return remoteAttach.getRole() == Role.SENDER;
+    }
 
     /** Handles the peer's attach. Must eventually call {@link #attach} or {@link #refuse}. */
     abstract void open();
@@ -174,7 +181,7 @@ abstract sealed class Amqp10Link permits TerminusLink, ControlMessageLink, Manag
     private void send(Attach response) {
         if (!attachSent) {
             attachSent = true;
-            connection().write(session.channel(), response.setName(name).setHandle(handle));
+            connection().write(session.channel(), response.setName(name()).setHandle(handle));
         }
     }
 
@@ -183,8 +190,14 @@ abstract sealed class Amqp10Link permits TerminusLink, ControlMessageLink, Manag
         attachSent = true;
     }
 
-    /** Returns an attach without a terminus, which refuses the link (§2.6.3). */
-    abstract Attach refusal();
+    /** Returns an attach without a terminus, which refuses the link (§2.6.3). By default, the broker is the receiver. */
+    Attach refusal() {
+        return new Attach()
+                .setRole(Role.RECEIVER)
+                .setSenderSettleMode(remoteAttach.getSenderSettleMode())
+                .setReceiverSettleMode(ReceiverSettleMode.FIRST)
+                .setSource(remoteAttach.getSource());
+    }
 
     /** Sends the {@link #refusal}, then detaches with the given error (§2.6.3). */
     final void refuse(Symbol condition, String description) {
@@ -211,7 +224,7 @@ abstract sealed class Amqp10Link permits TerminusLink, ControlMessageLink, Manag
 
     final void detach(Amqp10Exception fault) {
         connection().log().log(LogEvent.LINK_ERROR,
-                "Link '{}' detached with error {}: {}", name, fault.condition(), fault.getMessage());
+                "Link '{}' detached with error {}: {}", name(), fault.condition(), fault.getMessage());
         detach(fault.error());
     }
 
@@ -228,12 +241,17 @@ abstract sealed class Amqp10Link permits TerminusLink, ControlMessageLink, Manag
         releaseOnce(LinkEndCause.FAILED, true);
     }
 
+    /** Refuses a pending link, or detaches an attached one. */
+    final void terminate(Symbol condition, String reason) {
+        refuse(condition, reason);
+        detach(new ErrorCondition(condition, reason));
+    }
+
     /** Called when another link attaches with the same name (§2.6.1). */
     final void stolen() {
         stolen = true;
-        String reason = "link stolen: another link named '" + name + "' was attached";
-        refuse(LinkError.STOLEN, reason);
-        detach(new ErrorCondition(LinkError.STOLEN, reason));
+        String reason = "link stolen: another link named '" + name() + "' was attached";
+        terminate(LinkError.STOLEN, reason);
         releaseDetached(LinkEndCause.DETACHED);
     }
 
@@ -256,7 +274,7 @@ abstract sealed class Amqp10Link permits TerminusLink, ControlMessageLink, Manag
 
     final void detachedByPeer(Detach detach) {
         if (detach.getError() != null) {
-            connection().log().debug("Client detached link '{}' with error {}", name, detach.getError());
+            connection().log().debug("Client detached link '{}' with error {}", name(), detach.getError());
         }
         switch (phase) {
             case PENDING, ATTACHED -> {
@@ -299,7 +317,7 @@ abstract sealed class Amqp10Link permits TerminusLink, ControlMessageLink, Manag
     /** Records that the terminus could not be deleted, which the broker's detach reports. */
     final void onCleanupFailed(Amqp10Error error) {
         connection().log().log(LogEvent.LINK_CLEANUP_FAILED,
-                "Failed to delete the subscription or temporary destination of link '{}': {}", name,
+                "Failed to delete the subscription or temporary destination of link '{}': {}", name(),
                 error.description());
         cleanupError = error.toCondition();
     }

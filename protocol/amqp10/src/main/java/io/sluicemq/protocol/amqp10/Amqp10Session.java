@@ -224,7 +224,7 @@ final class Amqp10Session implements ProtocolChannel {
         }
         try {
             switch (performative) {
-                case Transfer transfer -> transfer(transfer, payload, bytes);
+                case Transfer transfer -> deliver(transfer, payload, bytes);
                 case Disposition disposition -> disposition(disposition);
                 case Flow flow -> flow(flow);
                 case Attach attach -> attach(attach, connection.performatives().retainedBytes(payload));
@@ -234,6 +234,9 @@ final class Amqp10Session implements ProtocolChannel {
                         AmqpError.ILLEGAL_STATE, "performative is not valid in a session");
             }
         } catch (Amqp10Exception e) {
+            if (performative instanceof Transfer transfer) {
+                onTransferFailed(transfer, e);
+            }
             if (e.scope() != Amqp10Exception.Scope.SESSION) {
                 throw e;
             }
@@ -301,7 +304,7 @@ final class Amqp10Session implements ProtocolChannel {
         links.put(attach.getHandle(), link);
         unreleasedLinks++;
         if (fits) {
-            link.openAfter(connection.linkNames().put(link.name(), fromPeer, link));
+            link.openAfter(connection.linkNames().put(link.key(), link));
         } else {
             link.close(new ErrorCondition(AmqpError.RESOURCE_LIMIT_EXCEEDED, NO_LINK_MEMORY));
         }
@@ -312,15 +315,6 @@ final class Amqp10Session implements ProtocolChannel {
         links.remove(detach.getHandle());
         detaching.add(link);
         link.detachedByPeer(detach);
-    }
-
-    private void transfer(Transfer transfer, ProtonBuffer payload, byte[] bytes) throws Amqp10Exception {
-        try {
-            deliver(transfer, payload, bytes);
-        } catch (Amqp10Exception e) {
-            onTransferFailed(transfer, e);
-            throw e;
-        }
     }
 
     /** Marks the transaction of a transfer that caused a link or session error as rollback-only. */
@@ -524,13 +518,13 @@ final class Amqp10Session implements ProtocolChannel {
     // ---- shutdown
 
     void freeName(Amqp10Link link) {
-        connection.linkNames().remove(link.name(), link.fromPeer(), link);
+        connection.linkNames().remove(link.key(), link);
     }
 
     /** Called once both sides have detached the link and its resources are released. */
     void onLinkRemoved(Amqp10Link link) {
         handles.clear(link.handle());
-        links.remove(link.remoteHandle(), link);
+        links.remove(link.remoteAttach().getHandle(), link);
         detaching.remove(link);
         if (link instanceof TransactionCoordinatorLink coordinator) {
             coordinators.remove(coordinator);

@@ -32,8 +32,6 @@ import org.apache.qpid.protonj2.types.transport.LinkError;
 @LoopOwned
 final class Amqp10TransactionRegistry {
 
-    static final Symbol UNKNOWN_ID = TransactionErrors.UNKNOWN_ID;
-
     /** The limit per connection, including transactions that are committing. */
     static final int MAX_TRANSACTIONS = 1024;
 

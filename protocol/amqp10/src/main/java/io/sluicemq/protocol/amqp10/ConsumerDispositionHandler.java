@@ -10,6 +10,7 @@ import org.apache.qpid.protonj2.types.messaging.Rejected;
 import org.apache.qpid.protonj2.types.messaging.Released;
 import org.apache.qpid.protonj2.types.messaging.Source;
 import org.apache.qpid.protonj2.types.messaging.TerminusExpiryPolicy;
+import org.apache.qpid.protonj2.types.transactions.TransactionErrors;
 import org.apache.qpid.protonj2.types.transactions.TransactionalState;
 import org.apache.qpid.protonj2.types.transport.DeliveryState;
 import org.apache.qpid.protonj2.types.transport.Disposition;
@@ -23,16 +24,9 @@ import org.apache.qpid.protonj2.types.transport.Disposition;
 final class ConsumerDispositionHandler {
 
     private final ConsumerLink link;
-    /** The source in the peer's attach; may be null. */
-    private final Source requested;
 
-    ConsumerDispositionHandler(ConsumerLink link, Source requested) {
+    ConsumerDispositionHandler(ConsumerLink link) {
         this.link = link;
-        this.requested = requested;
-    }
-
-    private Amqp10Session session() {
-        return link.session();
     }
 
     void onDisposition(OutgoingDelivery sent, Disposition disposition) {
@@ -47,7 +41,7 @@ final class ConsumerDispositionHandler {
             Amqp10TransactionRegistry.Transaction transaction =
                     link.connection().transactions().find(transactional.getTxnId());
             if (transaction == null) {
-                link.detach(Amqp10Exception.link(Amqp10TransactionRegistry.UNKNOWN_ID,
+                link.detach(Amqp10Exception.link(TransactionErrors.UNKNOWN_ID,
                         "disposition refers to an unknown transaction"));
                 return;
             }
@@ -105,6 +99,7 @@ final class ConsumerDispositionHandler {
     }
 
     private Outcome requestedDefaultOutcome() {
+        Source requested = link.remoteAttach().getSource();
         return requested == null ? null : outcome((DeliveryState) requested.getDefaultOutcome());
     }
 
@@ -133,9 +128,9 @@ final class ConsumerDispositionHandler {
     void onOutcomeFinal(OutgoingDelivery sent, DeliveryState state) {
         link.removeSettled(sent);
         if (state instanceof Accepted) {
-            session().dispositions().acceptOutgoing(sent.id());
+            link.session().dispositions().acceptOutgoing(sent.id());
         } else {
-            session().dispositions().disposeOutgoing(sent.id(), state);
+            link.session().dispositions().disposeOutgoing(sent.id(), state);
         }
     }
 }

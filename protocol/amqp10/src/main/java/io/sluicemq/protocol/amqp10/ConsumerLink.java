@@ -58,7 +58,7 @@ sealed class ConsumerLink extends TerminusLink implements ConsumerTarget, Output
     /** Writes the head of {@link #resuming}, or of {@link #pending} if nothing is being resumed. */
     private final DeliveryFrameWriter current = new DeliveryFrameWriter(this);
 
-    private final ConsumerDispositionHandler outcomes;
+    private final ConsumerDispositionHandler outcomes = new ConsumerDispositionHandler(this);
 
     /** Deliveries resumed from the previous link. They are sent first. */
     private final OutgoingResumeState resuming = new OutgoingResumeState(this);
@@ -93,14 +93,8 @@ sealed class ConsumerLink extends TerminusLink implements ConsumerTarget, Output
     ConsumerLink(Amqp10Session session, Attach attach, int handle) {
         super(session, attach, handle);
 
-        this.outcomes = new ConsumerDispositionHandler(this, attach.getSource());
         this.presettles = attach.getSenderSettleMode() == SenderSettleMode.SETTLED;
         this.maxMessageBytes = attach.getMaxMessageSize() == null ? 0 : attach.getMaxMessageSize().longValue();
-    }
-
-    @Override
-    boolean fromPeer() {
-        return false;
     }
 
     /** Returns null before subscribing and after the broker cancels the consumer. */
@@ -296,11 +290,7 @@ sealed class ConsumerLink extends TerminusLink implements ConsumerTarget, Output
     }
 
     private void sendFlow() {
-        session().sendFlow(handle(), deliveryCount, credit(), draining);
-    }
-
-    private int credit() {
-        return (int) Math.max(0, limit - begun);
+        session().sendFlow(handle(), deliveryCount, (int) remainingCredit(), draining);
     }
 
     private void drain() {
@@ -351,7 +341,7 @@ sealed class ConsumerLink extends TerminusLink implements ConsumerTarget, Output
         if (!draining || drainInFlight || !attached() || canBegin()) {
             return;
         }
-        deliveryCount += credit();
+        deliveryCount += (int) remainingCredit();
         limit = begun;
         sendFlow();
         draining = false;
@@ -380,12 +370,7 @@ sealed class ConsumerLink extends TerminusLink implements ConsumerTarget, Output
         if (waitsForOutput || waitsForWindow || !attached() || !canBegin()) {
             return;
         }
-        if (connection().output().canSendNow()) {
-            if (sendSlice()) {
-                waitsForOutput = true;
-                connection().output().add(this);
-            }
-        } else {
+        if (!connection().output().canSendNow() || sendSlice()) {
             waitsForOutput = true;
             connection().output().add(this);
         }
@@ -526,22 +511,16 @@ sealed class ConsumerLink extends TerminusLink implements ConsumerTarget, Output
 
     private void ended(Symbol condition, String reason) {
         consumer = null;
-        if (pending()) {
-            refuse(condition, reason);
-        } else {
-            detach(new ErrorCondition(condition, reason));
-        }
+        terminate(condition, reason);
     }
 
     @Override
     public void disconnectSlowConsumer(DisconnectScope scope) {
-        if (pending()) {
-            refuse(AmqpError.RESOURCE_LIMIT_EXCEEDED, TOO_SLOW);
-        } else if (attached()) {
+        if (attached()) {
             revocation = Amqp10TransactionRegistry.SLOW_CONSUMER;
             connection().transactions().setRollbackOnly(this);
-            detach(new ErrorCondition(AmqpError.RESOURCE_LIMIT_EXCEEDED, TOO_SLOW));
         }
+        terminate(AmqpError.RESOURCE_LIMIT_EXCEEDED, TOO_SLOW);
     }
 
     @Override
@@ -560,7 +539,7 @@ sealed class ConsumerLink extends TerminusLink implements ConsumerTarget, Output
     }
 
     @Override
-    void onSuspendedAckTimeout(String reason) {
+    public void onSuspendedAckTimeout(String reason) {
         if (resuming.total() > 0 && !pending()) {
             onAckTimeout(reason);
         }
@@ -607,18 +586,14 @@ sealed class ConsumerLink extends TerminusLink implements ConsumerTarget, Output
     @Override
     void cleanUp() {
         if (consumer == null) {
-            releaseDeliveries();
-            releaseTerminus();
-            return;
+            releaseResources();
+        } else {
+            // Cancel first, so that requeued messages are not dispatched to this consumer again.
+            consumer.cancel(Callback.always(this::releaseResources));
         }
-        // Cancel first, so that requeued messages are not dispatched to this consumer again.
-        consumer.cancel(Callback.always(() -> {
-            releaseDeliveries();
-            releaseTerminus();
-        }));
     }
 
-    private void releaseDeliveries() {
+    private void releaseResources() {
         if (revocation != null) {
             connection().transactions().revoke(this);
         }
@@ -645,6 +620,7 @@ sealed class ConsumerLink extends TerminusLink implements ConsumerTarget, Output
             partly = false;
         }
         resuming.holdOrReleaseUnsettled();
+        releaseTerminus();
     }
 
     @Override
@@ -687,7 +663,7 @@ sealed class ConsumerLink extends TerminusLink implements ConsumerTarget, Output
         ResolvedSource source = node;
         node = null;
         if (source.lifetime() == ResolvedSource.QueueLifetime.LOOKED_UP && endCause() == LinkEndCause.CLOSED) {
-            connection().discardSuspended(this);
+            connection().links().discard(connection().loop(), connection().key(this));
         }
         endTerminus(source.endsWithSession(), source.response().getExpiryPolicy(),
                 (cause, done) -> connection().termini().onLinkEnded(source, cause, done));

@@ -3,21 +3,17 @@ package io.sluicemq.protocol.amqp10;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.protocol.amqp10.codec.Amqp10Exception;
 import io.sluicemq.protocol.amqp10.terminus.LinkEndCause;
-import org.apache.qpid.protonj2.types.messaging.Source;
 import org.apache.qpid.protonj2.types.transport.AmqpError;
 import org.apache.qpid.protonj2.types.transport.Attach;
 import org.apache.qpid.protonj2.types.transport.DeliveryState;
 import org.apache.qpid.protonj2.types.transport.Flow;
 import org.apache.qpid.protonj2.types.transport.LinkError;
-import org.apache.qpid.protonj2.types.transport.ReceiverSettleMode;
-import org.apache.qpid.protonj2.types.transport.Role;
 import org.apache.qpid.protonj2.types.transport.Transfer;
 
 /** A link on which the peer sends small messages that the broker handles itself instead of routing them. */
 @LoopOwned
 abstract sealed class ControlMessageLink extends Amqp10Link permits TransactionCoordinatorLink, ManagementRequestLink {
 
-    private final Attach remoteAttach;
     private final String description;
     private final int maxBytes;
     private int deliveryCount;
@@ -29,7 +25,6 @@ abstract sealed class ControlMessageLink extends Amqp10Link permits TransactionC
     /** @param description the kind of message, for errors */
     ControlMessageLink(Amqp10Session session, Attach attach, int handle, String description, int maxBytes) {
         super(session, attach, handle);
-        this.remoteAttach = attach;
         this.description = description;
         this.maxBytes = maxBytes;
         this.deliveryCount = (int) attach.getInitialDeliveryCount();
@@ -43,30 +38,8 @@ abstract sealed class ControlMessageLink extends Amqp10Link permits TransactionC
     void onClosed() {}
 
     @Override
-    boolean fromPeer() {
-        return true;
-    }
-
-    @Override
     long remainingCredit() {
         return credit;
-    }
-
-    final Source remoteSource() {
-        return remoteAttach.getSource();
-    }
-
-    final Attach attachResponse() {
-        return new Attach()
-                .setRole(Role.RECEIVER)
-                .setSenderSettleMode(remoteAttach.getSenderSettleMode())
-                .setReceiverSettleMode(ReceiverSettleMode.FIRST)
-                .setSource(remoteAttach.getSource());
-    }
-
-    @Override
-    Attach refusal() {
-        return attachResponse();
     }
 
     /** Sets the peer's credit. */

@@ -2,6 +2,7 @@ package io.sluicemq.protocol.amqp10;
 
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.protocol.amqp10.terminus.LinkEndCause;
+import io.sluicemq.protocol.amqp10.terminus.LinkKey;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
@@ -23,41 +24,31 @@ final class DetachedTermini {
         void end(LinkEndCause cause, Runnable done);
     }
 
-    private record Key(String name, boolean fromPeer) {}
-
     /** @param session null once the session has ended */
     private record Detached(Amqp10Session session, TerminusExpiryPolicy expiry, EndAction action, int bytes) {}
 
     private final Amqp10Connection connection;
-    private final Map<Key, Detached> detached = new HashMap<>();
+    private final Map<LinkKey, Detached> detached = new HashMap<>();
 
     DetachedTermini(Amqp10Connection connection) {
         this.connection = connection;
     }
 
-    private static Key key(Amqp10Link link) {
-        return new Key(link.name(), link.fromPeer());
-    }
-
     void add(Amqp10Link link, TerminusExpiryPolicy expiry, EndAction action) {
         connection.addLinkBytes(link.memoryBytes()); // the action retains the link
-        Detached previous = detached.put(key(link), new Detached(link.session(), expiry, action, link.memoryBytes()));
-        if (previous != null) {
-            expire(previous);
-        }
+        expire(detached.put(link.key(), new Detached(link.session(), expiry, action, link.memoryBytes())));
     }
 
     /** Expires the previous terminus of a reattached link, unless the link is using it again. */
     void onReattached(Amqp10Link link) {
-        Detached previous = detached.remove(key(link));
-        if (previous != null) {
-            expire(previous);
-        }
+        expire(detached.remove(link.key()));
     }
 
-    private void expire(Detached each) {
-        connection.releaseLinkBytes(each.bytes);
-        each.action.end(LinkEndCause.FAILED, () -> {});
+    private void expire(Detached previous) {
+        if (previous != null) {
+            connection.releaseLinkBytes(previous.bytes);
+            previous.action.end(LinkEndCause.FAILED, () -> {});
+        }
     }
 
     /** Handles the end of a session. {@code callbacks} supplies one completion callback per affected terminus. */

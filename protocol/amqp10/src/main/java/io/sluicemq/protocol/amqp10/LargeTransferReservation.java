@@ -25,7 +25,7 @@ final class LargeTransferReservation {
 
     LargeTransferReservation(LargeTransferTracker tracker, ProducerLink link, TransferAssembler assembly, long bytes) {
         this.tracker = tracker;
-        this.connection = tracker.connection();
+        this.connection = link.connection();
         this.link = link;
         this.assembly = assembly;
         this.bytes = bytes;

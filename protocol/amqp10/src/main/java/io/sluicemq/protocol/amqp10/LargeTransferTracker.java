@@ -25,10 +25,6 @@ final class LargeTransferTracker {
         this.connection = connection;
     }
 
-    Amqp10Connection connection() {
-        return connection;
-    }
-
     /** Returns whether a message needs a reservation. {@code announcedBytes} is 0 if its size is unknown. */
     boolean isLarge(long arrivedBytes, long announcedBytes) {
         return Math.max(arrivedBytes, announcedBytes) > LargeMessageReservation.THRESHOLD_BYTES

@@ -30,20 +30,9 @@ record LinkNameClaim(Key key, Loop loop, MutableLimit maxSuspended, Listener lis
         void onStolen(boolean granted);
 
         /** A delivery sent by a previous link exceeded the consumer timeout. */
-        void onAckTimeout(String reason);
+        void onSuspendedAckTimeout(String reason);
 
         /** Called when a delivery received by the previous link reaches an outcome. */
-        void onOutcome(SuspendedLinkState.Incoming delivery, DeliveryState outcome);
-    }
-
-    /** Compares by identity: two links with the same name have distinct claims. */
-    @Override
-    public boolean equals(Object other) {
-        return this == other;
-    }
-
-    @Override
-    public int hashCode() {
-        return System.identityHashCode(this);
+        void onSuspendedOutcome(SuspendedLinkState.Incoming delivery, DeliveryState outcome);
     }
 }

@@ -5,6 +5,7 @@ import io.sluicemq.protocol.amqp10.codec.Amqp10Exception;
 import io.sluicemq.protocol.amqp10.management.ManagementOperation;
 import io.sluicemq.protocol.amqp10.message.MalformedMessageException;
 import io.sluicemq.protocol.amqp10.message.ManagementRequest;
+import io.sluicemq.protocol.amqp10.terminus.LinkKey;
 import java.util.Map;
 import org.apache.qpid.protonj2.types.Symbol;
 import org.apache.qpid.protonj2.types.messaging.Accepted;
@@ -54,7 +55,7 @@ final class ManagementRequestLink extends ControlMessageLink {
     @Override
     void open() {
         Target target = new Target().setAddress(ADDRESS);
-        attach(attachResponse().setTarget(target).setMaxMessageSize(MAX_BYTES).setProperties(PAIRED));
+        attach(refusal().setTarget(target).setMaxMessageSize(MAX_BYTES).setProperties(PAIRED));
         grant(1);
     }
 
@@ -65,7 +66,7 @@ final class ManagementRequestLink extends ControlMessageLink {
 
     @Override
     void onMessage(PartialDelivery assembled) throws Amqp10Exception {
-        if (!(connection().linkNames().get(name(), false) instanceof ManagementResponseLink responses)) {
+        if (!(connection().linkNames().get(new LinkKey(name(), false)) instanceof ManagementResponseLink responses)) {
             throw Amqp10Exception.link(
                     AmqpError.PRECONDITION_FAILED, "no link named '" + name() + "' receives from " + ADDRESS);
         }

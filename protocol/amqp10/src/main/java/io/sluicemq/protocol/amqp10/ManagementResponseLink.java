@@ -18,7 +18,6 @@ import org.apache.qpid.protonj2.types.transport.SenderSettleMode;
 @LoopOwned
 final class ManagementResponseLink extends Amqp10Link implements OutputScheduler.Source {
 
-    private final Attach remoteAttach;
     private int deliveryCount;
     private int credit;
     private boolean draining;
@@ -31,12 +30,6 @@ final class ManagementResponseLink extends Amqp10Link implements OutputScheduler
 
     ManagementResponseLink(Amqp10Session session, Attach attach, int handle) {
         super(session, attach, handle);
-        this.remoteAttach = attach;
-    }
-
-    @Override
-    boolean fromPeer() {
-        return false;
     }
 
     @Override
@@ -60,7 +53,7 @@ final class ManagementResponseLink extends Amqp10Link implements OutputScheduler
                 .setRole(Role.SENDER)
                 .setSenderSettleMode(SenderSettleMode.SETTLED)
                 .setInitialDeliveryCount(0)
-                .setTarget(remoteAttach.getTarget() instanceof Target target ? target : null);
+                .setTarget(remoteAttach().getTarget() instanceof Target target ? target : null);
     }
 
     @Override

@@ -3,6 +3,7 @@ package io.sluicemq.protocol.amqp10;
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.base.LoopOwned;
+import io.sluicemq.protocol.amqp10.Amqp10TransactionRegistry.Transaction;
 import io.sluicemq.protocol.amqp10.codec.Amqp10Exception;
 import io.sluicemq.protocol.amqp10.message.Amqp10MessageParser;
 import io.sluicemq.protocol.amqp10.message.MalformedMessageException;
@@ -189,7 +190,7 @@ final class PeerProducerLink extends ProducerLink implements PeerReceiver {
 
     @Override
     void publish(
-            IncomingDelivery received, Amqp10MessageParser parsed, Amqp10TransactionRegistry.Transaction transaction) {
+            IncomingDelivery received, Amqp10MessageParser parsed, Transaction transaction) {
         Message message;
         try {
             message = handler.decode(parsed);
@@ -209,7 +210,7 @@ final class PeerProducerLink extends ProducerLink implements PeerReceiver {
 
     @Override
     void rejectUnpublished(
-            IncomingDelivery received, Amqp10TransactionRegistry.Transaction transaction, Symbol condition,
+            IncomingDelivery received, Transaction transaction, Symbol condition,
             String description) {
         credit().releaseUnused();
         handler.onInvalidMessage(new ErrorCondition(condition, description), settlement(received));

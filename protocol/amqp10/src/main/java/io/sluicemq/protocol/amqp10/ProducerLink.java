@@ -1,5 +1,7 @@
 package io.sluicemq.protocol.amqp10;
 
+import static java.util.Objects.requireNonNull;
+
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.producer.Producer;
@@ -9,6 +11,7 @@ import io.sluicemq.api.session.BrokerSession;
 import io.sluicemq.api.session.ConnectionDetails;
 import io.sluicemq.base.LogEvent;
 import io.sluicemq.base.LoopOwned;
+import io.sluicemq.protocol.amqp10.Amqp10TransactionRegistry.Transaction;
 import io.sluicemq.protocol.amqp10.codec.Amqp10Exception;
 import io.sluicemq.protocol.amqp10.message.Amqp10MessageParser;
 import io.sluicemq.protocol.amqp10.message.MalformedMessageException;
@@ -34,6 +37,7 @@ import org.apache.qpid.protonj2.types.messaging.Rejected;
 import org.apache.qpid.protonj2.types.messaging.Released;
 import org.apache.qpid.protonj2.types.messaging.Target;
 import org.apache.qpid.protonj2.types.messaging.Terminus;
+import org.apache.qpid.protonj2.types.transactions.TransactionErrors;
 import org.apache.qpid.protonj2.types.transactions.TransactionalState;
 import org.apache.qpid.protonj2.types.transport.AmqpError;
 import org.apache.qpid.protonj2.types.transport.Attach;
@@ -42,7 +46,6 @@ import org.apache.qpid.protonj2.types.transport.ErrorCondition;
 import org.apache.qpid.protonj2.types.transport.Flow;
 import org.apache.qpid.protonj2.types.transport.LinkError;
 import org.apache.qpid.protonj2.types.transport.ReceiverSettleMode;
-import org.apache.qpid.protonj2.types.transport.Role;
 import org.apache.qpid.protonj2.types.transport.SenderSettleMode;
 import org.apache.qpid.protonj2.types.transport.Transfer;
 
@@ -82,11 +85,6 @@ sealed class ProducerLink extends TerminusLink permits PeerProducerLink {
 
         this.settlesSecond = attach.getReceiverSettleMode() == ReceiverSettleMode.SECOND;
         this.credit = new ProducerLinkCredit(this, (int) attach.getInitialDeliveryCount());
-    }
-
-    @Override
-    boolean fromPeer() {
-        return true;
     }
 
     @Override
@@ -163,21 +161,13 @@ sealed class ProducerLink extends TerminusLink permits PeerProducerLink {
         }, this::failAttach));
     }
 
-    private Attach attachResponse() {
-        return new Attach()
-                .setRole(Role.RECEIVER)
-                .setSenderSettleMode(remoteAttach().getSenderSettleMode())
-                .setReceiverSettleMode(settlesSecond ? ReceiverSettleMode.SECOND : ReceiverSettleMode.FIRST)
-                .setSource(remoteAttach().getSource());
-    }
-
     @Override
     Attach refusal() {
-        return attachResponse();
+        return super.refusal().setReceiverSettleMode(settlesSecond ? ReceiverSettleMode.SECOND : ReceiverSettleMode.FIRST);
     }
 
     private void attach() {
-        Attach response = attachResponse();
+        Attach response = refusal();
         unsettledCount = resumeState.addUnsettledMap(response, remoteAttach().getUnsettled(), settlesSecond);
         attach(response
                 .setTarget(node.response())
@@ -198,7 +188,7 @@ sealed class ProducerLink extends TerminusLink permits PeerProducerLink {
     }
 
     @Override
-    void onSuspendedOutcome(SuspendedLinkState.Incoming arrived, DeliveryState outcome) {
+    public void onSuspendedOutcome(SuspendedLinkState.Incoming arrived, DeliveryState outcome) {
         resumeState.onOutcome(arrived, outcome);
     }
 
@@ -368,13 +358,9 @@ sealed class ProducerLink extends TerminusLink permits PeerProducerLink {
     void checkSize(long bytes) throws Amqp10Exception {
         long exceeded = connection().inbound().exceededSizeLimit(bytes);
         if (exceeded >= 0) {
-            throw tooLarge(exceeded);
+            throw Amqp10Exception.link(
+                    LinkError.MESSAGE_SIZE_EXCEEDED, "message exceeds the size limit of " + exceeded + " bytes");
         }
-    }
-
-    private static Amqp10Exception tooLarge(long max) {
-        return Amqp10Exception.link(LinkError.MESSAGE_SIZE_EXCEEDED,
-                "message exceeds the size limit of " + max + " bytes");
     }
 
     final void dropPartial() {
@@ -404,14 +390,14 @@ sealed class ProducerLink extends TerminusLink permits PeerProducerLink {
             int length) {
         credit.spend();
         receivedMessages++;
-        Amqp10TransactionRegistry.Transaction transaction = null;
+        Transaction transaction = null;
         if (state instanceof TransactionalState transactional) {
             transaction = connection().transactions().find(transactional.getTxnId());
             if (transaction == null) {
                 if (received != null) {
                     removeUnsettled(received);
                 }
-                detach(Amqp10Exception.link(Amqp10TransactionRegistry.UNKNOWN_ID,
+                detach(Amqp10Exception.link(TransactionErrors.UNKNOWN_ID,
                         "transfer refers to an unknown transaction"));
                 return;
             }
@@ -436,22 +422,18 @@ sealed class ProducerLink extends TerminusLink permits PeerProducerLink {
     }
 
     void publish(
-            IncomingDelivery received, Amqp10MessageParser message, Amqp10TransactionRegistry.Transaction transaction) {
+            IncomingDelivery received, Amqp10MessageParser message, Transaction transaction) {
         if (!message.hasValidUserId(connection().user())) {
             rejectUnpublished(
                     received, transaction, AmqpError.UNAUTHORIZED_ACCESS,
                     "message user-id does not match the authenticated user");
             return;
         }
-        switch (node) {
-            case ResolvedTarget.Fixed fixed -> route(
-                    received, message, fixed.destination(), null, transaction, false);
-            case AnonymousRelay relay -> relay(received, message, relay, transaction);
+        if (node instanceof ResolvedTarget.Fixed fixed) {
+            route(received, message, fixed.destination(), null, transaction, false);
+            return;
         }
-    }
-
-    private void relay(IncomingDelivery received, Amqp10MessageParser message, AnonymousRelay relay,
-            Amqp10TransactionRegistry.Transaction transaction) {
+        AnonymousRelay relay = (AnonymousRelay) requireNonNull(node);
         String to = message.to();
         DestinationKind kind = DestinationKind.ofAnnotation(message.jmsDestination());
         PublishDestination known = to == null ? null : relay.cached(to, kind);
@@ -465,17 +447,11 @@ sealed class ProducerLink extends TerminusLink permits PeerProducerLink {
     /** @param retried whether this is a retry because the cached destination no longer exists */
     private void lookUp(
             IncomingDelivery received, Amqp10MessageParser message, AnonymousRelay relay,
-            Amqp10TransactionRegistry.Transaction transaction,
+            Transaction transaction,
             boolean retried) {
         String to = message.to();
         DestinationKind kind = DestinationKind.ofAnnotation(message.jmsDestination());
-        Amqp10MessageParser copy;
-        try {
-            // The next frame overwrites the parser's buffer.
-            copy = message.copy();
-        } catch (MalformedMessageException e) {
-            throw new IllegalStateException("failed to parse the copy of a valid message", e);
-        }
+        Amqp10MessageParser copy = message.copy(); // the next frame overwrites the parser's buffer
         int heldBytes = copy.sizeBytes();
         ByteBuffer tag = routingTag;
         credit.addResolvingBytes(heldBytes);
@@ -512,7 +488,7 @@ sealed class ProducerLink extends TerminusLink permits PeerProducerLink {
     /** @param retried whether the relay has already retried the address lookup */
     private void route(
             IncomingDelivery received, Amqp10MessageParser incoming, PublishDestination to, String address,
-            Amqp10TransactionRegistry.Transaction transaction, boolean retried) {
+            Transaction transaction, boolean retried) {
         String key = to.keyOf(incoming.subject());
         if (key == null) {
             rejectUnpublished(
@@ -527,12 +503,9 @@ sealed class ProducerLink extends TerminusLink permits PeerProducerLink {
         if (credit.isBlockedByAlarm() && connection().largeMessages().mayPauseReading()) {
             connection().inbound().onPublishedDuringAlarm(message.sizeBytes(), connection().options().windowBytes());
         }
-        PublishResult reached;
-        if (transaction != null) {
-            reached = transaction.publish(message, credit.producer());
-        } else {
-            reached = client.producers().publish(message, received, credit.producer());
-        }
+        PublishResult reached = transaction == null
+                ? client.producers().publish(message, received, credit.producer())
+                : transaction.publish(message, credit.producer());
         connection().inbound().onPublished();
         if (reached.queueCount() > 0
                 || to.unroutable() == PublishDestination.UnroutableOutcome.ACCEPTED && reached.isUnroutable()) {
@@ -572,7 +545,7 @@ sealed class ProducerLink extends TerminusLink permits PeerProducerLink {
     // ---- outcomes
 
     void rejectUnpublished(
-            IncomingDelivery received, Amqp10TransactionRegistry.Transaction transaction, Symbol condition,
+            IncomingDelivery received, Transaction transaction, Symbol condition,
             String description) {
         credit.releaseUnused();
         reject(received, transaction, condition, description);
@@ -580,7 +553,7 @@ sealed class ProducerLink extends TerminusLink permits PeerProducerLink {
 
     /** Rejects a delivery and marks its transaction rollback-only. The commit reports a pre-settled one. */
     private void reject(
-            IncomingDelivery received, Amqp10TransactionRegistry.Transaction transaction, Symbol condition,
+            IncomingDelivery received, Transaction transaction, Symbol condition,
             String description) {
         if (transaction != null) {
             transaction.setRollbackOnly(condition, description);
@@ -598,7 +571,7 @@ sealed class ProducerLink extends TerminusLink permits PeerProducerLink {
      * @param tag null if unknown
      */
     private void reportRejection(
-            IncomingDelivery received, ByteBuffer tag, Amqp10TransactionRegistry.Transaction transaction,
+            IncomingDelivery received, ByteBuffer tag, Transaction transaction,
             Amqp10Error error) {
         boolean unsettled = received != null && !received.isSettled();
         if (unsettled && (!attached() || OutcomeNegotiator.supportsRejected(remoteAttach().getSource()))) {
@@ -623,7 +596,7 @@ sealed class ProducerLink extends TerminusLink permits PeerProducerLink {
     }
 
     /** Releases an unroutable delivery and marks its transaction rollback-only. */
-    private void release(IncomingDelivery received, Amqp10TransactionRegistry.Transaction transaction,
+    private void release(IncomingDelivery received, Transaction transaction,
             PublishDestination to) {
         if (transaction != null) {
             transaction.setRollbackOnly(AmqpError.NOT_FOUND, "message is unroutable in " + describe(to));
@@ -635,7 +608,7 @@ sealed class ProducerLink extends TerminusLink permits PeerProducerLink {
 
     /** Wraps the outcome in a transactional state if there is a transaction (part 4, §4.4.1). */
     private static <O extends DeliveryState & Outcome> DeliveryState within(
-            Amqp10TransactionRegistry.Transaction transaction, O outcome) {
+            Transaction transaction, O outcome) {
         return transaction == null ? outcome : new TransactionalState().setTxnId(transaction.id()).setOutcome(outcome);
     }
 

@@ -42,11 +42,8 @@ final class ResumableLinkRegistry {
     private final Map<String, Set<LinkNameClaim.Key>> byUser = new HashMap<>();
     private int retainedDeliveries;
 
-    private static final class Entry {
-        private LinkNameClaim owner;
-        /** The claim waiting for the owner to release the name; may be null. */
-        private LinkNameClaim next;
-    }
+    /** @param next the claim waiting for the owner to release the name; may be null */
+    private record Entry(LinkNameClaim owner, LinkNameClaim next) {}
 
     /** @param expiry null if the state never expires */
     private record Suspended(SuspendedLinkState state, Loop.Timer expiry) {}
@@ -79,8 +76,7 @@ final class ResumableLinkRegistry {
             if (entry == null) {
                 drop(key);
             } else {
-                LinkNameClaim owner = entry.owner;
-                home.send(owner.loop(), () -> owner.listener().onAckTimeout(reason));
+                home.send(entry.owner.loop(), () -> entry.owner.listener().onSuspendedAckTimeout(reason));
             }
         });
     }
@@ -94,34 +90,23 @@ final class ResumableLinkRegistry {
     private void onClaim(LinkNameClaim claim) {
         Entry entry = owned.get(claim.key());
         if (entry == null) {
-            Entry first = new Entry();
-            owned.put(claim.key(), first);
-            grant(first, claim, take(claim.key()));
+            grant(claim, take(claim.key()));
             return;
         }
-        LinkNameClaim waiting = entry.next;
-        entry.next = claim; // set first: an owner on this loop responds synchronously
-        if (waiting == null) {
-            notifyStolen(entry.owner, true);
-        } else {
-            notifyStolen(waiting, false);
-        }
+        owned.put(claim.key(), new Entry(entry.owner, claim)); // set first: an owner on this loop responds synchronously
+        LinkNameClaim loser = entry.next == null ? entry.owner : entry.next;
+        home.send(loser.loop(), () -> loser.listener().onStolen(entry.next == null));
     }
 
-    private void notifyStolen(LinkNameClaim from, boolean granted) {
-        home.send(from.loop(), () -> from.listener().onStolen(granted));
-    }
-
-    private void grant(Entry entry, LinkNameClaim claim, SuspendedLinkState state) {
-        entry.owner = claim;
-        entry.next = null;
+    private void grant(LinkNameClaim claim, SuspendedLinkState state) {
+        owned.put(claim.key(), new Entry(claim, null));
         home.send(claim.loop(), () -> claim.listener().onGranted(state));
     }
 
     private void onRelease(LinkNameClaim claim, SuspendedLinkState state) {
         Entry entry = owned.get(claim.key());
         if (entry.next != null) {
-            grant(entry, entry.next, state);
+            grant(entry.next, state);
             return;
         }
         owned.remove(claim.key());
@@ -133,8 +118,7 @@ final class ResumableLinkRegistry {
     private void onOutcome(LinkNameClaim.Key key, SuspendedLinkState.Incoming delivery, DeliveryState outcome) {
         Entry entry = owned.get(key);
         if (entry != null) {
-            LinkNameClaim owner = entry.owner;
-            home.send(owner.loop(), () -> owner.listener().onOutcome(delivery, outcome));
+            home.send(entry.owner.loop(), () -> entry.owner.listener().onSuspendedOutcome(delivery, outcome));
             return;
         }
         Suspended link = suspended.get(key);
@@ -156,15 +140,11 @@ final class ResumableLinkRegistry {
         LOG.debug("Suspended link '{}' of container '{}' with {} unsettled deliveries", key.name(), key.container(),
                 state.deliveries());
         while (suspendedBy(key.user()).size() > userLimit) {
-            LinkNameClaim.Key eldest = suspendedBy(key.user()).iterator().next();
-            logEviction(eldest, "user '" + key.user() + "' is limited to " + userLimit + " suspended links");
-            drop(eldest);
+            evict(suspendedBy(key.user()), "user '" + key.user() + "' is limited to " + userLimit + " suspended links");
         }
         while (suspended.size() > MAX_LINKS || retainedDeliveries > MAX_DELIVERIES) {
-            LinkNameClaim.Key eldest = suspended.keySet().iterator().next();
-            logEviction(eldest,
+            evict(suspended.keySet(),
                     "broker limit exceeded (" + suspended.size() + " links, " + retainedDeliveries + " deliveries)");
-            drop(eldest);
         }
     }
 
@@ -172,10 +152,12 @@ final class ResumableLinkRegistry {
         return byUser.getOrDefault(user, Set.of());
     }
 
-    private void logEviction(LinkNameClaim.Key key, String reason) {
+    private void evict(Set<LinkNameClaim.Key> oldestFirst, String reason) {
+        LinkNameClaim.Key key = oldestFirst.iterator().next();
         LogEvent.SUSPENDED_LINK_LIMIT.log(LOG, logLimiter, home.nanoTime(),
                 "Discarded the resume state of suspended link '{}' of container '{}': {}", key.name(), key.container(),
                 reason);
+        drop(key);
     }
 
     private SuspendedLinkState take(LinkNameClaim.Key key) {

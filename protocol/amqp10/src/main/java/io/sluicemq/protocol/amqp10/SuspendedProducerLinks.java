@@ -36,7 +36,7 @@ final class SuspendedProducerLinks {
 
     /** @param unsettled oldest first */
     void suspend(String name, List<IncomingDelivery> unsettled) {
-        drop(name);
+        take(name, Set.of());
         Map<ByteBuffer, IncomingDelivery> byTag = new LinkedHashMap<>();
         Map<ByteBuffer, Integer> uses = new HashMap<>();
         unsettled.forEach(each -> uses.merge(each.tag(), 1, Integer::sum));
@@ -57,7 +57,7 @@ final class SuspendedProducerLinks {
                     "Discarded the resume state of link '{}': connection limit exceeded ({} links, {} deliveries)",
                     eldest,
                     links.size(), deliveries);
-            drop(eldest);
+            take(eldest, Set.of());
         }
     }
 
@@ -78,13 +78,5 @@ final class SuspendedProducerLinks {
         retained.keySet().removeAll(known);
         retained.values().forEach(IncomingDelivery::markSettled);
         return requested;
-    }
-
-    private void drop(String name) {
-        Map<ByteBuffer, IncomingDelivery> dropped = links.remove(name);
-        if (dropped != null) {
-            count(-dropped.size());
-            dropped.values().forEach(IncomingDelivery::markSettled);
-        }
     }
 }

@@ -17,9 +17,9 @@ import org.apache.qpid.protonj2.types.transport.DeliveryState;
  * <p>Invariant: {@link #cleanUp} runs once, when the link has ended and no attach step is in flight.
  */
 @LoopOwned
-abstract sealed class TerminusLink extends Amqp10Link permits ProducerLink, ConsumerLink {
+abstract sealed class TerminusLink extends Amqp10Link implements LinkNameClaim.Listener
+        permits ProducerLink, ConsumerLink {
 
-    private final Attach remoteAttach;
     /** The broker-wide claim on the link name; null if the terminus does not outlive the connection. */
     private LinkNameClaim claim;
     private boolean claimGranted;
@@ -29,11 +29,6 @@ abstract sealed class TerminusLink extends Amqp10Link permits ProducerLink, Cons
 
     TerminusLink(Amqp10Session session, Attach attach, int handle) {
         super(session, attach, handle);
-        this.remoteAttach = attach;
-    }
-
-    final Attach remoteAttach() {
-        return remoteAttach;
     }
 
     /** Returns null until the link has ended. */
@@ -67,8 +62,7 @@ abstract sealed class TerminusLink extends Amqp10Link permits ProducerLink, Cons
             return;
         }
         claim = new LinkNameClaim(
-                connection().key(this), connection().loop(), connection().user().usage().suspendedLinks(),
-                new ClaimListener());
+                connection().key(this), connection().loop(), connection().user().usage().suspendedLinks(), this);
         connection().links().claim(connection().loop(), claim);
     }
 
@@ -126,39 +120,27 @@ abstract sealed class TerminusLink extends Amqp10Link permits ProducerLink, Cons
         connection().links().ackTimeout(connection().loop(), claim.key(), reason);
     }
 
-    /** Called when a delivery sent by a previous link exceeds the consumer timeout. */
-    void onSuspendedAckTimeout(String reason) {
+    @Override
+    public void onSuspendedAckTimeout(String reason) {
         throw new IllegalStateException("this link type has no suspended outgoing deliveries");
     }
 
-    /** Called when a delivery received by the previous link reaches an outcome. */
-    void onSuspendedOutcome(SuspendedLinkState.Incoming delivery, DeliveryState outcome) {
+    @Override
+    public void onSuspendedOutcome(SuspendedLinkState.Incoming delivery, DeliveryState outcome) {
         throw new IllegalStateException("this link type has no suspended incoming deliveries");
     }
 
-    private final class ClaimListener implements LinkNameClaim.Listener {
-        @Override
-        public void onGranted(SuspendedLinkState state) {
-            claimGranted = true;
-            restore(state);
-        }
+    @Override
+    public final void onGranted(SuspendedLinkState state) {
+        claimGranted = true;
+        restore(state);
+    }
 
-        @Override
-        public void onAckTimeout(String reason) {
-            onSuspendedAckTimeout(reason);
-        }
-
-        @Override
-        public void onStolen(boolean granted) {
-            stolen();
-            if (!granted) {
-                abandonAttach();
-            }
-        }
-
-        @Override
-        public void onOutcome(SuspendedLinkState.Incoming delivery, DeliveryState outcome) {
-            onSuspendedOutcome(delivery, outcome);
+    @Override
+    public final void onStolen(boolean granted) {
+        stolen();
+        if (!granted) {
+            abandonAttach();
         }
     }
 

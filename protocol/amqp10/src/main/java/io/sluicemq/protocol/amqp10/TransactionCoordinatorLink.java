@@ -1,6 +1,7 @@
 package io.sluicemq.protocol.amqp10;
 
 import io.sluicemq.base.LoopOwned;
+import io.sluicemq.protocol.amqp10.Amqp10TransactionRegistry.Transaction;
 import io.sluicemq.protocol.amqp10.codec.Amqp10Exception;
 import io.sluicemq.protocol.amqp10.terminus.Amqp10Error;
 import io.sluicemq.protocol.amqp10.terminus.OutcomeNegotiator;
@@ -45,7 +46,7 @@ final class TransactionCoordinatorLink extends ControlMessageLink {
         Coordinator coordinator = new Coordinator();
         coordinator.setCapabilities(
                 TxnCapability.LOCAL_TXN, TxnCapability.MULTI_TXNS_PER_SSN, TxnCapability.MULTI_SSNS_PER_TXN);
-        attach(attachResponse().setTarget(coordinator));
+        attach(refusal().setTarget(coordinator));
         refill();
     }
 
@@ -89,7 +90,7 @@ final class TransactionCoordinatorLink extends ControlMessageLink {
             detach(Amqp10Exception.link(AmqpError.ILLEGAL_STATE, "transaction declare must not be pre-settled"));
             return;
         }
-        Amqp10TransactionRegistry.Transaction transaction = connection().transactions().declare(this);
+        Transaction transaction = connection().transactions().declare(this);
         if (transaction == null) {
             reject(
                     delivery, AmqpError.RESOURCE_LIMIT_EXCEEDED,
@@ -101,7 +102,7 @@ final class TransactionCoordinatorLink extends ControlMessageLink {
     }
 
     private void discharge(PartialDelivery delivery, Discharge discharge) {
-        Amqp10TransactionRegistry.Transaction transaction = connection().transactions().find(discharge.getTxnId());
+        Transaction transaction = connection().transactions().find(discharge.getTxnId());
         if (transaction == null) {
             reject(delivery, TransactionErrors.UNKNOWN_ID, "unknown transaction ID");
         } else if (discharge.getFail()) {
@@ -130,7 +131,7 @@ final class TransactionCoordinatorLink extends ControlMessageLink {
 
     /** Detaches the link if an outcome cannot carry the error (part 4, §4.2 and §4.3). */
     private void reject(PartialDelivery delivery, Symbol condition, String description) {
-        if (!delivery.settled && OutcomeNegotiator.supportsRejected(remoteSource())) {
+        if (!delivery.settled && OutcomeNegotiator.supportsRejected(remoteAttach().getSource())) {
             settle(delivery, new Rejected().setError(new ErrorCondition(condition, description)));
         } else if (attached()) {
             detach(Amqp10Exception.link(condition, description));

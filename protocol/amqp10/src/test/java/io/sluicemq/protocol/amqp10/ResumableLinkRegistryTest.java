@@ -698,7 +698,7 @@ class ResumableLinkRegistryTest {
             }
 
             @Override
-            public void onAckTimeout(String reason) {
+            public void onSuspendedAckTimeout(String reason) {
                 throw new AssertionError(reason);
             }
 
@@ -708,7 +708,7 @@ class ResumableLinkRegistryTest {
             }
 
             @Override
-            public void onOutcome(SuspendedLinkState.Incoming arrived, DeliveryState outcome) {
+            public void onSuspendedOutcome(SuspendedLinkState.Incoming arrived, DeliveryState outcome) {
                 throw new AssertionError(name);
             }
         };

@@ -380,11 +380,15 @@ public final class Amqp10MessageParser {
     }
 
     /** Returns a copy that stays valid after the input array is reused. */
-    public Amqp10MessageParser copy() throws MalformedMessageException {
+    public Amqp10MessageParser copy() {
         byte[] own = Arrays.copyOfRange(bytes, from, to);
-        return ownBody == null
-                ? new Amqp10MessageParser().read(own, 0, own.length)
-                : new Amqp10MessageParser().read(own, own.length, ownBody, ownBody.length);
+        try {
+            return ownBody == null
+                    ? new Amqp10MessageParser().read(own, 0, own.length)
+                    : new Amqp10MessageParser().read(own, own.length, ownBody, ownBody.length);
+        } catch (MalformedMessageException e) {
+            throw new IllegalStateException("failed to parse the copy of a valid message", e);
+        }
     }
 
     /** Returns whether the message has only a body and an optional footer. */

@@ -36,9 +36,6 @@ final class TemporaryDestination {
     /** References from the creating link: normally one, briefly two while it reattaches. */
     private int creatingLinks;
 
-    /** Identifies a link within its connection. */
-    record LinkKey(String name, boolean fromPeer) {}
-
     TemporaryDestination(String name, boolean topic, Lifetime lifetime, LinkKey creator) {
         this.name = name;
         this.topic = topic;

@@ -4,7 +4,6 @@ import io.sluicemq.api.Callback;
 import io.sluicemq.api.topology.AddressOperations;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.protocol.amqp10.terminus.TemporaryDestination.Lifetime;
-import io.sluicemq.protocol.amqp10.terminus.TemporaryDestination.LinkKey;
 import java.util.HashMap;
 import java.util.Map;
 import java.util.function.Supplier;

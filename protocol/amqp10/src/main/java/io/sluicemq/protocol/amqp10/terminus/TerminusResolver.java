@@ -5,7 +5,6 @@ import io.sluicemq.api.session.BrokerSession;
 import io.sluicemq.api.topology.QualifiedQueueName;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.protocol.amqp10.terminus.ResolvedSource.QueueLifetime;
-import io.sluicemq.protocol.amqp10.terminus.TemporaryDestination.LinkKey;
 import io.sluicemq.protocol.common.address.PublishDestination;
 import java.util.Map;
 import org.apache.qpid.protonj2.types.Symbol;

@@ -1,0 +1,4 @@
+package io.sluicemq.protocol.amqp10.terminus;
+
+/** Identifies a link within its connection. Names are unique per direction between two containers (§2.6.1). */
+public record LinkKey(String name, boolean fromPeer) {}
