@@ -51,20 +51,20 @@ final class Amqp10Connection extends ProtocolConnection {
 
     private final Amqp10Options options;
     private final ResumableLinkRegistry links;
-    private final Amqp10FrameReader frames;
+    private final Amqp10FrameReader frames = new Amqp10FrameReader(Amqp10Handshake.FRAME_MAX);
     private final PerformativeCodec performatives = new PerformativeCodec();
     private final ConnectionHandshake handshake;
     private final SuspendedProducerLinks suspendedLinks = new SuspendedProducerLinks(this);
     private final DetachedTermini detachedTermini = new DetachedTermini(this);
     private final LargeTransferTracker largeMessages = new LargeTransferTracker(this);
     private final Map<LinkKey, Amqp10Link> linkNames = new HashMap<>();
+    private final Amqp10TransactionRegistry transactions = new Amqp10TransactionRegistry(this);
     private final Amqp10MessageParser parser = new Amqp10MessageParser();
 
     private PeerLinkInitiator initiator;
     private String container;
     private boolean treatsRollbackAsInDoubt;
     private TerminusResolver termini;
-    private Amqp10TransactionRegistry transactions;
     private long peerFrameMax = Amqp10FrameReader.MIN_MAX_FRAME_SIZE;
     /** Indexed by the peer's channel number. */
     private Amqp10Session[] sessions = {};
@@ -86,7 +86,6 @@ final class Amqp10Connection extends ProtocolConnection {
         super(transport, log, limits);
         this.options = options;
         this.links = links;
-        this.frames = new Amqp10FrameReader(Amqp10Handshake.FRAME_MAX);
         this.handshake = handshakes.apply(this);
     }
 
@@ -254,18 +253,14 @@ final class Amqp10Connection extends ProtocolConnection {
     }
 
     /** Called once the client is connected to its virtual host. */
-    void opened(BrokerSession connected, Open remoteOpen, TerminusResolver resolver) {
+    void opened(BrokerSession connected, Open remoteOpen) {
         if (!open(connected)) {
             return;
         }
         container = remoteOpen.getContainerId();
         treatsRollbackAsInDoubt = Amqp10Handshake.product(remoteOpen).equals(QPID_JMS);
         report().setClientProperties(clientProperties(remoteOpen));
-        termini = resolver;
-        transactions = new Amqp10TransactionRegistry(this);
-        if (remoteOpen.hasMaxFrameSize()) {
-            peerFrameMax = Math.max(Amqp10FrameReader.MIN_MAX_FRAME_SIZE, remoteOpen.getMaxFrameSize());
-        }
+        termini = new TerminusResolver(connected, container, options.termini());
         peerChannelMax = remoteOpen.hasChannelMax() ? remoteOpen.getChannelMax() : options.channelMax();
         long remoteIdleMillis = remoteOpen.hasIdleTimeout() ? remoteOpen.getIdleTimeout() : 0;
         idle().start(options.idleTimeout().toMillis(), remoteIdleMillis / 2); // §2.4.5

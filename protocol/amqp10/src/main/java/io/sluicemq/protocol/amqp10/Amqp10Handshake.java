@@ -12,9 +12,7 @@ import io.sluicemq.protocol.amqp10.codec.Amqp10Exception;
 import io.sluicemq.protocol.amqp10.codec.Amqp10FrameReader;
 import io.sluicemq.protocol.amqp10.peer.PeerConnection;
 import io.sluicemq.protocol.amqp10.terminus.Amqp10Error;
-import io.sluicemq.protocol.amqp10.terminus.TerminusResolver;
 import io.sluicemq.protocol.common.connection.LoginSequence;
-import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -92,13 +90,13 @@ final class Amqp10Handshake implements ConnectionHandshake {
 
     Amqp10Handshake(
             Amqp10Connection connection, TransportConnection transport, Broker broker, Authenticator authenticator,
-            Amqp10Options options, PeerConnection.Acceptor acceptor, Supplier<List<BridgeUrl>> failoverServers) {
+            PeerConnection.Acceptor acceptor, Supplier<List<BridgeUrl>> failoverServers) {
         this.failoverServers = failoverServers;
         this.acceptor = acceptor;
         this.connection = connection;
         this.transport = transport;
         this.login = new LoginSequence(connection, broker, authenticator);
-        this.options = options;
+        this.options = connection.options();
     }
 
     @Override
@@ -146,19 +144,16 @@ final class Amqp10Handshake implements ConnectionHandshake {
             in.skipBytes(Amqp10ProtocolHeader.LENGTH);
             sendHeader();
             step = Step.OPENING;
-        } else
-            if (found == Amqp10ProtocolHeader.AMQP
-                    && login.mechanisms().contains("ANONYMOUS")) {
-                        in.skipBytes(Amqp10ProtocolHeader.LENGTH);
-                        sendHeader();
-                        step = Step.AUTHENTICATING;
-                        login.begin("ANONYMOUS", new byte[0], new SaslListener());
-                    } else {
-                        in.skipBytes(in.readableBytes());
-                        connection.out()
-                                .writeBytes(first ? Amqp10ProtocolHeader.SASL_BYTES : Amqp10ProtocolHeader.AMQP_BYTES);
-                        connection.close();
-                    }
+        } else if (found == Amqp10ProtocolHeader.AMQP && login.mechanisms().contains("ANONYMOUS")) {
+            in.skipBytes(Amqp10ProtocolHeader.LENGTH);
+            sendHeader();
+            step = Step.AUTHENTICATING;
+            login.begin("ANONYMOUS", new byte[0], new SaslListener());
+        } else {
+            in.skipBytes(in.readableBytes());
+            connection.out().writeBytes(first ? Amqp10ProtocolHeader.SASL_BYTES : Amqp10ProtocolHeader.AMQP_BYTES);
+            connection.close();
+        }
     }
 
     private void sendHeader() {
@@ -265,9 +260,7 @@ final class Amqp10Handshake implements ConnectionHandshake {
                 connection.setPeerHandler(peer);
             }
             sendOpen(open, peer == null ? rabbitMqProperties(open) : peer.onSession(client));
-            connection.opened(
-                    client, open,
-                    new TerminusResolver(client, open.getContainerId(), options.termini()));
+            connection.opened(client, open);
         }, this::connectRefused);
     }
 
@@ -276,17 +269,13 @@ final class Amqp10Handshake implements ConnectionHandshake {
         if (!open.hasContainerId() || open.getContainerId() == null) {
             throw Amqp10Exception.connection(AmqpError.INVALID_FIELD, "open frame has no container-id");
         }
-        if (open.hasMaxFrameSize()) {
-            if (open.getMaxFrameSize() < Amqp10FrameReader.MIN_MAX_FRAME_SIZE) {
-                throw Amqp10Exception.connection(
-                        AmqpError.INVALID_FIELD,
-                        "max-frame-size " + open.getMaxFrameSize() + " is below the minimum of "
-                                + Amqp10FrameReader.MIN_MAX_FRAME_SIZE);
-            }
-            connection.peerFrameMax(open.getMaxFrameSize());
-        } else {
-            connection.peerFrameMax(Integer.MAX_VALUE);
+        long frameMax = open.hasMaxFrameSize() ? open.getMaxFrameSize() : Integer.MAX_VALUE;
+        if (frameMax < Amqp10FrameReader.MIN_MAX_FRAME_SIZE) {
+            throw Amqp10Exception.connection(
+                    AmqpError.INVALID_FIELD,
+                    "max-frame-size " + frameMax + " is below the minimum of " + Amqp10FrameReader.MIN_MAX_FRAME_SIZE);
         }
+        connection.peerFrameMax(frameMax);
         if (open.hasIdleTimeout() && open.getIdleTimeout() > 0 && open.getIdleTimeout() < MIN_IDLE_MILLIS) {
             throw Amqp10Exception.connection(
                     AmqpError.NOT_ALLOWED,
@@ -313,7 +302,7 @@ final class Amqp10Handshake implements ConnectionHandshake {
 
     /**
      * RabbitMQ's clients require a node name, and select features by RabbitMQ's version numbers. Some of them send no
-     * product name, but all use its hostname syntax. Returns null for other clients.
+     * product name, but all use its hostname syntax. Returns no properties for other clients.
      */
     private Map<Symbol, Object> rabbitMqProperties(Open open) {
         String product = product(open);
@@ -323,7 +312,7 @@ final class Amqp10Handshake implements ConnectionHandshake {
         return rabbitMq
                 ? Map.of(Symbol.valueOf("version"), RABBITMQ_FEATURE_LEVEL, Symbol.valueOf("node"),
                         options.containerId())
-                : null;
+                : Map.of();
     }
 
     private static boolean has(Symbol[] capabilities, Symbol requested) {
@@ -331,30 +320,24 @@ final class Amqp10Handshake implements ConnectionHandshake {
     }
 
     private void sendOpen(Open remote, Map<Symbol, Object> more) {
-        List<Symbol> offered = new ArrayList<>();
-        for (Symbol capability : CAPABILITIES) {
-            if (has(remote.getDesiredCapabilities(), capability)) {
-                offered.add(capability);
-            }
-        }
-        Map<Symbol, Object> properties = new LinkedHashMap<>(more == null ? Map.of() : more);
+        Symbol[] offered =
+                CAPABILITIES.stream().filter(each -> has(remote.getDesiredCapabilities(), each)).toArray(Symbol[]::new);
+        Map<Symbol, Object> properties = new LinkedHashMap<>(more);
         List<BridgeUrl> servers = failoverServers.get();
         if (!servers.isEmpty() && remote.hasContainerId() && remote.getMaxFrameSize() >= MIN_FRAME_FOR_SERVER_LIST) {
             properties.put(FAILOVER_SERVER_LIST, servers.stream().map(Amqp10Redirect::describe).toList());
         }
-        connection.write(0, newOpen(options, properties).setOfferedCapabilities(offered.toArray(Symbol[]::new)));
+        connection.write(0, newOpen(options, properties).setOfferedCapabilities(offered));
         openSent = true;
     }
 
-    /** @param more additional properties, or null */
+    /** @param more additional properties */
     static Open newOpen(Amqp10Options options, Map<Symbol, Object> more) {
         Map<Symbol, Object> properties = new LinkedHashMap<>();
         properties.put(Symbol.valueOf("product"), "SluiceMQ");
         properties.put(Symbol.valueOf("version"), options.version());
         properties.put(Symbol.valueOf("platform"), "Java");
-        if (more != null) {
-            properties.putAll(more);
-        }
+        properties.putAll(more);
         Open open = new Open()
                 .setContainerId(options.containerId())
                 .setMaxFrameSize(options.frameMax())
@@ -369,16 +352,14 @@ final class Amqp10Handshake implements ConnectionHandshake {
     }
 
     private void connectRefused(BrokerError error) {
-        ErrorCondition condition;
         if (error instanceof BrokerError.IdentityInUse inUse) {
-            condition = new ErrorCondition(
+            refuse(new ErrorCondition(
                     AmqpError.INVALID_FIELD,
                     "container-id '" + inUse.identity() + "' is in use in vhost '" + inUse.virtualHost() + "'",
-                    Map.of(INVALID_FIELD_INFO, CONTAINER_ID));
+                    Map.of(INVALID_FIELD_INFO, CONTAINER_ID)));
         } else {
-            condition = Amqp10Error.of(error).toCondition();
+            refuse(Amqp10Error.of(error).toCondition());
         }
-        refuse(condition);
     }
 
     @Override

@@ -33,22 +33,4 @@ public record Amqp10Options(
         int windowBytes,
         int windowMessages,
         TerminusOptions termini) {
-
-    /** Returns the default settings. */
-    public static Amqp10Options defaults(String version, Set<String> virtualHosts, TerminusOptions termini) {
-        return new Amqp10Options(
-                version,
-                "sluicemq",
-                virtualHosts,
-                1023,
-                64 * 1024,
-                1023,
-                Duration.ofSeconds(60),
-                Duration.ofSeconds(10),
-                Duration.ofSeconds(10),
-                128L << 20,
-                256 * 1024,
-                1000,
-                termini);
-    }
 }

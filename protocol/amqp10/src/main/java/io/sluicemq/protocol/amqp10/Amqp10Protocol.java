@@ -34,21 +34,13 @@ public final class Amqp10Protocol implements Protocol {
     /** Rate-limits log lines caused by peers that have not completed the handshake. */
     private final LogRateLimiter handshakeLogLimiter = new LogRateLimiter(TimeUnit.SECONDS.toNanos(10), 10);
 
-    public Amqp10Protocol(Broker broker, Authenticator authenticator, Amqp10Options options) {
-        this(broker, authenticator, options, new ResumableLinkRegistry(broker));
-    }
-
-    Amqp10Protocol(Broker broker, Authenticator authenticator, Amqp10Options options, ResumableLinkRegistry links) {
-        this(broker, authenticator, options, links, (open, user, transport) -> null);
-    }
-
     /** Creates a protocol that also accepts bridges and federations from other brokers. */
     public Amqp10Protocol(
             Broker broker, Authenticator authenticator, Amqp10Options options, PeerConnection.Acceptor acceptor) {
         this(broker, authenticator, options, new ResumableLinkRegistry(broker), acceptor);
     }
 
-    private Amqp10Protocol(
+    Amqp10Protocol(
             Broker broker, Authenticator authenticator, Amqp10Options options, ResumableLinkRegistry links,
             PeerConnection.Acceptor acceptor) {
         this.acceptor = acceptor;
@@ -87,8 +79,7 @@ public final class Amqp10Protocol implements Protocol {
     public ProtocolEngine open(TransportConnection transport) {
         ConnectionLogger log = new ConnectionLogger(transport.loop(), transport.name(), handshakeLogLimiter, LOG);
         return new Amqp10Connection(transport, options, links, log, limits,
-                connection -> new Amqp10Handshake(connection, transport, broker, authenticator, options, acceptor,
-                        failoverServers));
+                connection -> new Amqp10Handshake(connection, transport, broker, authenticator, acceptor, failoverServers));
     }
 
     /** Starts the handshake on a connection that this broker has opened to another one. */

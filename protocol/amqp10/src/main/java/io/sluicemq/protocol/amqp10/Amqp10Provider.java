@@ -7,15 +7,20 @@ import io.sluicemq.protocol.amqp10.terminus.TerminusOptions;
 import io.sluicemq.protocol.common.ProtocolContext;
 import io.sluicemq.protocol.common.ProtocolProvider;
 import io.sluicemq.protocol.common.ProtocolSettings;
+import java.time.Duration;
 import java.util.UUID;
 import java.util.function.Supplier;
 
 /**
  * Registers AMQP 1.0. The link engine owns the protocol, because clients and linked brokers share it.
  *
- * @param links returns the engine once the broker exists
+ * @param bridgeEngine returns the engine once the broker exists
  */
 public record Amqp10Provider(Supplier<Protocol> bridgeEngine) implements ProtocolProvider {
+
+    private static final String CONTAINER_ID = "sluicemq";
+    private static final int HANDLE_MAX = 1023;
+    private static final Duration CLOSE_TIMEOUT = Duration.ofSeconds(10);
 
     @Override
     public MessageFormat format() {
@@ -31,17 +36,16 @@ public record Amqp10Provider(Supplier<Protocol> bridgeEngine) implements Protoco
     public static Amqp10Options options(ProtocolSettings settings) {
         TerminusOptions termini = new TerminusOptions(
                 settings.autoCreateQueues(), settings.selectors(), () -> UUID.randomUUID().toString());
-        Amqp10Options defaults = Amqp10Options.defaults(settings.version(), settings.virtualHosts(), termini);
         return new Amqp10Options(
                 settings.version(),
-                defaults.containerId(),
+                CONTAINER_ID,
                 settings.virtualHosts(),
                 settings.channelMax(),
                 settings.frameMax(),
-                defaults.handleMax(),
+                HANDLE_MAX,
                 settings.heartbeat(),
                 settings.handshakeTimeout(),
-                defaults.closeTimeout(),
+                CLOSE_TIMEOUT,
                 settings.maxMessageBytes(),
                 settings.windowBytes(),
                 settings.windowMessages(),

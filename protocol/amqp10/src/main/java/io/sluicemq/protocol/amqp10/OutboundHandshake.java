@@ -10,7 +10,6 @@ import io.sluicemq.base.LoopOwned;
 import io.sluicemq.protocol.amqp10.codec.Amqp10Exception;
 import io.sluicemq.protocol.amqp10.peer.PeerConnection;
 import io.sluicemq.protocol.amqp10.terminus.Amqp10Error;
-import io.sluicemq.protocol.amqp10.terminus.TerminusResolver;
 import io.sluicemq.protocol.common.connection.ReadPauseTracker.Reason;
 import java.util.Arrays;
 import java.util.List;
@@ -169,8 +168,7 @@ final class OutboundHandshake implements ConnectionHandshake {
         BrokerSession opened = session;
         session = null;
         step = Step.DONE;
-        connection.opened(
-                opened, open, new TerminusResolver(opened, open.getContainerId(), connection.options().termini()));
+        connection.opened(opened, open);
     }
 
     @Override

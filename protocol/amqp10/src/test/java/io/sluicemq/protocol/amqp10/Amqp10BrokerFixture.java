@@ -17,6 +17,7 @@ import io.sluicemq.broker.settings.AddressSettings;
 import io.sluicemq.protocol.amqp10.terminus.TerminusOptions;
 import io.sluicemq.testkit.ManualLoop;
 import io.sluicemq.testkit.ManualLoopGroup;
+import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
@@ -28,8 +29,10 @@ import java.util.stream.IntStream;
 final class Amqp10BrokerFixture {
 
     /** Queues are auto-created, and selectors match nothing. */
-    static final Amqp10Options OPTIONS = Amqp10Options.defaults(
-            "1.2.3", Set.of("/", "other"), new TerminusOptions(true, MatchNothingFilter::new, () -> "made up"));
+    static final Amqp10Options OPTIONS = new Amqp10Options(
+            "1.2.3", "sluicemq", Set.of("/", "other"), 1023, 64 * 1024, 1023, Duration.ofSeconds(60), Duration.ofSeconds(10),
+            Duration.ofSeconds(10), 128L << 20, 256 * 1024, 1000,
+            new TerminusOptions(true, MatchNothingFilter::new, () -> "made up"));
 
     static final long TRANSACTION_TIMEOUT_MILLIS = 20_000;
 

@@ -159,7 +159,7 @@ public final class Amqp10SessionFuzzer {
             wire = new FakeTransportConnection(lab.loops.get(loop));
             session = lab.loops.get(loop).call(() -> (Amqp10Connection) new Amqp10Protocol(
                     lab.broker, new Amqp10TestAuthenticator("PLAIN", "ANONYMOUS"), Amqp10BrokerFixture.OPTIONS,
-                    lab.links).open(wire));
+                    lab.links, (open, user, transport) -> null).open(wire));
             wire.engine(session);
             List<byte[]> greeting = new ArrayList<>(List.of(
                     Amqp10TestFrames.SASL,

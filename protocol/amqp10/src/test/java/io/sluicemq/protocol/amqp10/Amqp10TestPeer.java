@@ -53,7 +53,7 @@ final class Amqp10TestPeer {
         loop = lab.loops.get(loopIndex);
         wire = new FakeTransportConnection(loop);
         session = loop.call(() -> (Amqp10Connection) new Amqp10Protocol(
-                lab.broker, login, options, lab.links).open(wire));
+                lab.broker, login, options, lab.links, (open, user, transport) -> null).open(wire));
         wire.engine(session);
     }
 

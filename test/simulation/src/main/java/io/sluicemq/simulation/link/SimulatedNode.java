@@ -100,7 +100,10 @@ final class SimulatedNode {
     /** Short timeouts end half-open connections soon, so that the links are up for most of a run. */
     private static Amqp10Options protocolOptions(TerminusOptions termini) {
         Duration timeout = Duration.ofMillis(500);
-        Amqp10Options defaults = Amqp10Options.defaults("1", Set.of("/"), termini);
+        Amqp10Options defaults = new Amqp10Options(
+            "1", "sluicemq", Set.of("/"), 1023, 64 * 1024, 1023, Duration.ofSeconds(60), Duration.ofSeconds(10),
+            Duration.ofSeconds(10), 128L << 20, 256 * 1024, 1000,
+            termini);
         return new Amqp10Options(
                 defaults.version(),
                 defaults.containerId(),

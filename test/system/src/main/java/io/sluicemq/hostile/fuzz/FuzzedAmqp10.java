@@ -62,7 +62,7 @@ final class FuzzedAmqp10 implements FuzzedProtocol {
     @Override
     public Protocol create(ProtocolContext context) {
         return new Amqp10Protocol(context.broker(), context.authenticator(),
-                Amqp10Provider.options(context.settings()));
+                Amqp10Provider.options(context.settings()), (open, user, transport) -> null);
     }
 
     @Override
