@@ -9,17 +9,8 @@ import org.apache.qpid.protonj2.types.transport.ErrorCondition;
 /** An error for a detach frame or rejected outcome (part 2, §2.8.14): a condition and a human-readable description. */
 public record Amqp10Error(Symbol condition, String description) {
 
-    static Amqp10Error notFound(String kind, String name) {
-        return new Amqp10Error(AmqpError.NOT_FOUND, "no " + kind + " '" + name + "'");
-    }
-
     static Amqp10Error invalid(String description) {
         return new Amqp10Error(AmqpError.INVALID_FIELD, description);
-    }
-
-    static Amqp10Error missingTo() {
-        return new Amqp10Error(
-                AmqpError.PRECONDITION_FAILED, "a message sent to the anonymous relay must have a 'to' address");
     }
 
     /** Maps a broker error to its AMQP 1.0 condition. */

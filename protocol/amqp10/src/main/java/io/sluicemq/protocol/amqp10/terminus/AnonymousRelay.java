@@ -12,6 +12,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import org.apache.qpid.protonj2.types.messaging.Target;
+import org.apache.qpid.protonj2.types.transport.AmqpError;
 
 /** A target without an address: each message is routed by its {@code to} field. Resolved addresses are cached. */
 @LoopOwned
@@ -20,7 +21,6 @@ public final class AnonymousRelay implements ResolvedTarget {
     private static final int MAX_CACHED_ADDRESSES = 1_000;
     private static final long ENTRY_BYTES = 1024;
 
-    private final String linkName;
     private final Target response;
     private final DestinationResolver destinations;
     private final Map<String, Map<DestinationKind, PublishDestination>> cache = new LinkedHashMap<>(16, 0.75f, true);
@@ -35,16 +35,10 @@ public final class AnonymousRelay implements ResolvedTarget {
 
     private record LookupKey(String to, DestinationKind kind) {}
 
-    AnonymousRelay(String linkName, Target response, DestinationResolver destinations, ConnectionMemory memory) {
+    AnonymousRelay(Target response, DestinationResolver destinations, ConnectionMemory memory) {
         this.memory = memory;
-        this.linkName = linkName;
         this.response = response;
         this.destinations = destinations;
-    }
-
-    @Override
-    public String linkName() {
-        return linkName;
     }
 
     @Override
@@ -61,7 +55,7 @@ public final class AnonymousRelay implements ResolvedTarget {
         }
         boolean outdated = destination != null
                 && destination.exchange().equals(AddressOperations.TOPIC_EXCHANGE)
-                && destinations.exchangeExists(destination.routingKey());
+                && destinations.resolver().exchangeExists(destination.routingKey());
         return outdated ? null : destination;
     }
 
@@ -73,7 +67,8 @@ public final class AnonymousRelay implements ResolvedTarget {
      */
     public void resolve(String to, DestinationKind kind, TerminusCallback<PublishDestination> callback) {
         if (to == null || to.isEmpty()) {
-            callback.onFailure(Amqp10Error.missingTo());
+            callback.onFailure(new Amqp10Error(
+                    AmqpError.PRECONDITION_FAILED, "a message sent to the anonymous relay must have a 'to' address"));
             return;
         }
         LookupKey lookup = new LookupKey(to, kind);

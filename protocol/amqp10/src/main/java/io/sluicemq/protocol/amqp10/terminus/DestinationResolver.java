@@ -58,10 +58,6 @@ final class DestinationResolver {
 
     /** Returns whether the name belongs to an exchange and not also to a queue. */
     boolean isExchangeOnly(String name) {
-        return exchangeExists(name) && !addresses.queueExists(name);
-    }
-
-    boolean exchangeExists(String exchange) {
-        return resolver.exchangeExists(exchange);
+        return resolver.exchangeExists(name) && !addresses.queueExists(name);
     }
 }

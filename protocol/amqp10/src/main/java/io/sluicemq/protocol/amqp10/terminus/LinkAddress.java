@@ -64,11 +64,8 @@ sealed interface LinkAddress {
     }
 
     private static LinkAddress read(String text, DestinationKind kind) {
-        if (text.startsWith("/")) {
-            LinkAddress form = path(text);
-            if (form != null) {
-                return form;
-            }
+        if (path(text) instanceof LinkAddress form) {
+            return form;
         }
         if (text.startsWith("queue://")) {
             return new Queue(text.substring(8), true);

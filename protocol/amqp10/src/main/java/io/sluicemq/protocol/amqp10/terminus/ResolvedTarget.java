@@ -6,8 +6,6 @@ import org.apache.qpid.protonj2.types.messaging.Target;
 /** The destination that a producer link's target resolves to. */
 public sealed interface ResolvedTarget permits ResolvedTarget.Fixed, AnonymousRelay {
 
-    String linkName();
-
     /** Returns the target for the attach response. */
     Target response();
 
@@ -17,6 +15,6 @@ public sealed interface ResolvedTarget permits ResolvedTarget.Fixed, AnonymousRe
     }
 
     /** A single queue, topic or exchange. {@code dynamic} is null unless it is a dynamic node of this connection. */
-    record Fixed(String linkName, Target response, PublishDestination destination, TemporaryDestination.LinkRef dynamic)
+    record Fixed(Target response, PublishDestination destination, TemporaryDestination.LinkRef dynamic)
             implements ResolvedTarget {}
 }

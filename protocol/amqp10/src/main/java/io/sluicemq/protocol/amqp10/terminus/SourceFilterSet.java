@@ -3,6 +3,7 @@ package io.sluicemq.protocol.amqp10.terminus;
 import io.sluicemq.api.message.MessageFilter;
 import java.util.LinkedHashMap;
 import java.util.Map;
+import java.util.Objects;
 import java.util.function.Function;
 import org.apache.qpid.protonj2.types.DescribedType;
 import org.apache.qpid.protonj2.types.Symbol;
@@ -50,15 +51,15 @@ record SourceFilterSet(MessageFilter selector, boolean noLocal, String bindingKe
         }
     }
 
-    /** @param filters may be null */
-    static SourceFilterSet read(Map<Symbol, Object> filters, Function<String, MessageFilter> selectors)
-            throws InvalidTerminusException {
+    /**
+     * @param filters may be null
+     * @throws IllegalArgumentException if a recognized filter is invalid
+     */
+    static SourceFilterSet read(Map<Symbol, Object> filters, Function<String, MessageFilter> selectors) {
         Map<Kind, Map.Entry<Symbol, Object>> recognized = new LinkedHashMap<>();
         MessageFilter selector = null;
         String bindingKey = null;
-        for (Map.Entry<Symbol, Object> each : filters == null
-                ? Map.<Symbol, Object>of().entrySet()
-                : filters.entrySet()) {
+        for (Map.Entry<Symbol, Object> each : Objects.requireNonNullElse(filters, Map.<Symbol, Object>of()).entrySet()) {
             Kind kind = each.getValue() instanceof DescribedType described ? Kind.of(described.getDescriptor()) : null;
             if (kind == null || recognized.containsKey(kind)) {
                 continue;
@@ -79,23 +80,21 @@ record SourceFilterSet(MessageFilter selector, boolean noLocal, String bindingKe
         return new SourceFilterSet(selector, recognized.containsKey(Kind.NO_LOCAL), bindingKey, recognized);
     }
 
-    private static String text(Symbol key, Object value) throws InvalidTerminusException {
+    private static String text(Symbol key, Object value) {
         if (value instanceof String text) {
             return text;
         }
-        throw new InvalidTerminusException(
-                Amqp10Error.invalid("filter '" + key + "' needs a string, got '" + value + "'"));
+        throw new IllegalArgumentException("filter '" + key + "' needs a string, got '" + value + "'");
     }
 
-    private static MessageFilter selector(Symbol key, String text, Function<String, MessageFilter> selectors)
-            throws InvalidTerminusException {
+    private static MessageFilter selector(Symbol key, String text, Function<String, MessageFilter> selectors) {
         if (text.isBlank()) {
             return null;
         }
         try {
             return selectors.apply(text);
         } catch (IllegalArgumentException e) {
-            throw new InvalidTerminusException(Amqp10Error.invalid("filter '" + key + "': " + e.getMessage()));
+            throw new IllegalArgumentException("filter '" + key + "': " + e.getMessage(), e);
         }
     }
 

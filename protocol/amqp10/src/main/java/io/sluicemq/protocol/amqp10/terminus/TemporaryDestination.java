@@ -2,7 +2,6 @@ package io.sluicemq.protocol.amqp10.terminus;
 
 import io.sluicemq.base.LoopOwned;
 import org.apache.qpid.protonj2.types.messaging.DeleteOnClose;
-import org.apache.qpid.protonj2.types.messaging.DeleteOnNoLinks;
 import org.apache.qpid.protonj2.types.messaging.LifetimePolicy;
 import org.apache.qpid.protonj2.types.messaging.TerminusExpiryPolicy;
 
@@ -10,33 +9,20 @@ import org.apache.qpid.protonj2.types.messaging.TerminusExpiryPolicy;
 @LoopOwned
 final class TemporaryDestination {
 
-    /** When the node is deleted. It never outlives its connection. */
-    enum Lifetime {
-        /** With the link that created it. */
-        CREATING_LINK(DeleteOnClose.getInstance()),
-        /** With the last link of its connection that uses it. */
-        ANY_LINK(DeleteOnNoLinks.getInstance());
-
-        private final LifetimePolicy policy;
-
-        Lifetime(LifetimePolicy policy) {
-            this.policy = policy;
-        }
-
-        LifetimePolicy policy() {
-            return policy;
-        }
-    }
-
     private final String name;
     private final boolean topic;
-    private final Lifetime lifetime;
+    /**
+     * When the node is deleted: with the link that created it (delete-on-close), or with the last link of its
+     * connection that uses it (delete-on-no-links). It never outlives its connection.
+     */
+    private final LifetimePolicy lifetime;
+
     private final LinkKey creator;
     private int links;
     /** References from the creating link: normally one, briefly two while it reattaches. */
     private int creatingLinks;
 
-    TemporaryDestination(String name, boolean topic, Lifetime lifetime, LinkKey creator) {
+    TemporaryDestination(String name, boolean topic, LifetimePolicy lifetime, LinkKey creator) {
         this.name = name;
         this.topic = topic;
         this.lifetime = lifetime;
@@ -51,7 +37,7 @@ final class TemporaryDestination {
         return topic;
     }
 
-    Lifetime lifetime() {
+    LifetimePolicy lifetime() {
         return lifetime;
     }
 
@@ -62,26 +48,24 @@ final class TemporaryDestination {
         if (creating) {
             creatingLinks++;
         }
-        return new LinkRef(this, creating, expiry);
+        return new LinkRef(creating, expiry);
     }
 
     /** One link's reference to the node. */
     @LoopOwned
-    static final class LinkRef {
+    final class LinkRef {
 
-        private final TemporaryDestination node;
         private final boolean creating;
         private final TerminusExpiryPolicy expiry;
         private boolean ended;
 
-        LinkRef(TemporaryDestination node, boolean creating, TerminusExpiryPolicy expiry) {
-            this.node = node;
+        LinkRef(boolean creating, TerminusExpiryPolicy expiry) {
             this.creating = creating;
             this.expiry = expiry;
         }
 
         TemporaryDestination node() {
-            return node;
+            return TemporaryDestination.this;
         }
 
         /** Releases the reference if the terminus expires; returns whether the node must now be deleted. */
@@ -90,14 +74,14 @@ final class TemporaryDestination {
                 return false;
             }
             release();
-            return node.lifetime == Lifetime.CREATING_LINK ? creating && node.creatingLinks == 0 : node.links == 0;
+            return lifetime instanceof DeleteOnClose ? creating && creatingLinks == 0 : links == 0;
         }
 
         void release() {
             ended = true;
-            node.links--;
+            links--;
             if (creating) {
-                node.creatingLinks--;
+                creatingLinks--;
             }
         }
     }

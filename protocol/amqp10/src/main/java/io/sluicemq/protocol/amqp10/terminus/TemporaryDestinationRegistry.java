@@ -3,7 +3,6 @@ package io.sluicemq.protocol.amqp10.terminus;
 import io.sluicemq.api.Callback;
 import io.sluicemq.api.topology.AddressOperations;
 import io.sluicemq.base.LoopOwned;
-import io.sluicemq.protocol.amqp10.terminus.TemporaryDestination.Lifetime;
 import java.util.HashMap;
 import java.util.Map;
 import java.util.function.Supplier;
@@ -12,6 +11,7 @@ import org.apache.qpid.protonj2.types.messaging.DeleteOnClose;
 import org.apache.qpid.protonj2.types.messaging.DeleteOnNoLinks;
 import org.apache.qpid.protonj2.types.messaging.DeleteOnNoLinksOrMessages;
 import org.apache.qpid.protonj2.types.messaging.DeleteOnNoMessages;
+import org.apache.qpid.protonj2.types.messaging.LifetimePolicy;
 import org.apache.qpid.protonj2.types.messaging.TerminusExpiryPolicy;
 import org.apache.qpid.protonj2.types.transport.AmqpError;
 
@@ -32,13 +32,19 @@ final class TemporaryDestinationRegistry {
 
     void create(DestinationKind kind, Map<Symbol, Object> properties, LinkKey creator,
             TerminusCallback<TemporaryDestination> callback) {
-        Lifetime lifetime;
-        try {
-            lifetime = lifetime(properties == null ? null : properties.get(LIFETIME_POLICY));
-        } catch (InvalidTerminusException e) {
-            callback.onFailure(e.error());
+        Object requested = properties == null ? null : properties.get(LIFETIME_POLICY);
+        Amqp10Error refusal = switch (requested) {
+            case null -> null;
+            case DeleteOnClose _,DeleteOnNoLinks _ -> null;
+            case DeleteOnNoMessages _ -> unsupported("delete-on-no-messages");
+            case DeleteOnNoLinksOrMessages _ -> unsupported("delete-on-no-links-or-messages");
+            default -> Amqp10Error.invalid("the lifetime policy '" + requested + "' is unknown");
+        };
+        if (refusal != null) {
+            callback.onFailure(refusal);
             return;
         }
+        LifetimePolicy lifetime = requested instanceof LifetimePolicy policy ? policy : DeleteOnClose.getInstance();
         Callback<String> created = callback.after(name -> {
             TemporaryDestination node = new TemporaryDestination(name, kind.isTopic(), lifetime, creator);
             nodes.put(name, node);
@@ -49,20 +55,6 @@ final class TemporaryDestinationRegistry {
         } else {
             addresses.createTemporaryQueue(created);
         }
-    }
-
-    private static Lifetime lifetime(Object policy) throws InvalidTerminusException {
-        return switch (policy) {
-            case null -> Lifetime.CREATING_LINK;
-            case DeleteOnClose close -> Lifetime.CREATING_LINK;
-            case DeleteOnNoLinks links -> Lifetime.ANY_LINK;
-            case DeleteOnNoMessages messages ->
-                throw new InvalidTerminusException(unsupported("delete-on-no-messages"));
-            case DeleteOnNoLinksOrMessages either ->
-                throw new InvalidTerminusException(unsupported("delete-on-no-links-or-messages"));
-            default -> throw new InvalidTerminusException(
-                    Amqp10Error.invalid("the lifetime policy '" + policy + "' is unknown"));
-        };
     }
 
     private static Amqp10Error unsupported(String policy) {

@@ -20,9 +20,9 @@ public interface TerminusCallback<T> {
         return Callback.of(then, this::onBrokerError);
     }
 
-    /** Returns a callback that runs {@code then} on success and forwards failure to {@code callback}. */
-    static <T> TerminusCallback<T> chain(TerminusCallback<?> callback, Consumer<T> then) {
-        return of(then, callback::onFailure);
+    /** Returns a callback that runs {@code then} on success and forwards failure to this one. */
+    default <R> TerminusCallback<R> chain(Consumer<R> then) {
+        return of(then, this::onFailure);
     }
 
     static <T> TerminusCallback<T> of(Consumer<T> done, Consumer<Amqp10Error> failed) {

@@ -50,39 +50,34 @@ public final class TerminusResolver {
         }
         String address = requested.getAddress();
         if (address == null || address.isEmpty()) {
-            callback.onSuccess(
-                    new AnonymousRelay(linkName, responseTarget(requested, null), destinations,
-                            client.connectionMemory()));
+            callback.onSuccess(new AnonymousRelay(responseTarget(requested, null), destinations, client.connectionMemory()));
             return;
         }
-        destinations.resolve(address, kind, TerminusCallback.chain(callback, destination -> {
+        destinations.resolve(address, kind, callback.chain(destination -> {
             TemporaryDestination.LinkRef link = dynamicNodes.link(
                     nodeName(destination), new LinkKey(linkName, true), expiry(requested));
             boolean queue = destination.exchange().isEmpty();
             Symbol echoed = (queue ? kind.isQueue() : kind.isTopic()) ? kind.capability() : null;
-            callback.onSuccess(
-                    new ResolvedTarget.Fixed(linkName, responseTarget(requested, echoed), destination, link));
+            callback.onSuccess(new ResolvedTarget.Fixed(responseTarget(requested, echoed), destination, link));
         }));
     }
 
     private void dynamicTarget(String linkName, Target requested, DestinationKind kind,
             TerminusCallback<ResolvedTarget> callback) {
         LinkKey creator = new LinkKey(linkName, true);
-        dynamicNodes.create(kind, requested.getDynamicNodeProperties(), creator,
-                TerminusCallback.chain(callback, node -> {
-                    TerminusExpiryPolicy expiry = dynamicExpiry(expiry(requested));
-                    Target response = responseTarget(requested, kind.capability());
-                    response.setAddress(node.name());
-                    response.setDynamic(true);
-                    response.setDynamicNodeProperties(lifetime(node));
-                    response.setExpiryPolicy(expiry);
-                    response.setTimeout(UnsignedInteger.ZERO);
-                    PublishDestination destination = node.isTopic()
-                            ? new PublishDestination(node.name(), null, PublishDestination.UnroutableOutcome.ACCEPTED)
-                            : PublishDestination.queue(node.name());
-                    callback.onSuccess(
-                            new ResolvedTarget.Fixed(linkName, response, destination, node.link(creator, expiry)));
-                }));
+        dynamicNodes.create(kind, requested.getDynamicNodeProperties(), creator, callback.chain(node -> {
+            TerminusExpiryPolicy expiry = dynamicExpiry(expiry(requested));
+            Target response = responseTarget(requested, kind.capability());
+            response.setAddress(node.name());
+            response.setDynamic(true);
+            response.setDynamicNodeProperties(lifetime(node));
+            response.setExpiryPolicy(expiry);
+            response.setTimeout(UnsignedInteger.ZERO);
+            PublishDestination destination = node.isTopic()
+                    ? new PublishDestination(node.name(), null, PublishDestination.UnroutableOutcome.ACCEPTED)
+                    : PublishDestination.queue(node.name());
+            callback.onSuccess(new ResolvedTarget.Fixed(response, destination, node.link(creator, expiry)));
+        }));
     }
 
     /** Targets are never durable: their only state is unsettled deliveries, which are retained in memory. */
@@ -106,7 +101,6 @@ public final class TerminusResolver {
      * {@code onLinkEnded}. If the queue was deleted in the meantime, it calls {@link #onQueueLost} and may retry.
      */
     public void source(String linkName, Source requested, TerminusCallback<ResolvedSource> callback) {
-        DestinationKind kind = DestinationKind.of(requested.getCapabilities());
         Symbol mode = requested.getDistributionMode();
         if (mode != null && !mode.equals(MOVE) && !mode.equals(TopicSubscriptionResolver.COPY)) {
             callback.onFailure(new Amqp10Error(
@@ -116,12 +110,12 @@ public final class TerminusResolver {
         SourceFilterSet filters;
         try {
             filters = SourceFilterSet.read(requested.getFilter(), options.selectors());
-        } catch (InvalidTerminusException e) {
-            callback.onFailure(e.error());
+        } catch (IllegalArgumentException e) {
+            callback.onFailure(Amqp10Error.invalid(String.valueOf(e.getMessage())));
             return;
         }
         if (requested.isDynamic()) {
-            dynamicSource(linkName, requested, kind, filters, callback);
+            dynamicSource(linkName, requested, filters, callback);
             return;
         }
         String address = requested.getAddress();
@@ -129,48 +123,48 @@ public final class TerminusResolver {
             callback.onFailure(Amqp10Error.invalid("a link source must have an address or be dynamic"));
             return;
         }
-        TerminusCallback<ResolvedSource> linked = TerminusCallback.chain(callback, node -> {
+        TerminusCallback<ResolvedSource> linked = callback.chain(node -> {
             String name = node.lifetime() == QueueLifetime.INDEPENDENT ? node.queue() : address;
             TemporaryDestination.LinkRef link = dynamicNodes.link(
                     name, new LinkKey(linkName, false), node.response().getExpiryPolicy());
             callback.onSuccess(link == null ? node : withLink(node, link));
         });
-        LinkAddress parsed = LinkAddress.parse(address, kind);
+        LinkAddress parsed = LinkAddress.parse(address, DestinationKind.of(requested.getCapabilities()));
         QualifiedQueueName qualified = destinations.qualifiedName(parsed);
         if (qualified != null) {
             // A topic subscriber requests the copy mode, which on a queue would mean browsing.
             Source source =
                     parsed instanceof LinkAddress.Topic ? requested.copy().setDistributionMode(MOVE) : requested;
             Runnable bound =
-                    () -> queue(linkName, source, kind, qualified.queue(), !qualified.multicast(), filters, linked);
+                    () -> queue(linkName, source, qualified.queue(), !qualified.multicast(), filters, linked);
             destinations.resolver().ensureBound(qualified, bound, callback::onBrokerError);
             return;
         }
         switch (parsed) {
             case LinkAddress.Invalid invalid -> callback.onFailure(Amqp10Error.invalid(invalid.reason()));
             case LinkAddress.Name name when destinations.isExchangeOnly(name.name()) -> subscriptions.toExchange(
-                    linkName, requested, kind, new LinkAddress.Exchange(name.name(), null, false), filters, linked);
-            case LinkAddress.Name name -> queue(linkName, requested, kind, name.name(), true, filters, linked);
+                    linkName, requested, new LinkAddress.Exchange(name.name(), null, false), filters, linked);
+            case LinkAddress.Name name -> queue(linkName, requested, name.name(), true, filters, linked);
             case LinkAddress.Queue queue ->
-                queue(linkName, requested, kind, queue.name(), queue.create(), filters, linked);
-            case LinkAddress.Topic topic -> subscriptions.toTopic(linkName, requested, kind, topic, filters, linked);
+                queue(linkName, requested, queue.name(), queue.create(), filters, linked);
+            case LinkAddress.Topic topic -> subscriptions.toTopic(linkName, requested, topic, filters, linked);
             case LinkAddress.Exchange exchange when exchange.rabbit() -> callback.onFailure(Amqp10Error.invalid(
                     "cannot consume from '" + address + "'; use /queues/:queue"));
             case LinkAddress.Exchange exchange ->
-                subscriptions.toExchange(linkName, requested, kind, exchange, filters, linked);
+                subscriptions.toExchange(linkName, requested, exchange, filters, linked);
         }
     }
 
     private void queue(
-            String linkName, Source requested, DestinationKind kind, String name, boolean create,
+            String linkName, Source requested, String name, boolean create,
             SourceFilterSet filters,
             TerminusCallback<ResolvedSource> callback) {
-        Runnable found = () -> callback.onSuccess(queueNode(linkName, requested, kind, name, filters));
+        Runnable found = () -> callback.onSuccess(queueNode(linkName, requested, name, filters));
         destinations.resolver().ensureQueue(name, create, found, callback::onBrokerError);
     }
 
     private static ResolvedSource queueNode(
-            String linkName, Source requested, DestinationKind kind, String queue, SourceFilterSet filters) {
+            String linkName, Source requested, String queue, SourceFilterSet filters) {
         boolean browses = TopicSubscriptionResolver.COPY.equals(requested.getDistributionMode());
         Source response = new Source();
         response.setAddress(requested.getAddress());
@@ -179,6 +173,7 @@ public final class TerminusResolver {
         response.setTimeout(LinkRetention.timeout(requested.getTimeout()));
         response.setDistributionMode(browses ? TopicSubscriptionResolver.COPY : MOVE);
         response.setFilter(filters.applied(false));
+        DestinationKind kind = DestinationKind.of(requested.getCapabilities());
         if (kind.isQueue()) {
             response.setCapabilities(kind.capability());
         }
@@ -189,29 +184,28 @@ public final class TerminusResolver {
     }
 
     private void dynamicSource(
-            String linkName, Source requested, DestinationKind kind, SourceFilterSet filters,
+            String linkName, Source requested, SourceFilterSet filters,
             TerminusCallback<ResolvedSource> callback) {
         LinkKey creator = new LinkKey(linkName, false);
-        dynamicNodes.create(kind, requested.getDynamicNodeProperties(), creator,
-                TerminusCallback.chain(callback, node -> {
-                    Source named = requested.copy();
-                    TerminusExpiryPolicy expiry = dynamicExpiry(expiry(requested));
-                    named.setAddress(node.name());
-                    named.setDurable(TerminusDurability.NONE);
-                    named.setExpiryPolicy(expiry);
-                    named.setTimeout(UnsignedInteger.ZERO);
-                    TemporaryDestination.LinkRef link = node.link(creator, expiry);
-                    if (!node.isTopic()) {
-                        callback.onSuccess(dynamic(queueNode(linkName, named, kind, node.name(), filters), link));
-                        return;
-                    }
-                    TerminusCallback<ResolvedSource> subscribed = TerminusCallback.of(
-                            subscription -> callback.onSuccess(dynamic(subscription, link)),
-                            error -> dynamicNodes.onLinkEnded(link, LinkEndCause.CLOSED, TerminusCallback.of(
-                                    _ -> callback.onFailure(error), _ -> callback.onFailure(error))));
-                    subscriptions.toTopic(
-                            linkName, named, kind, new LinkAddress.Topic(node.name(), true), filters, subscribed);
-                }));
+        dynamicNodes.create(DestinationKind.of(requested.getCapabilities()), requested.getDynamicNodeProperties(), creator, callback.chain(node -> {
+            Source named = requested.copy();
+            TerminusExpiryPolicy expiry = dynamicExpiry(expiry(requested));
+            named.setAddress(node.name());
+            named.setDurable(TerminusDurability.NONE);
+            named.setExpiryPolicy(expiry);
+            named.setTimeout(UnsignedInteger.ZERO);
+            TemporaryDestination.LinkRef link = node.link(creator, expiry);
+            if (!node.isTopic()) {
+                callback.onSuccess(dynamic(queueNode(linkName, named, node.name(), filters), link));
+                return;
+            }
+            TerminusCallback<ResolvedSource> subscribed = TerminusCallback.of(
+                    subscription -> callback.onSuccess(dynamic(subscription, link)),
+                    error -> dynamicNodes.onLinkEnded(link, LinkEndCause.CLOSED, TerminusCallback.of(
+                            _ -> callback.onFailure(error), _ -> callback.onFailure(error))));
+            subscriptions.toTopic(
+                    linkName, named, new LinkAddress.Topic(node.name(), true), filters, subscribed);
+        }));
     }
 
     private static ResolvedSource dynamic(ResolvedSource node, TemporaryDestination.LinkRef link) {
@@ -249,8 +243,8 @@ public final class TerminusResolver {
      * again at session end if the link was not closed.
      */
     public void onLinkEnded(ResolvedSource source, LinkEndCause cause, TerminusCallback<Void> callback) {
-        subscriptions.onLinkEnded(source, cause, TerminusCallback.chain(callback,
-                result -> dynamicNodes.onLinkEnded(source.dynamic(), cause, callback)));
+        subscriptions.onLinkEnded(
+                source, cause, callback.chain(result -> dynamicNodes.onLinkEnded(source.dynamic(), cause, callback)));
     }
 
     /** Deletes the resources that expire with a producer link. Called at the same points as for a source. */
@@ -283,6 +277,6 @@ public final class TerminusResolver {
     }
 
     private static Map<Symbol, Object> lifetime(TemporaryDestination node) {
-        return Map.of(TemporaryDestinationRegistry.LIFETIME_POLICY, node.lifetime().policy());
+        return Map.of(TemporaryDestinationRegistry.LIFETIME_POLICY, node.lifetime());
     }
 }

@@ -48,13 +48,15 @@ final class TopicSubscriptionResolver {
     /** @param holder the owning link's attach response, whose identity distinguishes it from earlier links */
     private record PrivateSubscription(String queue, SubscriptionInfo info, Source holder) {}
 
-    private record Binding(String exchange, String key) {}
-
+    /** @param keyApplied whether {@code bindingKey} comes from the filters */
     private record Request(
-            String linkName, Source requested, DestinationKind kind, SubscriptionInfo info, SourceFilterSet filters,
-            boolean keyApplied,
-            Binding binding,
-            boolean global) {}
+            String linkName, Source requested, SubscriptionInfo info, SourceFilterSet filters, boolean keyApplied,
+            String exchange, String bindingKey) {
+
+        boolean global() {
+            return info.shared() && has(requested, GLOBAL);
+        }
+    }
 
     TopicSubscriptionResolver(BrokerSession client, String container) {
         this.client = client;
@@ -64,21 +66,21 @@ final class TopicSubscriptionResolver {
 
     /** Subscribes to the exchange named after the topic, or otherwise to that key of {@code amq.topic}. */
     void toTopic(
-            String linkName, Source requested, DestinationKind kind, LinkAddress.Topic topic, SourceFilterSet filters,
+            String linkName, Source requested, LinkAddress.Topic topic, SourceFilterSet filters,
             TerminusCallback<ResolvedSource> callback) {
         AddressOperations.TopicRoute route = addresses.topic(topic.name());
         if (topic.exchangeOnly() || route.routingKey() == null) {
-            toExchange(linkName, requested, kind, new LinkAddress.Exchange(topic.name(), null, false), filters,
+            toExchange(linkName, requested, new LinkAddress.Exchange(topic.name(), null, false), filters,
                     callback);
         } else {
-            open(request(linkName, requested, kind, topic.name(), null, filters, false,
-                    new Binding(route.exchange(), route.bindingKey())), callback);
+            SubscriptionInfo info = info(requested, topic.name(), null, filters);
+            open(new Request(linkName, requested, info, filters, false, route.exchange(), route.bindingKey()), callback);
         }
     }
 
     /** Subscribes to an exchange with the requested binding key, or with a match-all key by default. */
     void toExchange(
-            String linkName, Source requested, DestinationKind kind, LinkAddress.Exchange address,
+            String linkName, Source requested, LinkAddress.Exchange address,
             SourceFilterSet filters,
             TerminusCallback<ResolvedSource> callback) {
         client.topology().describeExchange(address.name(), callback.after(exchange -> {
@@ -90,22 +92,16 @@ final class TopicSubscriptionResolver {
                         "the binding key is longer than " + PublishDestination.MAX_KEY_BYTES + " bytes"));
                 return;
             }
-            Binding binding =
-                    new Binding(exchange.name(), key == null ? addresses.topic(exchange.name()).bindingKey() : key);
-            open(request(linkName, requested, kind, exchange.name(), key, filters, keyApplied, binding), callback);
+            String bindingKey = key == null ? addresses.topic(exchange.name()).bindingKey() : key;
+            SubscriptionInfo info = info(requested, exchange.name(), key, filters);
+            open(new Request(linkName, requested, info, filters, keyApplied, exchange.name(), bindingKey), callback);
         }));
     }
 
-    private Request request(
-            String linkName, Source requested, DestinationKind kind, String topic, String key, SourceFilterSet filters,
-            boolean keyApplied,
-            Binding binding) {
-        boolean shared = has(requested, SHARED);
-        SubscriptionInfo info = new SubscriptionInfo(
+    private SubscriptionInfo info(Source requested, String topic, String key, SourceFilterSet filters) {
+        return new SubscriptionInfo(
                 topic, key, filters.selector() == null ? null : filters.selector().text(),
-                filters.noLocal() ? container : null, shared);
-        return new Request(
-                linkName, requested, kind, info, filters, keyApplied, binding, shared && has(requested, GLOBAL));
+                filters.noLocal() ? container : null, has(requested, SHARED));
     }
 
     static boolean has(Source source, Symbol capability) {
@@ -121,7 +117,7 @@ final class TopicSubscriptionResolver {
         if (request.info.shared()) {
             String name = SubscriptionName.ofShared(request.linkName);
             QueueSpec queue =
-                    new SubscriptionIdentity(request.global ? null : container, name, durable).queue(request.info);
+                    new SubscriptionIdentity(request.global() ? null : container, name, durable).queue(request.info);
             openNamed(request, queue, durable ? QueueLifetime.SHARED : QueueLifetime.SHARED_VOLATILE, callback);
         } else if (durable) {
             QueueSpec queue = new SubscriptionIdentity(container, request.linkName, true).queue(request.info);
@@ -150,8 +146,7 @@ final class TopicSubscriptionResolver {
         // A resumed queue is redeclared because it may be about to be deleted, and rebound because the topic may now
         // map to a different exchange.
         QueueSpec queue = SubscriptionIdentity.privateQueue(resumed ? existing.queue : "", request.info);
-        Binding binding = request.binding;
-        client.topology().declareBoundQueue(queue, binding.exchange, binding.key, callback.after(status -> {
+        client.topology().declareBoundQueue(queue, request.exchange, request.bindingKey, callback.after(status -> {
             ResolvedSource node = node(request, status.name(), QueueLifetime.PRIVATE, 0);
             privateByLink.put(request.linkName, new PrivateSubscription(status.name(), request.info, node.response()));
             callback.onSuccess(node);
@@ -163,8 +158,7 @@ final class TopicSubscriptionResolver {
     /** Resumes the subscription if its definition is unchanged; otherwise replaces it with an empty one. */
     private void openNamed(Request request, QueueSpec requested, QueueLifetime lifetime,
             TerminusCallback<ResolvedSource> callback) {
-        Binding binding = request.binding;
-        addresses.openSubscription(requested, binding.exchange, binding.key, Callback.of(
+        addresses.openSubscription(requested, request.exchange, request.bindingKey, Callback.of(
                 queue -> callback.onSuccess(node(request, queue.name(), lifetime, expirySeconds(queue))),
                 error -> callback.onFailure(error instanceof BrokerError.InUse
                         ? new Amqp10Error(AmqpError.RESOURCE_LOCKED,
@@ -193,7 +187,7 @@ final class TopicSubscriptionResolver {
             case PRIVATE, INDEPENDENT -> TerminusResolver.expiry(requested);
         });
         response.setTimeout(UnsignedInteger.valueOf(timeoutSeconds));
-        response.setCapabilities(capabilities(request.kind, request.info.shared(), request.global));
+        response.setCapabilities(capabilities(DestinationKind.of(requested.getCapabilities()), request.info.shared(), request.global()));
         OutcomeNegotiator.negotiate(requested, response);
         boolean exclusive = lifetime == QueueLifetime.DURABLE || lifetime == QueueLifetime.NAMED;
         return new ResolvedSource(request.linkName, queue, response, false, false, exclusive, null, lifetime, null);
@@ -221,7 +215,7 @@ final class TopicSubscriptionResolver {
             String name = SubscriptionName.ofShared(linkName);
             boolean global = SubscriptionName.isGlobal(linkName);
             lookup(linkName, global ? null : container, name, callback,
-                    () -> callback.onFailure(Amqp10Error.notFound("subscription", linkName)));
+                    () -> callback.onFailure(new Amqp10Error(AmqpError.NOT_FOUND, "no subscription '" + linkName + "'")));
         });
     }
 
@@ -282,7 +276,7 @@ final class TopicSubscriptionResolver {
                     if (possiblyShared || error instanceof BrokerError.NotFound) {
                         callback.onSuccess(null);
                     } else {
-                        callback.onFailure(Amqp10Error.of(error));
+                        callback.onBrokerError(error);
                     }
                 }));
     }
