@@ -8,6 +8,7 @@ import io.sluicemq.api.session.OutputHold;
 import io.sluicemq.base.SharedArrayCache;
 import java.util.Arrays;
 import java.util.function.BiConsumer;
+import java.util.function.IntPredicate;
 
 /**
  * Encodes a {@link Delivery} as a new header section (§3.2.1) followed by the sender's original bytes. A dead-lettered
@@ -41,7 +42,7 @@ public final class Amqp10MessageEncoder {
     /** Resets this encoder to the given delivery. {@code nowMillis} is the current time in epoch milliseconds. */
     public Amqp10MessageEncoder prepare(Delivery delivery, long nowMillis) {
         Message message = delivery.message();
-        prefix.clear();
+        clear();
         if (message.format() == Amqp10MessageFormat.INSTANCE) {
             ownFormat(delivery, message, nowMillis);
         } else {
@@ -102,9 +103,6 @@ public final class Amqp10MessageEncoder {
         header(delivery, priority, nowMillis);
         PortableToAmqp10Converter.writeBeforeBody(prefix, portable, message);
         PortableMessage.Body.Data own = PortableToAmqp10Converter.writeBody(prefix, portable);
-        head = NO_BYTES;
-        headFrom = 0;
-        headTo = 0;
         body = own.bytes();
         bodyFrom = own.from();
         bodyTo = own.from() + own.length();
@@ -124,7 +122,6 @@ public final class Amqp10MessageEncoder {
         ConvertedLayout layout = CONVERTED.metadataOf(sections);
         header(delivery, layout.priority(), nowMillis);
         head = sections;
-        headFrom = 0;
         headTo = layout.bodyFrom();
         body = sections;
         bodyFrom = layout.bodyFrom();
@@ -135,7 +132,6 @@ public final class Amqp10MessageEncoder {
         head = message.header();
         headTo = head.length;
         body = message.body();
-        bodyFrom = 0;
         bodyTo = body.length;
         int header = head.length > 0 && EncodedValueReader.section(head, 0) == MessageSectionCode.HEADER
                 ? EncodedValueReader.end(head, 1)
@@ -195,7 +191,7 @@ public final class Amqp10MessageEncoder {
         }
         prefix.section(MessageSectionCode.MESSAGE_ANNOTATIONS);
         int map = prefix.open(Amqp10TypeCode.MAP_32);
-        int kept = annotations < 0 ? 0 : keepAnnotations(annotations);
+        int kept = annotations < 0 ? 0 : copyEntries(head, annotations, key -> !DeadLetterAnnotations.isHistoryKey(head, key), prefix);
         prefix.close(map, kept + DeadLetterAnnotations.write(prefix, message.deaths()));
         headFrom = at;
         if (at < headTo && EncodedValueReader.section(head, at) == MessageSectionCode.PROPERTIES) {
@@ -207,12 +203,13 @@ public final class Amqp10MessageEncoder {
         }
     }
 
-    private int keepAnnotations(int map) {
+    /** Copies the entries of a map whose key offsets pass the filter; returns the number of keys plus values. */
+    static int copyEntries(byte[] head, int map, IntPredicate keep, Amqp10ValueWriter prefix) {
         int kept = 0;
         int at = EncodedValueReader.firstItem(head, map);
         for (int left = EncodedValueReader.items(head, map); left > 0; left -= 2) {
             int end = EncodedValueReader.end(head, EncodedValueReader.end(head, at));
-            if (!DeadLetterAnnotations.isHistoryKey(head, at)) {
+            if (keep.test(at)) {
                 prefix.copy(head, at, end);
                 kept += 2;
             }

@@ -45,22 +45,13 @@ public final class ForeignMessageCodec {
     }
 
     private static int copyAnnotations(byte[] head, int section, Amqp10ValueWriter out) {
-        int map = EncodedValueReader.end(head, section + 1);
-        int kept = 0;
-        int at = EncodedValueReader.firstItem(head, map);
-        for (int left = EncodedValueReader.items(head, map); left > 0; left -= 2) {
-            int end = EncodedValueReader.end(head, EncodedValueReader.end(head, at));
+        return Amqp10MessageEncoder.copyEntries(head, EncodedValueReader.end(head, section + 1), at -> {
             boolean symbol = Amqp10TypeCode.isSymbol(EncodedValueReader.code(head, at));
             String key = symbol ? EncodedValueReader.text(head, at) : "";
             // The delay has already elapsed on this broker.
-            if (key.startsWith("x-") && !key.equals(PATH)
-                    && !EncodedValueReader.isText(head, at, Amqp10MessageParser.DELIVERY_DELAY)) {
-                out.copy(head, at, end);
-                kept += 2;
-            }
-            at = end;
-        }
-        return kept;
+            return key.startsWith("x-") && !key.equals(PATH)
+                    && !EncodedValueReader.isText(head, at, Amqp10MessageParser.DELIVERY_DELAY);
+        }, out);
     }
 
     /** Creates the local message. Its path ends with {@code peerNode}, because the peer does not add itself. */
