@@ -157,12 +157,8 @@ public final class BridgeEngine implements BridgeAdmin {
     public CompletableFuture<Void> stop() {
         return on(home, () -> {
             stopped = true;
-            return stopAll(entries());
+            return allOf(entries().map(entry -> on(entry.loop(), () -> entry.stop(false))).toList());
         });
-    }
-
-    private static CompletableFuture<Void> stopAll(Stream<? extends RunningEntry> entries) {
-        return allOf(entries.map(entry -> on(entry.loop(), entry::stop)).toList());
     }
 
     private Stream<RunningEntry> entries() {

@@ -408,10 +408,9 @@ final class BridgedPeer implements PeerConnection.Handler, RunningEntry {
                                 entry.label() + " does not include queue '" + queue + "'");
                     }
         QueueRoute route = route(queue, outgoing ? target : source, outgoing);
-        if (outgoing) {
-            return route.accept(new RouteSender(route, RouteSender.Purpose.PULL));
-        }
-        return route.accept(new RouteReceiver(route, null));
+        return outgoing
+                ? route.accept(new RouteSender(route, RouteSender.Purpose.PULL))
+                : route.accept(new RouteReceiver(route, null));
     }
 
     private static boolean isQueueName(String name) {
@@ -442,12 +441,7 @@ final class BridgedPeer implements PeerConnection.Handler, RunningEntry {
     // ---- shutdown
 
     @Override
-    public CompletableFuture<Void> stop() {
-        return stop(false);
-    }
-
-    /** @param removed whether the entry was removed, so that the peer must stop collecting topic messages for it */
-    CompletableFuture<Void> stop(boolean removed) {
+    public CompletableFuture<Void> stop(boolean removed) {
         if (running) {
             ErrorCondition error =
                     removed && !isForeign() ? new ErrorCondition(ENTRY_REMOVED, "the entry was removed") : null;

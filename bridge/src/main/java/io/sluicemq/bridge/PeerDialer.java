@@ -199,12 +199,7 @@ final class PeerDialer implements RunningEntry, OutboundConnector.ConnectHandler
     }
 
     @Override
-    public CompletableFuture<Void> stop() {
-        return stop(false);
-    }
-
-    /** @param removed whether the configuration no longer has an entry with this name */
-    CompletableFuture<Void> stop(boolean removed) {
+    public CompletableFuture<Void> stop(boolean removed) {
         stopped = true;
         blocks.clear();
         engine.withLoginRetries(limiter -> limiter.remove(entry.name()));

@@ -206,7 +206,7 @@ final class QueueRoute {
         return outgoing ? new RouteSender(this, RouteSender.Purpose.PUSH) : new RouteReceiver(this, demand);
     }
 
-    private boolean queueExists() {
+    boolean queueExists() {
         return peer.session().addresses().queueExists(queue);
     }
 

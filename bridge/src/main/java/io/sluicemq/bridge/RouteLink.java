@@ -105,10 +105,6 @@ abstract class RouteLink {
         }
     }
 
-    final boolean queueExists() {
-        return peer.session().addresses().queueExists(route.queue());
-    }
-
     /** Ends the link once its deliveries are settled. */
     final void stop() {
         stopping = true;

@@ -173,7 +173,7 @@ final class RouteReceiver extends RouteLink implements PeerReceiver.Handler {
                     .receivePublished(id, route.linkQueue(), this::onReplaced, request(opened -> stream = opened));
         } else if (!resolveOnly && peer.session().producers().checkPublishAccess("", route.queue()) instanceof BrokerError denied) {
             fail(Amqp10Error.of(denied).toCondition());
-        } else if (sources == null && !resolveOnly && !queueExists()) {
+        } else if (sources == null && !resolveOnly && !route.queueExists()) {
             createQueue(remote);
         } else {
             peer.operations().receive(

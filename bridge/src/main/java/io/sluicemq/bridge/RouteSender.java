@@ -1,7 +1,5 @@
 package io.sluicemq.bridge;
 
-import io.sluicemq.api.consumer.Delivery;
-import io.sluicemq.api.consumer.Delivery.Outcome;
 import io.sluicemq.api.bridge.BridgeConsumerHandle;
 import io.sluicemq.api.bridge.BridgeConsumerSpec;
 import io.sluicemq.api.bridge.BridgeConsumerTarget;
@@ -9,6 +7,8 @@ import io.sluicemq.api.bridge.BridgeDelivery;
 import io.sluicemq.api.bridge.BridgeInterest;
 import io.sluicemq.api.bridge.BridgeState;
 import io.sluicemq.api.bridge.DemandSource;
+import io.sluicemq.api.consumer.Delivery;
+import io.sluicemq.api.consumer.Delivery.Outcome;
 import io.sluicemq.api.message.MessageFilter;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.protocol.amqp10.message.Amqp10MessageEncoder;
@@ -139,7 +139,7 @@ final class RouteSender extends RouteLink implements PeerSender.Handler, BridgeC
     private void open() {
         if (route.linkQueue() != null && !declared) {
             updateLinkQueue();
-        } else if (purpose == Purpose.PULL && !queueExists()) {
+        } else if (purpose == Purpose.PULL && !route.queueExists()) {
             createQueue(remote);
         } else if (consumer == null && (link != null || !peer.isForeign())) {
             subscribe();

@@ -14,6 +14,11 @@ interface RunningEntry {
     /** @param outgoingQueue the only route to include; null for all routes */
     BridgeStatus status(String outgoingQueue);
 
-    /** Waits briefly for deliveries to be settled, then closes the connection. Idempotent. */
-    CompletableFuture<Void> stop();
+    /**
+     * Waits briefly for deliveries to be settled, then closes the connection. Idempotent.
+     *
+     * @param removed whether the configuration no longer has an entry with this name, so that the peer must stop
+     *     collecting topic messages for it
+     */
+    CompletableFuture<Void> stop(boolean removed);
 }
