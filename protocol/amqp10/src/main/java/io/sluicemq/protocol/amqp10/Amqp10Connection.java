@@ -1,5 +1,7 @@
 package io.sluicemq.protocol.amqp10;
 
+import static java.util.Objects.requireNonNull;
+
 import io.netty.buffer.ByteBuf;
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.auth.UserPrincipal;
@@ -38,6 +40,7 @@ import org.apache.qpid.protonj2.types.transport.ConnectionError;
 import org.apache.qpid.protonj2.types.transport.ErrorCondition;
 import org.apache.qpid.protonj2.types.transport.Open;
 import org.apache.qpid.protonj2.types.transport.Performative;
+import org.jspecify.annotations.Nullable;
 
 /** An AMQP 1.0 connection (part 2, §2.4). Dispatches frames to sessions and holds the state they share. */
 @LoopOwned
@@ -61,15 +64,15 @@ final class Amqp10Connection extends ProtocolConnection {
     private final Amqp10TransactionRegistry transactions = new Amqp10TransactionRegistry(this);
     private final Amqp10MessageParser parser = new Amqp10MessageParser();
 
-    private PeerLinkInitiator initiator;
-    private String container;
+    private @Nullable PeerLinkInitiator initiator;
+    private String container = "";
     private boolean treatsRollbackAsInDoubt;
-    private TerminusResolver termini;
+    private @Nullable TerminusResolver termini;
     private long peerFrameMax = Amqp10FrameReader.MIN_MAX_FRAME_SIZE;
     /** Indexed by the peer's channel number. */
-    private Amqp10Session[] sessions = {};
+    private @Nullable Amqp10Session[] sessions = {};
     private int peerChannelMax;
-    private PostponedBegin postponed;
+    private @Nullable PostponedBegin postponed;
     /** The number of performatives in the current input batch. */
     private int commands;
 
@@ -96,7 +99,7 @@ final class Amqp10Connection extends ProtocolConnection {
     }
 
     TerminusResolver termini() {
-        return termini;
+        return requireNonNull(termini);
     }
 
     Amqp10TransactionRegistry transactions() {
@@ -121,7 +124,7 @@ final class Amqp10Connection extends ProtocolConnection {
     }
 
     /** Returns null unless the peer is another broker. */
-    PeerLinkInitiator initiator() {
+    @Nullable PeerLinkInitiator initiator() {
         return initiator;
     }
 
@@ -270,8 +273,8 @@ final class Amqp10Connection extends ProtocolConnection {
         }
     }
 
-    private static Map<String, Object> clientProperties(Open open) {
-        Map<String, Object> properties = new LinkedHashMap<>();
+    private static Map<String, @Nullable Object> clientProperties(Open open) {
+        Map<String, @Nullable Object> properties = new LinkedHashMap<>();
         properties.put("container-id", open.getContainerId());
         if (open.getProperties() != null) {
             open.getProperties().forEach((name, value) -> properties.put(name.toString(), value));
@@ -296,7 +299,7 @@ final class Amqp10Connection extends ProtocolConnection {
 
     // ---- sessions
 
-    private Amqp10Session session(int channel) {
+    private @Nullable Amqp10Session session(int channel) {
         return channel < sessions.length ? sessions[channel] : null;
     }
 
@@ -481,14 +484,14 @@ final class Amqp10Connection extends ProtocolConnection {
         }
     }
 
-    private void recordError(ErrorCondition error) {
+    private void recordError(@Nullable ErrorCondition error) {
         if (initiator != null) {
             initiator.onError(error);
         }
     }
 
     /** @param error null for an orderly close */
-    void closeWith(ErrorCondition error) {
+    void closeWith(@Nullable ErrorCondition error) {
         recordError(error);
         write(0, new Close().setError(error));
         awaitCloseResponse();

@@ -33,6 +33,7 @@ import org.apache.qpid.protonj2.types.transport.Close;
 import org.apache.qpid.protonj2.types.transport.ConnectionError;
 import org.apache.qpid.protonj2.types.transport.ErrorCondition;
 import org.apache.qpid.protonj2.types.transport.Open;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Establishes a connection: protocol headers, SASL (part 5, §5.3), open frames (part 2, §2.4.1) and virtual host
@@ -101,7 +102,7 @@ final class Amqp10Handshake implements ConnectionHandshake {
 
     @Override
     public UserPrincipal user() {
-        return login.isAuthenticated() ? login.user() : null;
+        return login.user();
     }
 
     @Override
@@ -187,7 +188,7 @@ final class Amqp10Handshake implements ConnectionHandshake {
         }
     }
 
-    static byte[] bytes(ProtonBuffer buffer) {
+    static byte[] bytes(@Nullable ProtonBuffer buffer) {
         if (buffer == null) {
             return new byte[0];
         }
@@ -211,7 +212,7 @@ final class Amqp10Handshake implements ConnectionHandshake {
         }
 
         @Override
-        public void onAuthenticated(byte[] additionalData) {
+        public void onAuthenticated(byte @Nullable [] additionalData) {
             if (!headerSent) {
                 SaslOutcome frame = new SaslOutcome().setCode(SaslCode.OK);
                 if (additionalData != null) {
@@ -284,7 +285,7 @@ final class Amqp10Handshake implements ConnectionHandshake {
     }
 
     /** Accepts RabbitMQ's {@code vhost:name} or a virtual host name. Any other hostname selects the default. */
-    private String virtualHost(String hostname) {
+    private String virtualHost(@Nullable String hostname) {
         if (hostname == null) {
             return DEFAULT_VIRTUAL_HOST;
         }
@@ -315,7 +316,7 @@ final class Amqp10Handshake implements ConnectionHandshake {
                 : Map.of();
     }
 
-    private static boolean has(Symbol[] capabilities, Symbol requested) {
+    private static boolean has(Symbol @Nullable [] capabilities, Symbol requested) {
         return capabilities != null && Arrays.asList(capabilities).contains(requested);
     }
 

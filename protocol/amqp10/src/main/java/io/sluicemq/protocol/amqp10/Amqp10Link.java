@@ -16,6 +16,7 @@ import org.apache.qpid.protonj2.types.transport.Flow;
 import org.apache.qpid.protonj2.types.transport.LinkError;
 import org.apache.qpid.protonj2.types.transport.ReceiverSettleMode;
 import org.apache.qpid.protonj2.types.transport.Role;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The attach and detach life cycle common to all links (part 2, §2.6).
@@ -43,14 +44,14 @@ abstract sealed class Amqp10Link permits TerminusLink, ControlMessageLink, Manag
     private int memoryBytes;
     private boolean attachSent;
     /** The error from deleting the terminus, reported in the broker's detach; null on success. */
-    private ErrorCondition cleanupError;
-    private ErrorCondition detachError;
+    private @Nullable ErrorCondition cleanupError;
+    private @Nullable ErrorCondition detachError;
     private boolean closedByPeer;
     private boolean released;
     private boolean releasing;
     /** The previous link with this name, which must be released before this one opens. */
-    private Amqp10Link predecessor;
-    private Amqp10Link successor;
+    private @Nullable Amqp10Link predecessor;
+    private @Nullable Amqp10Link successor;
     private boolean stolen;
 
     Amqp10Link(Amqp10Session session, Attach attach, int handle) {
@@ -144,7 +145,7 @@ abstract sealed class Amqp10Link permits TerminusLink, ControlMessageLink, Manag
     // ---- attach
 
     /** Steals the name from {@code previous}, which may be null, and opens this link once that one is released. */
-    final void openAfter(Amqp10Link previous) {
+    final void openAfter(@Nullable Amqp10Link previous) {
         if (previous != null) {
             previous.stolen();
             if (!previous.isFullyReleased()) {
@@ -210,7 +211,7 @@ abstract sealed class Amqp10Link permits TerminusLink, ControlMessageLink, Manag
     // ---- detach
 
     /** Refuses or detaches the link without logging. {@code error} may be null. */
-    public final void close(ErrorCondition error) {
+    public final void close(@Nullable ErrorCondition error) {
         if (phase == Phase.PENDING) {
             attach(refusal());
         }
@@ -218,7 +219,7 @@ abstract sealed class Amqp10Link permits TerminusLink, ControlMessageLink, Manag
     }
 
     /** Returns the error with which either side ended the link or its session, or null. */
-    final ErrorCondition endError() {
+    final @Nullable ErrorCondition endError() {
         return detachError == null ? session.endError() : detachError;
     }
 
@@ -229,7 +230,7 @@ abstract sealed class Amqp10Link permits TerminusLink, ControlMessageLink, Manag
     }
 
     /** Closes the link on the broker's initiative. */
-    final void detach(ErrorCondition error) {
+    final void detach(@Nullable ErrorCondition error) {
         if (phase != Phase.ATTACHED) {
             return;
         }

@@ -1,5 +1,7 @@
 package io.sluicemq.protocol.amqp10;
 
+import static java.util.Objects.requireNonNull;
+
 import io.sluicemq.api.session.ConnectionDetails;
 import io.sluicemq.base.LogEvent;
 import io.sluicemq.base.LoopOwned;
@@ -37,6 +39,7 @@ import org.apache.qpid.protonj2.types.transport.Performative;
 import org.apache.qpid.protonj2.types.transport.Role;
 import org.apache.qpid.protonj2.types.transport.SessionError;
 import org.apache.qpid.protonj2.types.transport.Transfer;
+import org.jspecify.annotations.Nullable;
 
 /**
  * An AMQP 1.0 session (part 2, §2.5): its links, transfer windows and unsettled deliveries.
@@ -93,14 +96,14 @@ final class Amqp10Session implements ProtocolChannel {
     /** The number of outgoing deliveries started. Delivery IDs are its low 32 bits. */
     private long deliveries;
     /** Revoked deliveries by cause; null until the first is revoked. */
-    private Map<Amqp10Error, RevokedDeliveries> revoked;
+    private @Nullable Map<Amqp10Error, RevokedDeliveries> revoked;
     private int latestIncomingDelivery;
     private boolean anyIncomingDelivery;
     private int unreleasedLinks;
     private boolean releasing;
     private boolean releaseReported;
     private int windowPauses;
-    private ErrorCondition endError;
+    private @Nullable ErrorCondition endError;
 
     Amqp10Session(Amqp10Connection connection, int channel, int remoteChannel, Begin begin) {
         this.connection = connection;
@@ -129,7 +132,7 @@ final class Amqp10Session implements ProtocolChannel {
     }
 
     /** Returns the error with which either side ended the session, or null. */
-    ErrorCondition endError() {
+    @Nullable ErrorCondition endError() {
         return endError;
     }
 
@@ -183,7 +186,7 @@ final class Amqp10Session implements ProtocolChannel {
 
     void open() {
         if (begunLocally) {
-            connection.initiator().onBegun(this);
+            requireNonNull(connection.initiator()).onBegun(this);
         } else {
             connection.write(channel, newBegin(connection.options()).setRemoteChannel(remoteChannel));
         }

@@ -27,6 +27,7 @@ import org.apache.qpid.protonj2.types.transactions.TransactionalState;
 import org.apache.qpid.protonj2.types.transport.AmqpError;
 import org.apache.qpid.protonj2.types.transport.DeliveryState;
 import org.apache.qpid.protonj2.types.transport.LinkError;
+import org.jspecify.annotations.Nullable;
 
 /** A connection's open transactions (part 4). A transaction may span links and sessions. */
 @LoopOwned
@@ -63,7 +64,7 @@ final class Amqp10TransactionRegistry {
     }
 
     /** Starts a transaction; returns null if the limit is reached. */
-    Transaction declare(TransactionCoordinatorLink coordinator) {
+    @Nullable Transaction declare(TransactionCoordinatorLink coordinator) {
         if (open.size() + committing >= MAX_TRANSACTIONS) {
             return null;
         }
@@ -73,7 +74,7 @@ final class Amqp10TransactionRegistry {
     }
 
     /** Returns null if the ID is unknown or the transaction is being discharged. */
-    Transaction find(Binary id) {
+    @Nullable Transaction find(@Nullable Binary id) {
         if (id == null || id.getLength() != Long.BYTES) {
             return null;
         }
@@ -98,16 +99,16 @@ final class Amqp10TransactionRegistry {
     }
 
     /** Marks every transaction that acknowledges deliveries of this link as rollback-only. */
-    void setRollbackOnly(ConsumerLink link) {
+    void setRollbackOnly(ConsumerLink link, Amqp10Error reason) {
         for (Transaction each : open.values()) {
             if (each.retired.containsKey(link)) {
-                each.setRollbackOnly(link.revocation());
+                each.setRollbackOnly(reason);
             }
         }
     }
 
     /** Marks the transaction in {@code state}, if any, as rollback-only: the sender may never receive an outcome. */
-    void onTransferLost(DeliveryState state, Symbol condition, String reason) {
+    void onTransferLost(@Nullable DeliveryState state, Symbol condition, String reason) {
         Transaction transaction = state instanceof TransactionalState in ? find(in.getTxnId()) : null;
         if (transaction != null) {
             transaction.setRollbackOnly(condition, reason);
@@ -115,9 +116,9 @@ final class Amqp10TransactionRegistry {
     }
 
     /** Requeues a disconnected consumer's deliveries that have uncommitted outcomes. */
-    void revoke(ConsumerLink link) {
+    void revoke(ConsumerLink link, Amqp10Error reason) {
         for (Transaction each : open.values()) {
-            each.revoke(link, link.revocation());
+            each.revoke(link, reason);
         }
     }
 
@@ -144,9 +145,9 @@ final class Amqp10TransactionRegistry {
         private int pendingLookups;
         private long retirements;
         /** The callback of a commit that is waiting for lookups. */
-        private TerminusCallback<Void> discharge;
+        private @Nullable TerminusCallback<@Nullable Void> discharge;
         /** Non-null if the transaction is rollback-only. */
-        private Amqp10Error rollbackCause;
+        private @Nullable Amqp10Error rollbackCause;
         private boolean discharged;
 
         private Transaction(long number, TransactionCoordinatorLink coordinator) {
@@ -277,7 +278,7 @@ final class Amqp10TransactionRegistry {
         }
 
         /** @param callback fails if the transaction was rolled back */
-        void commit(TerminusCallback<Void> callback) {
+        void commit(TerminusCallback<@Nullable Void> callback) {
             if (pendingLookups > 0) {
                 discharge = callback;
             } else {
@@ -285,7 +286,7 @@ final class Amqp10TransactionRegistry {
             }
         }
 
-        private void finish(TerminusCallback<Void> callback) {
+        private void finish(TerminusCallback<@Nullable Void> callback) {
             if (rollbackCause != null) {
                 rollBack();
                 callback.onFailure(rollbackCause);
@@ -294,7 +295,7 @@ final class Amqp10TransactionRegistry {
             open.remove(number);
             discharged = true;
             committing++;
-            Outcome run = null;
+            Outcome run = Outcome.ACCEPTED;
             List<Delivery> deliveries = new ArrayList<>();
             for (Retired each : inOrder()) {
                 if (each.outcome != run && !deliveries.isEmpty()) {

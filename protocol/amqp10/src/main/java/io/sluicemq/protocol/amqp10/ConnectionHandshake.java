@@ -10,7 +10,7 @@ import org.apache.qpid.protonj2.types.transport.Open;
 /** The accepting or initiating side of connection establishment, up to {@link Amqp10Connection#opened}. */
 sealed interface ConnectionHandshake permits Amqp10Handshake, OutboundHandshake {
 
-    /** Returns the user of the broker session, or null before authentication. */
+    /** Returns the user of the broker session. Call only after authentication. */
     UserPrincipal user();
 
     boolean awaitsHeader();

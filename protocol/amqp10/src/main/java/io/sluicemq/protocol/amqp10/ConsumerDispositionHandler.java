@@ -1,9 +1,10 @@
 package io.sluicemq.protocol.amqp10;
 
+import static java.util.Objects.requireNonNull;
+
 import io.sluicemq.api.consumer.Delivery.Outcome;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.protocol.amqp10.codec.Amqp10Exception;
-import io.sluicemq.protocol.amqp10.terminus.LinkEndCause;
 import org.apache.qpid.protonj2.types.messaging.Accepted;
 import org.apache.qpid.protonj2.types.messaging.Modified;
 import org.apache.qpid.protonj2.types.messaging.Rejected;
@@ -14,6 +15,7 @@ import org.apache.qpid.protonj2.types.transactions.TransactionErrors;
 import org.apache.qpid.protonj2.types.transactions.TransactionalState;
 import org.apache.qpid.protonj2.types.transport.DeliveryState;
 import org.apache.qpid.protonj2.types.transport.Disposition;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Settles a consumer link's deliveries by disposition (part 3, §3.4), by default-outcome, or when the link ends.
@@ -77,7 +79,7 @@ final class ConsumerDispositionHandler {
     }
 
     /** Returns null for a non-terminal state. */
-    static Outcome outcome(DeliveryState state) {
+    static @Nullable Outcome outcome(@Nullable DeliveryState state) {
         return switch (state) {
             case Accepted s -> Outcome.ACCEPTED;
             case Rejected s -> Outcome.REJECTED;
@@ -98,7 +100,7 @@ final class ConsumerDispositionHandler {
         return outcome == null ? Outcome.RETURNED : outcome;
     }
 
-    private Outcome requestedDefaultOutcome() {
+    private @Nullable Outcome requestedDefaultOutcome() {
         Source requested = link.remoteAttach().getSource();
         return requested == null ? null : outcome((DeliveryState) requested.getDefaultOutcome());
     }
@@ -110,11 +112,12 @@ final class ConsumerDispositionHandler {
      *
      * @param orderly whether the peer knows which deliveries it received
      */
-    Outcome outcomeAtLinkEnd(TerminusExpiryPolicy expiry, LinkEndCause cause, boolean orderly) {
+    Outcome outcomeAtLinkEnd(boolean orderly) {
         if (Amqp10TransactionRegistry.ACK_TIMEOUT.equals(link.revocation())) {
             return Outcome.REQUEUED;
         }
-        boolean destroyed = cause.expires(expiry)
+        TerminusExpiryPolicy expiry = link.expiryPolicy();
+        boolean destroyed = requireNonNull(link.endCause()).expires(expiry)
                 || expiry == TerminusExpiryPolicy.CONNECTION_CLOSE && !link.connection().running();
         Outcome byDefault = destroyed ? requestedDefaultOutcome() : null;
         if (byDefault != null && byDefault != Outcome.REQUEUED) {

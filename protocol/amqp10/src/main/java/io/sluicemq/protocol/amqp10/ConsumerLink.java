@@ -1,5 +1,7 @@
 package io.sluicemq.protocol.amqp10;
 
+import static java.util.Objects.requireNonNull;
+
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.Callback;
 import io.sluicemq.api.consumer.ConsumerHandle;
@@ -34,6 +36,7 @@ import org.apache.qpid.protonj2.types.transport.Flow;
 import org.apache.qpid.protonj2.types.transport.ReceiverSettleMode;
 import org.apache.qpid.protonj2.types.transport.Role;
 import org.apache.qpid.protonj2.types.transport.SenderSettleMode;
+import org.jspecify.annotations.Nullable;
 
 /**
  * A link on which the peer receives messages (part 2, §2.6): a queue consumer limited by link credit.
@@ -63,14 +66,14 @@ sealed class ConsumerLink extends TerminusLink implements ConsumerTarget, Output
     /** Deliveries resumed from the previous link. They are sent first. */
     private final OutgoingResumeState resuming = new OutgoingResumeState(this);
 
-    private ResolvedSource node;
-    private ConsumerHandle consumer;
-    private Flow earlyFlow;
+    private @Nullable ResolvedSource node;
+    private @Nullable ConsumerHandle consumer;
+    private @Nullable Flow earlyFlow;
     private int attempts;
     /** Why the broker revokes all deliveries, including those with uncommitted outcomes; otherwise null. */
-    private Amqp10Error revocation;
+    private @Nullable Amqp10Error revocation;
 
-    private TerminusExpiryPolicy expiryPolicy;
+    private @Nullable TerminusExpiryPolicy expiryPolicy;
     /** If true, there are no deliveries to revoke. */
     private boolean queueDeleted;
 
@@ -98,7 +101,7 @@ sealed class ConsumerLink extends TerminusLink implements ConsumerTarget, Output
     }
 
     /** Returns null before subscribing and after the broker cancels the consumer. */
-    ConsumerHandle consumer() {
+    @Nullable ConsumerHandle consumer() {
         return consumer;
     }
 
@@ -129,7 +132,7 @@ sealed class ConsumerLink extends TerminusLink implements ConsumerTarget, Output
     }
 
     @Override
-    void restore(SuspendedLinkState retained) {
+    void restore(@Nullable SuspendedLinkState retained) {
         resuming.inherit(retained);
         continueAttach(() -> resuming.restore(!presettles, () -> continueAttach(this::resolve)));
     }
@@ -140,7 +143,7 @@ sealed class ConsumerLink extends TerminusLink implements ConsumerTarget, Output
         TerminusCallback<ResolvedSource> callback = TerminusCallback.of(found -> {
             node = found;
             expiryPolicy = found.response().getExpiryPolicy();
-            continueAttach(this::subscribe);
+            continueAttach(() -> subscribe(found));
         }, this::failAttach);
         if (requested == null) {
             connection().termini().lookup(name(), callback);
@@ -149,12 +152,12 @@ sealed class ConsumerLink extends TerminusLink implements ConsumerTarget, Output
         }
     }
 
-    private void subscribe() {
-        if (node.lifetime() == ResolvedSource.QueueLifetime.LOOKED_UP) {
+    private void subscribe(ResolvedSource source) {
+        if (source.lifetime() == ResolvedSource.QueueLifetime.LOOKED_UP) {
             finishAttach(this::attach);
             return;
         }
-        ConsumerSpec spec = node.consumer(presettles, priority());
+        ConsumerSpec spec = source.consumer(presettles, priority());
         connection().session().consumers().subscribe(spec, this, Callback.of(opened -> {
             consumer = opened;
             resuming.requeueUndeliverable();
@@ -162,7 +165,7 @@ sealed class ConsumerLink extends TerminusLink implements ConsumerTarget, Output
         }, error -> {
             if (error instanceof BrokerError.NotFound && mayRetry()) {
                 // For example, a shared subscription just lost its last link and must be recreated.
-                connection().termini().onQueueLost(node);
+                connection().termini().onQueueLost(source);
                 node = null;
                 resolve();
             } else {
@@ -203,14 +206,14 @@ sealed class ConsumerLink extends TerminusLink implements ConsumerTarget, Output
 
     private void attach() {
         attach(resuming.addUnsettledMap(attachResponse())
-                .setSource(node.response())
+                .setSource(requireNonNull(node).response())
                 .setMaxMessageSize(UnsignedLong.valueOf(connection().options().maxMessageBytes())));
         connection().detachedTermini().onReattached(this);
         startFlow(consumer);
     }
 
     /** Starts to apply the peer's credit to the consumer, once the link is attached. */
-    final void startFlow(ConsumerHandle subscribed) {
+    final void startFlow(@Nullable ConsumerHandle subscribed) {
         consumer = subscribed;
         if (earlyFlow != null) {
             Flow flow = earlyFlow;
@@ -223,7 +226,7 @@ sealed class ConsumerLink extends TerminusLink implements ConsumerTarget, Output
 
     /** Sets the cumulative number of messages that the queue may dispatch. */
     public final void updateLimit() {
-        consumer.limit(Math.clamp(limit + returned - resuming.total(), 0, dispatchLimit()));
+        requireNonNull(consumer).limit(Math.clamp(limit + returned - resuming.total(), 0, dispatchLimit()));
     }
 
     long dispatchLimit() {
@@ -300,7 +303,7 @@ sealed class ConsumerLink extends TerminusLink implements ConsumerTarget, Output
         }
         drainInFlight = true;
         drainAgain = false;
-        consumer.drain(Callback.always(this::onDrained));
+        requireNonNull(consumer).drain(Callback.always(this::onDrained));
     }
 
     private void onDrained() {
@@ -332,7 +335,7 @@ sealed class ConsumerLink extends TerminusLink implements ConsumerTarget, Output
         }
         if (bytes > 0) {
             // These bytes were never buffered, so no flush would release them.
-            consumer.written(bytes);
+            requireNonNull(consumer).written(bytes);
         }
     }
 
@@ -436,7 +439,7 @@ sealed class ConsumerLink extends TerminusLink implements ConsumerTarget, Output
     }
 
     @Override
-    public DeliveryConstraint constraint() {
+    public @Nullable DeliveryConstraint constraint() {
         return maxMessageBytes > 0 ? new MessageSizeConstraint(maxMessageBytes) : null;
     }
 
@@ -518,7 +521,7 @@ sealed class ConsumerLink extends TerminusLink implements ConsumerTarget, Output
     public void disconnectSlowConsumer(DisconnectScope scope) {
         if (attached()) {
             revocation = Amqp10TransactionRegistry.SLOW_CONSUMER;
-            connection().transactions().setRollbackOnly(this);
+            connection().transactions().setRollbackOnly(this, revocation);
         }
         terminate(AmqpError.RESOURCE_LIMIT_EXCEEDED, TOO_SLOW);
     }
@@ -529,11 +532,11 @@ sealed class ConsumerLink extends TerminusLink implements ConsumerTarget, Output
             forwardAckTimeout(reason);
         }
         revocation = Amqp10TransactionRegistry.ACK_TIMEOUT;
-        connection().transactions().setRollbackOnly(this);
+        connection().transactions().setRollbackOnly(this, revocation);
         if (attached()) {
             detach(Amqp10Exception.link(revocation.condition(), "delivery acknowledgement timed out. " + reason));
         } else {
-            connection().transactions().revoke(this);
+            connection().transactions().revoke(this, revocation);
             releaseDetached(LinkEndCause.FAILED);
         }
     }
@@ -546,7 +549,7 @@ sealed class ConsumerLink extends TerminusLink implements ConsumerTarget, Output
     }
 
     /** Returns why the link's deliveries can no longer be acknowledged in a transaction, or null. */
-    Amqp10Error revocation() {
+    @Nullable Amqp10Error revocation() {
         return revocation;
     }
 
@@ -595,7 +598,7 @@ sealed class ConsumerLink extends TerminusLink implements ConsumerTarget, Output
 
     private void releaseResources() {
         if (revocation != null) {
-            connection().transactions().revoke(this);
+            connection().transactions().revoke(this, revocation);
         }
         if (current.isResumed()) {
             resuming.advance(); // already in the session's unsettled map
@@ -640,7 +643,7 @@ sealed class ConsumerLink extends TerminusLink implements ConsumerTarget, Output
     }
 
     /** Returns the expiry policy of the resolved source, or null. */
-    final TerminusExpiryPolicy expiryPolicy() {
+    final @Nullable TerminusExpiryPolicy expiryPolicy() {
         return expiryPolicy;
     }
 

@@ -9,6 +9,7 @@ import org.apache.qpid.protonj2.types.transport.DeliveryState;
 import org.apache.qpid.protonj2.types.transport.Flow;
 import org.apache.qpid.protonj2.types.transport.LinkError;
 import org.apache.qpid.protonj2.types.transport.Transfer;
+import org.jspecify.annotations.Nullable;
 
 /** A link on which the peer sends small messages that the broker handles itself instead of routing them. */
 @LoopOwned
@@ -18,7 +19,7 @@ abstract sealed class ControlMessageLink extends Amqp10Link permits TransactionC
     private final int maxBytes;
     private int deliveryCount;
     private int credit;
-    private PartialDelivery partial;
+    private @Nullable PartialDelivery partial;
     private int reservedBytes;
     private boolean closed;
 

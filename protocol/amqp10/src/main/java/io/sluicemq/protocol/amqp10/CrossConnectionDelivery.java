@@ -9,6 +9,7 @@ import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.protocol.common.consumer.ReloadedDelivery;
 import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
 
 /**
  * A delivery resumed from another connection. Settlement is forwarded to the original connection's event loop.
@@ -20,13 +21,13 @@ final class CrossConnectionDelivery extends ReloadedDelivery {
 
     private final Loop current;
     private final Loop loop;
-    private final Supplier<ConsumerHandle> successor;
+    private final Supplier<@Nullable ConsumerHandle> successor;
 
     /**
      * @param loop the event loop on which {@code delivery} must be settled
      * @param successor supplies the resumed link's consumer, or null if it has none
      */
-    CrossConnectionDelivery(Loop current, Loop loop, Delivery delivery, Supplier<ConsumerHandle> successor) {
+    CrossConnectionDelivery(Loop current, Loop loop, Delivery delivery, Supplier<@Nullable ConsumerHandle> successor) {
         super(delivery);
         this.current = current;
         this.loop = loop;
@@ -39,7 +40,7 @@ final class CrossConnectionDelivery extends ReloadedDelivery {
     }
 
     @Override
-    public void settle(Outcome outcome, Completion completion) {
+    public void settle(Outcome outcome, @Nullable Completion completion) {
         releaseMessage();
         ConsumerHandle consumer = isUndeliverableHere(outcome) ? successor.get() : null;
         if (consumer == null) {
@@ -56,7 +57,7 @@ final class CrossConnectionDelivery extends ReloadedDelivery {
         };
     }
 
-    private void settleOnOwner(Outcome outcome, Completion completion) {
+    private void settleOnOwner(Outcome outcome, @Nullable Completion completion) {
         current.send(loop, () -> {
             if (completion == null) {
                 original().settle(outcome);
@@ -64,7 +65,7 @@ final class CrossConnectionDelivery extends ReloadedDelivery {
             }
             Completion remote = new Completion(loop) {
                 @Override
-                protected void complete(BrokerError refusal) {
+                protected void complete(@Nullable BrokerError refusal) {
                     if (refusal == null) {
                         completion.succeed(loop);
                     } else {

@@ -3,6 +3,7 @@ package io.sluicemq.protocol.amqp10;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
 import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Keeps the unsettled deliveries of a consumer link in their session after a non-closing detach, because dispositions
@@ -14,7 +15,7 @@ final class DetachedDeliveries {
     private final ConsumerLink link;
     private final long detachedNanos;
     /** Null if the source has no timeout. */
-    private Loop.Timer expiry;
+    private Loop.@Nullable Timer expiry;
 
     private int count;
 
@@ -24,7 +25,7 @@ final class DetachedDeliveries {
     }
 
     /** Returns null if the link has no unsettled deliveries. A positive timeout runs {@code onExpired}. */
-    static DetachedDeliveries hold(ConsumerLink link, long timeoutSeconds, Runnable onExpired) {
+    static @Nullable DetachedDeliveries hold(ConsumerLink link, long timeoutSeconds, Runnable onExpired) {
         DetachedDeliveries held = new DetachedDeliveries(link);
         link.session().sent().forEach(sent -> held.count += sent.link() == link ? 1 : 0);
         if (held.count == 0) {

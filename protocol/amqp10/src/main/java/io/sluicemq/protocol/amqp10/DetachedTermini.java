@@ -9,6 +9,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.function.Supplier;
 import org.apache.qpid.protonj2.types.messaging.TerminusExpiryPolicy;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The termini of links that were detached without being closed. Each expires with its session according to its expiry
@@ -25,7 +26,7 @@ final class DetachedTermini {
     }
 
     /** @param session null once the session has ended */
-    private record Detached(Amqp10Session session, TerminusExpiryPolicy expiry, EndAction action, int bytes) {}
+    private record Detached(@Nullable Amqp10Session session, TerminusExpiryPolicy expiry, EndAction action, int bytes) {}
 
     private final Amqp10Connection connection;
     private final Map<LinkKey, Detached> detached = new HashMap<>();
@@ -44,7 +45,7 @@ final class DetachedTermini {
         expire(detached.remove(link.key()));
     }
 
-    private void expire(Detached previous) {
+    private void expire(@Nullable Detached previous) {
         if (previous != null) {
             connection.releaseLinkBytes(previous.bytes);
             previous.action.end(LinkEndCause.FAILED, () -> {});

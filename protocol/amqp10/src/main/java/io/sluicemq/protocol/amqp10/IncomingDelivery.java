@@ -4,6 +4,7 @@ import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.Completion;
 import java.nio.ByteBuffer;
 import org.apache.qpid.protonj2.types.transport.DeliveryState;
+import org.jspecify.annotations.Nullable;
 
 /** An unsettled delivery from the peer (part 2, §2.6.12), and the completion of its publish. */
 final class IncomingDelivery extends Completion {
@@ -15,10 +16,10 @@ final class IncomingDelivery extends Completion {
     /** Whether the broker settles only after the peer has (§2.8.3, second). */
     private final boolean second;
     private boolean outcomeSent;
-    private DeliveryState outcome;
+    private @Nullable DeliveryState outcome;
     private boolean settled;
     /** The entry that represents this delivery across connections, or null. */
-    private SuspendedLinkState.Incoming suspended;
+    private SuspendedLinkState.@Nullable Incoming suspended;
 
     IncomingDelivery(ProducerLink link, int id, ByteBuffer tag, boolean second) {
         super(link.connection().loop());
@@ -53,11 +54,11 @@ final class IncomingDelivery extends Completion {
     }
 
     /** Returns the outcome awaiting the peer's settlement, or null. */
-    DeliveryState outcome() {
+    @Nullable DeliveryState outcome() {
         return outcome;
     }
 
-    void outcome(DeliveryState state) {
+    void outcome(@Nullable DeliveryState state) {
         outcome = state;
     }
 
@@ -67,7 +68,7 @@ final class IncomingDelivery extends Completion {
         outcomeSent = false;
     }
 
-    SuspendedLinkState.Incoming suspended() {
+    SuspendedLinkState.@Nullable Incoming suspended() {
         return suspended;
     }
 
@@ -89,7 +90,7 @@ final class IncomingDelivery extends Completion {
     }
 
     @Override
-    protected void complete(BrokerError refusal) {
+    protected void complete(@Nullable BrokerError refusal) {
         link.onPublishComplete(this, refusal);
     }
 }

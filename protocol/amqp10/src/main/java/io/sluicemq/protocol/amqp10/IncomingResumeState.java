@@ -17,6 +17,7 @@ import org.apache.qpid.protonj2.types.transactions.TransactionalState;
 import org.apache.qpid.protonj2.types.transport.Attach;
 import org.apache.qpid.protonj2.types.transport.DeliveryState;
 import org.apache.qpid.protonj2.types.transport.Transfer;
+import org.jspecify.annotations.Nullable;
 
 /** The unsettled deliveries that a producer link inherits on resume and passes on when it ends (part 2, §2.6.13). */
 @LoopOwned
@@ -39,7 +40,7 @@ final class IncomingResumeState {
     /** Deliveries from another connection whose outcome is still pending. */
     private final Map<SuspendedLinkState.Incoming, IncomingDelivery> awaited = new HashMap<>(0);
     /** State inherited but not yet restored, or state to pass on to the next link; may be null. */
-    private SuspendedLinkState suspended;
+    private @Nullable SuspendedLinkState suspended;
 
     IncomingResumeState(ProducerLink link) {
         this.link = link;
@@ -50,7 +51,7 @@ final class IncomingResumeState {
     }
 
     /** @param state the state of the previous link, or null */
-    void restore(SuspendedLinkState state) {
+    void restore(@Nullable SuspendedLinkState state) {
         suspended = state;
     }
 
@@ -61,7 +62,7 @@ final class IncomingResumeState {
      * @param second whether the link's rcv-settle-mode is second
      * @return the number of inherited deliveries
      */
-    int addUnsettledMap(Attach response, Map<Binary, DeliveryState> unsettled, boolean second) {
+    int addUnsettledMap(Attach response, @Nullable Map<Binary, DeliveryState> unsettled, boolean second) {
         Set<ByteBuffer> known = new HashSet<>();
         if (unsettled != null) {
             for (Binary tag : unsettled.keySet()) {
@@ -127,7 +128,7 @@ final class IncomingResumeState {
     }
 
     /** Starts a resumed delivery. Returns it if more transfers follow, and otherwise null. */
-    PartialDelivery onFirstTransfer(Transfer transfer, ByteBuffer tag, boolean settled) {
+    @Nullable PartialDelivery onFirstTransfer(Transfer transfer, ByteBuffer tag, boolean settled) {
         PartialDelivery resumed = new PartialDelivery(transfer, tag);
         resumed.resumes = true;
         resumed.settled = settled || transfer.getAborted();
@@ -229,7 +230,7 @@ final class IncomingResumeState {
     }
 
     /** Returns the state for a link that resumes on any connection, or null. */
-    SuspendedLinkState suspendedState() {
+    @Nullable SuspendedLinkState suspendedState() {
         return suspended;
     }
 }

@@ -3,6 +3,7 @@ package io.sluicemq.protocol.amqp10;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.MutableLimit;
 import org.apache.qpid.protonj2.types.transport.DeliveryState;
+import org.jspecify.annotations.Nullable;
 
 /**
  * A link's claim on its name across all connections of its container. The {@link ResumableLinkRegistry} only compares and
@@ -20,7 +21,7 @@ record LinkNameClaim(Key key, Loop loop, MutableLimit maxSuspended, Listener lis
     interface Listener {
 
         /** @param state the state of the previous link, or null */
-        void onGranted(SuspendedLinkState state);
+        void onGranted(@Nullable SuspendedLinkState state);
 
         /**
          * Called when another link claims the name.

@@ -86,7 +86,7 @@ final class ManagementRequestLink extends ControlMessageLink {
             releaseMemory(reserved);
             if (response.status() == ManagementOperation.UNAUTHORIZED) {
                 // RabbitMQ's clients raise their security exception only for this session error.
-                session().end(Amqp10Exception.session(AmqpError.UNAUTHORIZED_ACCESS, response.body().toString()));
+                session().end(Amqp10Exception.session(AmqpError.UNAUTHORIZED_ACCESS, String.valueOf(response.body())));
             } else {
                 responses.send(request.encodeResponse(response.status(), response.body()), () -> grant(1));
             }

@@ -13,6 +13,7 @@ import org.apache.qpid.protonj2.types.transport.Attach;
 import org.apache.qpid.protonj2.types.transport.Flow;
 import org.apache.qpid.protonj2.types.transport.Role;
 import org.apache.qpid.protonj2.types.transport.SenderSettleMode;
+import org.jspecify.annotations.Nullable;
 
 /** The response half of a management link pair. Holds at most one response, which it sends pre-settled. */
 @LoopOwned
@@ -23,8 +24,8 @@ final class ManagementResponseLink extends Amqp10Link implements OutputScheduler
     private boolean draining;
     /** Whether the link waits for the socket or the session window. */
     private boolean scheduled;
-    private byte[] response;
-    private Runnable onDone;
+    private byte @Nullable [] response;
+    private Runnable onDone = () -> {};
     private int position;
     private int deliveryId;
 
@@ -115,7 +116,7 @@ final class ManagementResponseLink extends Amqp10Link implements OutputScheduler
 
     @Override
     public boolean sendSlice() {
-        if (!canSend()) {
+        if (response == null || !canSend()) {
             scheduled = false;
             return false;
         }

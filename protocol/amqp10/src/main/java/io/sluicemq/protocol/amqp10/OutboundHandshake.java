@@ -1,5 +1,7 @@
 package io.sluicemq.protocol.amqp10;
 
+import static java.util.Objects.requireNonNull;
+
 import io.netty.buffer.ByteBuf;
 import io.sluicemq.api.Callback;
 import io.sluicemq.api.auth.UserPrincipal;
@@ -28,6 +30,7 @@ import org.apache.qpid.protonj2.types.transport.Close;
 import org.apache.qpid.protonj2.types.transport.ConnectionError;
 import org.apache.qpid.protonj2.types.transport.ErrorCondition;
 import org.apache.qpid.protonj2.types.transport.Open;
+import org.jspecify.annotations.Nullable;
 
 /** Establishes a connection to another broker: SASL as the client (part 5, §5.3), then the open frames (§2.4.1). */
 @LoopOwned
@@ -47,9 +50,9 @@ final class OutboundHandshake implements ConnectionHandshake {
     private final OutboundLogin login;
     private final PeerConnection.Handler handler;
     private Step step = Step.SASL_HEADER;
-    private SaslClientExchange exchange;
+    private @Nullable SaslClientExchange exchange;
     /** The local session, until the connection takes it over. */
-    private BrokerSession session;
+    private @Nullable BrokerSession session;
 
     OutboundHandshake(Amqp10Connection connection, Broker broker, OutboundLogin login, PeerConnection.Handler handler) {
         this.connection = connection;
@@ -96,9 +99,9 @@ final class OutboundHandshake implements ConnectionHandshake {
     public void sasl(SaslPerformative performative) throws Amqp10Exception {
         switch (performative) {
             case SaslMechanisms offer when step == Step.MECHANISMS -> begin(offer.getSaslServerMechanisms());
-            case SaslChallenge challenge when step == Step.OUTCOME ->
+            case SaslChallenge challenge when step == Step.OUTCOME && exchange != null ->
                 exchange.challenge(Amqp10Handshake.bytes(challenge.getChallenge()), pausing(this::respond));
-            case SaslOutcome outcome when step == Step.OUTCOME -> finish(outcome);
+            case SaslOutcome outcome when step == Step.OUTCOME && exchange != null -> finish(outcome, exchange);
             default -> throw Amqp10Exception.connection(AmqpError.ILLEGAL_STATE, "SASL frame received out of sequence");
         }
     }
@@ -123,7 +126,7 @@ final class OutboundHandshake implements ConnectionHandshake {
         }
     }
 
-    private void finish(SaslOutcome outcome) throws Amqp10Exception {
+    private void finish(SaslOutcome outcome, SaslClientExchange exchange) throws Amqp10Exception {
         if (outcome.getCode() != SaslCode.OK) {
             throw loginFailed("the peer rejected the " + exchange.mechanism() + " login; check user and password");
         }
@@ -165,7 +168,7 @@ final class OutboundHandshake implements ConnectionHandshake {
             return; // the close frame that follows has the reason
         }
         Amqp10Handshake.negotiate(connection, open);
-        BrokerSession opened = session;
+        BrokerSession opened = requireNonNull(session);
         session = null;
         step = Step.DONE;
         connection.opened(opened, open);

@@ -4,6 +4,7 @@ import io.sluicemq.api.auth.UserPrincipal;
 import io.sluicemq.api.bridge.SaslClientExchange;
 import java.util.List;
 import java.util.function.Function;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The identities of an outbound connection.
@@ -19,7 +20,7 @@ public record OutboundLogin(
         String virtualHost,
         UserPrincipal user,
         String hostname,
-        Function<List<String>, SaslClientExchange> sasl) {
+        Function<List<String>, @Nullable SaslClientExchange> sasl) {
 
     /** The prefix of the close reason of a connection whose login failed. */
     public static final String FAILURE_PREFIX = "authentication failed: ";

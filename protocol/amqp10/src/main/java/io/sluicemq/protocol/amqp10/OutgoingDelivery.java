@@ -4,6 +4,7 @@ import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.Completion;
 import io.sluicemq.api.consumer.Delivery;
 import org.apache.qpid.protonj2.types.transport.DeliveryState;
+import org.jspecify.annotations.Nullable;
 
 /** An unsettled delivery sent to the peer. Owned by the connection's event loop. */
 final class OutgoingDelivery {
@@ -63,7 +64,7 @@ final class OutgoingDelivery {
     Completion settleCompletion(DeliveryState state) {
         return new Completion(link.connection().loop()) {
             @Override
-            protected void complete(BrokerError refusal) {
+            protected void complete(@Nullable BrokerError refusal) {
                 link.outcomes().onOutcomeFinal(OutgoingDelivery.this, state);
             }
         };

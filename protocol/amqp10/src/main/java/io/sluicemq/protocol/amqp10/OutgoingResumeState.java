@@ -22,6 +22,7 @@ import org.apache.qpid.protonj2.types.messaging.Source;
 import org.apache.qpid.protonj2.types.transport.Attach;
 import org.apache.qpid.protonj2.types.transport.DeliveryState;
 import org.apache.qpid.protonj2.types.transport.Transfer;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The deliveries that a consumer link inherits on resume and passes on when it ends (part 2, §2.6.13). Each inherited
@@ -44,13 +45,13 @@ final class OutgoingResumeState {
     private int total;
     private int epoch;
     /** State inherited but not yet restored, or state to pass on to the next link; may be null. */
-    private SuspendedLinkState suspended;
-    private DetachedDeliveries detached;
+    private @Nullable SuspendedLinkState suspended;
+    private @Nullable DetachedDeliveries detached;
     private boolean orderlyEnd;
 
     /** @param outcome the receiver's outcome; null if the delivery must be resent */
     private record Entry(
-            SuspendedLinkState.Outgoing suspended, CrossConnectionDelivery delivery, DeliveryState outcome) {}
+            SuspendedLinkState.Outgoing suspended, CrossConnectionDelivery delivery, @Nullable DeliveryState outcome) {}
 
     /** Requeued only once the new consumer exists, so that the queue can exclude that consumer. */
     private record UndeliverableHere(Delivery delivery, Outcome outcome) {}
@@ -60,7 +61,7 @@ final class OutgoingResumeState {
     }
 
     /** @param state the state of the previous link, or null */
-    void inherit(SuspendedLinkState state) {
+    void inherit(@Nullable SuspendedLinkState state) {
         suspended = state;
     }
 
@@ -81,7 +82,7 @@ final class OutgoingResumeState {
         Loop current = link.connection().loop();
         Completion resolved = new Completion(current) {
             @Override
-            protected void complete(BrokerError refusal) {
+            protected void complete(@Nullable BrokerError refusal) {
                 then.run();
             }
         };
@@ -98,7 +99,7 @@ final class OutgoingResumeState {
                 undeliverable.add(new UndeliverableHere(delivery, outcome));
             } else if (outcome != null || requeue) {
                 resolved.addPending();
-                delivery.settle(requeue ? each.fallbackOutcome() : outcome, resolved);
+                delivery.settle(outcome == null ? each.fallbackOutcome() : outcome, resolved);
             }
             if (!requeue) {
                 due.add(new Entry(each, delivery, outcome == null ? null : withoutFields(state)));
@@ -109,7 +110,7 @@ final class OutgoingResumeState {
     }
 
     /** Skips tags that the broker cannot have issued. */
-    private static Map<Long, DeliveryState> statesByTag(Map<Binary, DeliveryState> unsettled) {
+    private static Map<Long, DeliveryState> statesByTag(@Nullable Map<Binary, DeliveryState> unsettled) {
         Map<Long, DeliveryState> known = new HashMap<>();
         if (unsettled != null) {
             unsettled.forEach((tag, state) -> {
@@ -126,13 +127,13 @@ final class OutgoingResumeState {
     }
 
     /** Strips variable-size fields, which the receiver already knows. */
-    private static DeliveryState withoutFields(DeliveryState state) {
+    private static @Nullable DeliveryState withoutFields(@Nullable DeliveryState state) {
         return switch (state) {
             case Rejected rejected -> new Rejected();
             case Modified modified -> new Modified()
                     .setDeliveryFailed(modified.isDeliveryFailed())
                     .setUndeliverableHere(modified.isUndeliverableHere());
-            default -> state;
+            case null, default -> state;
         };
     }
 
@@ -294,7 +295,7 @@ final class OutgoingResumeState {
                 if (retainsUnsettled() && retained.size() < ResumableLinkRegistry.MAX_DELIVERIES_PER_LINK) {
                     retained.add(suspend(sent));
                 } else {
-                    Outcome outcome = link.outcomes().outcomeAtLinkEnd(link.expiryPolicy(), link.endCause(), orderlyEnd);
+                    Outcome outcome = link.outcomes().outcomeAtLinkEnd(orderlyEnd);
                     link.connection().settleLater(sent.delivery(), outcome);
                 }
             }

@@ -7,6 +7,7 @@ import java.util.Arrays;
 import org.apache.qpid.protonj2.types.transport.AmqpError;
 import org.apache.qpid.protonj2.types.transport.DeliveryState;
 import org.apache.qpid.protonj2.types.transport.Transfer;
+import org.jspecify.annotations.Nullable;
 
 /** An incoming delivery that spans several transfer frames (part 2, §2.6.14). */
 @LoopOwned
@@ -24,10 +25,10 @@ final class PartialDelivery {
     final ByteBuffer tag;
     boolean settled;
     /** Null if the delivery is pre-settled or addressed to a coordinator. */
-    IncomingDelivery received;
+    @Nullable IncomingDelivery received;
     /** True for a resumed delivery, whose payload is ignored. */
     boolean resumes;
-    DeliveryState state;
+    @Nullable DeliveryState state;
     /** The message-format (§2.8.11). */
     final int format;
     private byte[] bytes = {};

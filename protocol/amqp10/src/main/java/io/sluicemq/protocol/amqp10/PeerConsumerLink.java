@@ -1,5 +1,7 @@
 package io.sluicemq.protocol.amqp10;
 
+import static java.util.Objects.requireNonNull;
+
 import io.sluicemq.api.consumer.ConsumerHandle;
 import io.sluicemq.api.consumer.Delivery;
 import io.sluicemq.base.LoopOwned;
@@ -10,6 +12,7 @@ import org.apache.qpid.protonj2.types.transport.Attach;
 import org.apache.qpid.protonj2.types.transport.DeliveryState;
 import org.apache.qpid.protonj2.types.transport.Disposition;
 import org.apache.qpid.protonj2.types.transport.Flow;
+import org.jspecify.annotations.Nullable;
 
 /** A link that sends to another broker. Its handler owns the queue consumer and settles the deliveries. */
 @LoopOwned
@@ -18,24 +21,28 @@ final class PeerConsumerLink extends ConsumerLink implements PeerSender {
     /** Credit counts messages, so credit that was granted for small ones could fill the peer's memory with large ones. */
     private static final long MAX_UNSETTLED_BYTES = 4 << 20;
 
-    private PeerSender.Handler handler;
+    private PeerSender.@Nullable Handler handler;
     private String queue = "";
     private long unsettledBytes;
 
     /** The gate that this link holds or waits for, or null. */
-    private PeerTransferGate gate;
+    private @Nullable PeerTransferGate gate;
 
     /** @param handler null if the peer initiates the link */
-    PeerConsumerLink(Amqp10Session session, Attach remote, int handle, PeerSender.Handler handler) {
+    PeerConsumerLink(Amqp10Session session, Attach remote, int handle, PeerSender.@Nullable Handler handler) {
         super(session, remote, handle);
 
         this.handler = handler;
     }
 
+    private PeerSender.Handler handler() {
+        return requireNonNull(handler);
+    }
+
     @Override
     void open() {
         if (handler == null) {
-            handler = (PeerSender.Handler) connection().initiator().accept(this, remoteAttach());
+            handler = (PeerSender.Handler) requireNonNull(connection().initiator()).accept(this, remoteAttach());
         } else if (remoteAttach().getTarget() == null) {
             return; // refused; the detach that follows has the reason (§2.6.3)
         }
@@ -59,14 +66,14 @@ final class PeerConsumerLink extends ConsumerLink implements PeerSender {
     @Override
     void flow(Flow flow) {
         if (attached()) {
-            handler.onFlow(flow);
+            handler().onFlow(flow);
         }
         super.flow(flow);
     }
 
     @Override
     long dispatchLimit() {
-        return handler.dispatchLimit();
+        return handler().dispatchLimit();
     }
 
     /** Also returns a delivery that was dispatched while the peer revoked its credit. */
@@ -80,17 +87,17 @@ final class PeerConsumerLink extends ConsumerLink implements PeerSender {
 
     @Override
     boolean hasCredit() {
-        return handler.sendsAllDispatched() || super.hasCredit();
+        return handler().sendsAllDispatched() || super.hasCredit();
     }
 
     @Override
     boolean tryBegin(Delivery delivery) {
-        if (handler.sendsAllDispatched()) {
+        if (handler().sendsAllDispatched()) {
             if (unsettledBytes >= MAX_UNSETTLED_BYTES) {
                 return false;
             }
             if (delivery.windowBytes() > connection().peerFrameMax()) {
-                gate = connection().initiator().transferGate(delivery.windowBytes());
+                gate = requireNonNull(connection().initiator()).transferGate(delivery.windowBytes());
                 if (!gate.tryAcquire(this)) {
                     return false;
                 }
@@ -109,36 +116,36 @@ final class PeerConsumerLink extends ConsumerLink implements PeerSender {
 
     @Override
     void requeueSurplus() {
-        if (!handler.sendsAllDispatched()) {
+        if (!handler().sendsAllDispatched()) {
             super.requeueSurplus();
         }
     }
 
     @Override
     void requeue(Delivery delivery) {
-        handler.onUnsent(delivery);
+        handler().onUnsent(delivery);
     }
 
     @Override
     boolean presettles(Delivery delivery) {
-        return handler.presettles(delivery);
+        return handler().presettles(delivery);
     }
 
     @Override
     long newTag(Delivery delivery, int deliveryId) {
-        return handler.tag(delivery);
+        return handler().tag(delivery);
     }
 
     @Override
     void encode(Delivery delivery, Amqp10MessageEncoder encoder) {
-        handler.encode(delivery, encoder);
+        handler().encode(delivery, encoder);
     }
 
     @Override
     void onSent(Delivery delivery, boolean settled) {
         releaseGate();
         if (settled) {
-            handler.onOutcome(delivery, Accepted.getInstance());
+            handler().onOutcome(delivery, Accepted.getInstance());
         }
     }
 
@@ -153,7 +160,7 @@ final class PeerConsumerLink extends ConsumerLink implements PeerSender {
         } else {
             return;
         }
-        handler.onOutcome(sent.delivery(), terminal ? state : null);
+        handler().onOutcome(sent.delivery(), terminal ? state : null);
         if (unsettledBytes >= MAX_UNSETTLED_BYTES) {
             connection().loop().execute(this::sendIfPossible); // the session is iterating over its deliveries
         }

@@ -21,6 +21,7 @@ import org.apache.qpid.protonj2.types.transport.ConnectionError;
 import org.apache.qpid.protonj2.types.transport.ErrorCondition;
 import org.apache.qpid.protonj2.types.transport.Open;
 import org.apache.qpid.protonj2.types.transport.Role;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Initiates sessions and links on a connection to another broker, and matches the peer's responses to them.
@@ -32,7 +33,7 @@ import org.apache.qpid.protonj2.types.transport.Role;
 final class PeerLinkInitiator implements PeerConnection {
 
     /** An attach that the peer has not responded to. {@code session} is null until it is sent. */
-    record Request(Attach attach, PeerLink.Handler handler, Amqp10Session session) {}
+    record Request(Attach attach, PeerLink.Handler handler, @Nullable Amqp10Session session) {}
 
     private static final int NONE = -1;
 
@@ -46,7 +47,7 @@ final class PeerLinkInitiator implements PeerConnection {
     private final PeerTransferGate mediumTransfers = new PeerTransferGate();
     private final PeerTransferGate largeTransfers = new PeerTransferGate();
     private int beginningChannel = NONE;
-    private String closeReason;
+    private @Nullable String closeReason;
     private boolean refused;
 
     PeerLinkInitiator(Amqp10Connection connection, PeerConnection.Handler handler) {
@@ -135,26 +136,27 @@ final class PeerLinkInitiator implements PeerConnection {
     }
 
     /** Returns the request that the attach responds to, or null if the peer initiates the link. */
-    Request requestFor(Amqp10Session session, Attach attach) {
+    @Nullable Request requestFor(Amqp10Session session, Attach attach) {
         Request request = sent.get(attach.getName());
         return request != null && request.session() == session && request.attach().getRole() != attach.getRole()
                 ? request
                 : null;
     }
 
-    Amqp10Link newLink(Amqp10Session session, Attach attach, int handle, Request request) {
-        PeerLink.Handler known = request == null ? null : sent.remove(attach.getName()).handler();
+    Amqp10Link newLink(Amqp10Session session, Attach attach, int handle, @Nullable Request request) {
+        PeerLink.Handler known = request == null ? null : request.handler();
         Amqp10Link link = attach.getRole() == Role.SENDER
                 ? new PeerProducerLink(session, attach, handle, (PeerReceiver.Handler) known)
                 : new PeerConsumerLink(session, attach, handle, (PeerSender.Handler) known);
         if (request != null) {
+            sent.remove(attach.getName());
             link.markInitiated();
         }
         return link;
     }
 
     /** Returns the handler for a link that the peer initiates, or refuses the link and returns null. */
-    PeerLink.Handler accept(Amqp10Link link, Attach request) {
+    PeerLink.@Nullable Handler accept(Amqp10Link link, Attach request) {
         try {
             return handler.onAttach(request);
         } catch (Amqp10Exception e) {
@@ -166,14 +168,14 @@ final class PeerLinkInitiator implements PeerConnection {
     // ---- shutdown
 
     @Override
-    public void close(ErrorCondition error) {
+    public void close(@Nullable ErrorCondition error) {
         if (connection.running()) {
             connection.closeWith(error);
         }
     }
 
     /** Records why the connection ends. The first error is the cause; {@code error} may be null. */
-    void onError(ErrorCondition error) {
+    void onError(@Nullable ErrorCondition error) {
         if (closeReason == null && error != null) {
             closeReason = Objects.requireNonNullElse(error.getDescription(), String.valueOf(error.getCondition()));
             refused = !ConnectionError.CONNECTION_FORCED.equals(error.getCondition());
@@ -182,7 +184,7 @@ final class PeerLinkInitiator implements PeerConnection {
     }
 
     /** @param transportFailure null if the socket reported no error */
-    void release(String transportFailure, Runnable done) {
+    void release(@Nullable String transportFailure, Runnable done) {
         String fallback = Objects.requireNonNullElse(transportFailure, "the connection was closed");
         handler.onClosed(Objects.requireNonNullElse(closeReason, fallback), refused,
                 () -> connection.loop().execute(done));

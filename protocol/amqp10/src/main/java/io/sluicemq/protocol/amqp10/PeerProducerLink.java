@@ -1,5 +1,7 @@
 package io.sluicemq.protocol.amqp10;
 
+import static java.util.Objects.requireNonNull;
+
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.base.LoopOwned;
@@ -20,6 +22,7 @@ import org.apache.qpid.protonj2.types.transport.ErrorCondition;
 import org.apache.qpid.protonj2.types.transport.Flow;
 import org.apache.qpid.protonj2.types.transport.LinkError;
 import org.apache.qpid.protonj2.types.transport.Transfer;
+import org.jspecify.annotations.Nullable;
 
 /** A link that receives from another broker. Its handler decides on credit and stores the messages. */
 @LoopOwned
@@ -28,25 +31,29 @@ final class PeerProducerLink extends ProducerLink implements PeerReceiver {
     /** The allowance beyond the message size limit for the forwarding metadata. */
     private static final int METADATA_BYTES = 128 * 1024;
 
-    private PeerReceiver.Handler handler;
+    private PeerReceiver.@Nullable Handler handler;
     private String address = "";
     private boolean inDelivery;
     private int deliveryId;
     private boolean presettled;
     /** Set while the remaining frames of an oversized delivery are discarded. */
-    private ErrorCondition oversized;
+    private @Nullable ErrorCondition oversized;
 
     /** @param handler null if the peer initiates the link */
-    PeerProducerLink(Amqp10Session session, Attach remote, int handle, PeerReceiver.Handler handler) {
+    PeerProducerLink(Amqp10Session session, Attach remote, int handle, PeerReceiver.@Nullable Handler handler) {
         super(session, remote, handle);
 
         this.handler = handler;
     }
 
+    private PeerReceiver.Handler handler() {
+        return requireNonNull(handler);
+    }
+
     @Override
     void open() {
         if (handler == null) {
-            handler = (PeerReceiver.Handler) connection().initiator().accept(this, remoteAttach());
+            handler = (PeerReceiver.Handler) requireNonNull(connection().initiator()).accept(this, remoteAttach());
         } else if (remoteAttach().getSource() == null) {
             return; // refused; the detach that follows has the reason (§2.6.3)
         }
@@ -56,12 +63,12 @@ final class PeerProducerLink extends ProducerLink implements PeerReceiver {
     }
 
     @Override
-    public void start(Attach response, PublishDestination destination) {
-        address = Objects.requireNonNullElse(destination.routingKey(), destination.exchange());
+    public void start(Attach response, @Nullable String queue) {
+        address = Objects.requireNonNullElse(queue, "");
         attach(response);
         if (attached()) {
             // Without a reservation, even an empty one, the link would stop whenever an alarm blocks any other link.
-            credit().open(destination.routingKey() == null ? PublishDestination.queue("") : destination);
+            credit().open(PublishDestination.queue(address));
         }
         sendFlow();
     }
@@ -93,13 +100,13 @@ final class PeerProducerLink extends ProducerLink implements PeerReceiver {
     }
 
     private int creditChange() {
-        return handler.creditChange(credit().remaining(), credit().estimateBytes());
+        return handler().creditChange(credit().remaining(), credit().estimateBytes());
     }
 
     @Override
     void replenishCredit() {
         if (attached()) {
-            handler.onCapacityChanged();
+            handler().onCapacityChanged();
         }
     }
 
@@ -134,7 +141,7 @@ final class PeerProducerLink extends ProducerLink implements PeerReceiver {
     void sendFlow(int deliveryCount, int linkCredit) {
         if (attached()) {
             Flow flow = new Flow().setHandle(handle()).setDeliveryCount(deliveryCount).setLinkCredit(linkCredit);
-            handler.beforeFlow(flow);
+            handler().beforeFlow(flow);
             session().sendFlow(flow);
         }
     }
@@ -143,7 +150,7 @@ final class PeerProducerLink extends ProducerLink implements PeerReceiver {
     void flow(Flow flow) {
         super.flow(flow);
         if (attached()) {
-            handler.onFlow(flow);
+            handler().onFlow(flow);
         }
     }
 
@@ -174,7 +181,7 @@ final class PeerProducerLink extends ProducerLink implements PeerReceiver {
             oversized = null;
             credit().spend();
             credit().releaseUnused();
-            handler.onInvalidMessage(
+            handler().onInvalidMessage(
                     error, presettled ? null : state -> {
                         if (state != null) {
                             session().dispositions().disposeIncoming(id, true, state);
@@ -190,10 +197,10 @@ final class PeerProducerLink extends ProducerLink implements PeerReceiver {
 
     @Override
     void publish(
-            IncomingDelivery received, Amqp10MessageParser parsed, Transaction transaction) {
+            @Nullable IncomingDelivery received, Amqp10MessageParser parsed, @Nullable Transaction transaction) {
         Message message;
         try {
-            message = handler.decode(parsed);
+            message = handler().decode(parsed);
             super.checkSize((long) message.headerBytes() + message.bodyBytes());
         } catch (MalformedMessageException e) {
             rejectUnpublished(received, transaction, AmqpError.DECODE_ERROR, e.getMessage());
@@ -204,19 +211,19 @@ final class PeerProducerLink extends ProducerLink implements PeerReceiver {
         }
         credit().estimate(message.sizeBytes());
         long tag = received != null && received.tag().remaining() == Long.BYTES ? received.tag().getLong(0) : 0;
-        handler.onMessage(message, tag, settlement(received));
+        handler().onMessage(message, tag, settlement(received));
         connection().inbound().onPublished();
     }
 
     @Override
     void rejectUnpublished(
-            IncomingDelivery received, Transaction transaction, Symbol condition,
+            @Nullable IncomingDelivery received, @Nullable Transaction transaction, Symbol condition,
             String description) {
         credit().releaseUnused();
-        handler.onInvalidMessage(new ErrorCondition(condition, description), settlement(received));
+        handler().onInvalidMessage(new ErrorCondition(condition, description), settlement(received));
     }
 
-    private Consumer<DeliveryState> settlement(IncomingDelivery received) {
+    private @Nullable Consumer<@Nullable DeliveryState> settlement(@Nullable IncomingDelivery received) {
         return received == null ? null : state -> {
             if (state == null) {
                 removeUnsettled(received);

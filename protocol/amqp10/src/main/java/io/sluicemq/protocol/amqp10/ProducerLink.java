@@ -48,6 +48,7 @@ import org.apache.qpid.protonj2.types.transport.LinkError;
 import org.apache.qpid.protonj2.types.transport.ReceiverSettleMode;
 import org.apache.qpid.protonj2.types.transport.SenderSettleMode;
 import org.apache.qpid.protonj2.types.transport.Transfer;
+import org.jspecify.annotations.Nullable;
 
 /**
  * A link on which the peer sends messages (part 2, §2.6). Publishes each delivery and reports its outcome.
@@ -68,17 +69,17 @@ sealed class ProducerLink extends TerminusLink permits PeerProducerLink {
     private final ProducerLinkCredit credit;
 
     private final IncomingResumeState resumeState = new IncomingResumeState(this);
-    private ResolvedTarget node;
-    private PartialDelivery partial;
+    private @Nullable ResolvedTarget node;
+    private @Nullable PartialDelivery partial;
     /** The payload of {@link #partial}. */
-    private TransferAssembler assembly;
+    private @Nullable TransferAssembler assembly;
     /** Null unless {@link #assembly} is a large message. */
-    private LargeTransferReservation reservation;
+    private @Nullable LargeTransferReservation reservation;
     private boolean echoDue;
     private long receivedMessages;
     private int unsettledCount;
     /** The tag of the delivery being routed, which has no {@link IncomingDelivery} if it is pre-settled. */
-    private ByteBuffer routingTag;
+    private @Nullable ByteBuffer routingTag;
 
     ProducerLink(Amqp10Session session, Attach attach, int handle) {
         super(session, attach, handle);
@@ -116,7 +117,7 @@ sealed class ProducerLink extends TerminusLink permits PeerProducerLink {
     }
 
     /** Returns the publish target, or null for the anonymous relay. */
-    ConnectionDetails.Target target() {
+    ConnectionDetails.@Nullable Target target() {
         if (!(node instanceof ResolvedTarget.Fixed fixed)) {
             return null;
         }
@@ -148,7 +149,7 @@ sealed class ProducerLink extends TerminusLink permits PeerProducerLink {
     }
 
     @Override
-    void restore(SuspendedLinkState state) {
+    void restore(@Nullable SuspendedLinkState state) {
         resumeState.restore(state);
         continueAttach(this::resolve);
     }
@@ -170,7 +171,7 @@ sealed class ProducerLink extends TerminusLink permits PeerProducerLink {
         Attach response = refusal();
         unsettledCount = resumeState.addUnsettledMap(response, remoteAttach().getUnsettled(), settlesSecond);
         attach(response
-                .setTarget(node.response())
+                .setTarget(requireNonNull(node).response())
                 .setMaxMessageSize(UnsignedLong.valueOf(
                         Math.min(connection().options().maxMessageBytes(), connection().session().producers().maxMessageBytes())))
                 .setOfferedCapabilities(DELAYED_DELIVERY));
@@ -285,7 +286,7 @@ sealed class ProducerLink extends TerminusLink permits PeerProducerLink {
         if (transfer.getState() != null) {
             partial.state = transfer.getState();
         }
-        checkSize((long) assembly.length() + length);
+        checkSize((long) requireNonNull(assembly).length() + length);
         int grown = assembly.add(bytes, at, length, connection().options().maxMessageBytes());
         if (reservation != null) {
             reservation.onGrown(grown);
@@ -319,12 +320,12 @@ sealed class ProducerLink extends TerminusLink permits PeerProducerLink {
     }
 
     /** Returns the state of the partly received delivery, or null. */
-    DeliveryState partialState() {
+    @Nullable DeliveryState partialState() {
         return partial == null ? null : partial.state;
     }
 
     /** Starts tracking a delivery; returns null if it is pre-settled. */
-    private IncomingDelivery track(Transfer first, ByteBuffer tag) {
+    private @Nullable IncomingDelivery track(Transfer first, ByteBuffer tag) {
         if (settles(first)) {
             return null;
         }
@@ -336,7 +337,7 @@ sealed class ProducerLink extends TerminusLink permits PeerProducerLink {
     }
 
     /** Returns null if the peer settled the delivery while sending it. */
-    private IncomingDelivery stillUnsettled(PartialDelivery assembled) {
+    private @Nullable IncomingDelivery stillUnsettled(PartialDelivery assembled) {
         if (assembled.received == null || assembled.received.isSettled()) {
             return null;
         }
@@ -386,7 +387,7 @@ sealed class ProducerLink extends TerminusLink permits PeerProducerLink {
      * @param payload null if the entire message is in {@code bytes}
      */
     private void complete(
-            IncomingDelivery received, int format, DeliveryState state, TransferAssembler payload, byte[] bytes, int at,
+            @Nullable IncomingDelivery received, int format, @Nullable DeliveryState state, @Nullable TransferAssembler payload, byte[] bytes, int at,
             int length) {
         credit.spend();
         receivedMessages++;
@@ -422,7 +423,7 @@ sealed class ProducerLink extends TerminusLink permits PeerProducerLink {
     }
 
     void publish(
-            IncomingDelivery received, Amqp10MessageParser message, Transaction transaction) {
+            @Nullable IncomingDelivery received, Amqp10MessageParser message, @Nullable Transaction transaction) {
         if (!message.hasValidUserId(connection().user())) {
             rejectUnpublished(
                     received, transaction, AmqpError.UNAUTHORIZED_ACCESS,
@@ -446,8 +447,8 @@ sealed class ProducerLink extends TerminusLink permits PeerProducerLink {
 
     /** @param retried whether this is a retry because the cached destination no longer exists */
     private void lookUp(
-            IncomingDelivery received, Amqp10MessageParser message, AnonymousRelay relay,
-            Transaction transaction,
+            @Nullable IncomingDelivery received, Amqp10MessageParser message, AnonymousRelay relay,
+            @Nullable Transaction transaction,
             boolean retried) {
         String to = message.to();
         DestinationKind kind = DestinationKind.ofAnnotation(message.jmsDestination());
@@ -487,8 +488,8 @@ sealed class ProducerLink extends TerminusLink permits PeerProducerLink {
 
     /** @param retried whether the relay has already retried the address lookup */
     private void route(
-            IncomingDelivery received, Amqp10MessageParser incoming, PublishDestination to, String address,
-            Transaction transaction, boolean retried) {
+            @Nullable IncomingDelivery received, Amqp10MessageParser incoming, PublishDestination to, @Nullable String address,
+            @Nullable Transaction transaction, boolean retried) {
         String key = to.keyOf(incoming.subject());
         if (key == null) {
             rejectUnpublished(
@@ -545,7 +546,7 @@ sealed class ProducerLink extends TerminusLink permits PeerProducerLink {
     // ---- outcomes
 
     void rejectUnpublished(
-            IncomingDelivery received, Transaction transaction, Symbol condition,
+            @Nullable IncomingDelivery received, @Nullable Transaction transaction, Symbol condition,
             String description) {
         credit.releaseUnused();
         reject(received, transaction, condition, description);
@@ -553,7 +554,7 @@ sealed class ProducerLink extends TerminusLink permits PeerProducerLink {
 
     /** Rejects a delivery and marks its transaction rollback-only. The commit reports a pre-settled one. */
     private void reject(
-            IncomingDelivery received, Transaction transaction, Symbol condition,
+            @Nullable IncomingDelivery received, @Nullable Transaction transaction, Symbol condition,
             String description) {
         if (transaction != null) {
             transaction.setRollbackOnly(condition, description);
@@ -571,14 +572,13 @@ sealed class ProducerLink extends TerminusLink permits PeerProducerLink {
      * @param tag null if unknown
      */
     private void reportRejection(
-            IncomingDelivery received, ByteBuffer tag, Transaction transaction,
+            @Nullable IncomingDelivery received, @Nullable ByteBuffer tag, @Nullable Transaction transaction,
             Amqp10Error error) {
-        boolean unsettled = received != null && !received.isSettled();
-        if (unsettled && (!attached() || OutcomeNegotiator.supportsRejected(remoteAttach().getSource()))) {
-            finish(received, within(transaction, new Rejected().setError(error.toCondition())));
-            return;
-        }
-        if (unsettled) {
+        if (received != null && !received.isSettled()) {
+            if (!attached() || OutcomeNegotiator.supportsRejected(remoteAttach().getSource())) {
+                finish(received, within(transaction, new Rejected().setError(error.toCondition())));
+                return;
+            }
             removeUnsettled(received);
         }
         connection().log().log(LogEvent.SETTLED_MESSAGE_DROPPED,
@@ -596,7 +596,7 @@ sealed class ProducerLink extends TerminusLink permits PeerProducerLink {
     }
 
     /** Releases an unroutable delivery and marks its transaction rollback-only. */
-    private void release(IncomingDelivery received, Transaction transaction,
+    private void release(@Nullable IncomingDelivery received, @Nullable Transaction transaction,
             PublishDestination to) {
         if (transaction != null) {
             transaction.setRollbackOnly(AmqpError.NOT_FOUND, "message is unroutable in " + describe(to));
@@ -608,11 +608,11 @@ sealed class ProducerLink extends TerminusLink permits PeerProducerLink {
 
     /** Wraps the outcome in a transactional state if there is a transaction (part 4, §4.4.1). */
     private static <O extends DeliveryState & Outcome> DeliveryState within(
-            Transaction transaction, O outcome) {
+            @Nullable Transaction transaction, O outcome) {
         return transaction == null ? outcome : new TransactionalState().setTxnId(transaction.id()).setOutcome(outcome);
     }
 
-    void onPublishComplete(IncomingDelivery received, BrokerError refusal) {
+    void onPublishComplete(IncomingDelivery received, @Nullable BrokerError refusal) {
         if (refusal == null) {
             finish(received, Accepted.getInstance());
         } else if (refusal instanceof BrokerError.Unavailable && endCause() != null) {
@@ -701,11 +701,12 @@ sealed class ProducerLink extends TerminusLink permits PeerProducerLink {
     @Override
     void cleanUp() {
         releaseClaim(resumeState.suspendedState());
-        if (node == null) {
+        ResolvedTarget target = node;
+        if (target == null) {
             onReleased();
         } else {
-            endTerminus(node.endsWithSession(), node.response().getExpiryPolicy(),
-                    (cause, done) -> connection().termini().onLinkEnded(node, cause, done));
+            endTerminus(target.endsWithSession(), target.response().getExpiryPolicy(),
+                    (cause, done) -> connection().termini().onLinkEnded(target, cause, done));
         }
     }
 }

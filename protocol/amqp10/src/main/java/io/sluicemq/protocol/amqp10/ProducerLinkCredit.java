@@ -1,5 +1,7 @@
 package io.sluicemq.protocol.amqp10;
 
+import static java.util.Objects.requireNonNull;
+
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.producer.Producer;
 import io.sluicemq.api.producer.ProducerCredits;
@@ -49,7 +51,7 @@ final class ProducerLinkCredit extends ProducerWindow {
 
     /** Starts reserving capacity for a link with a fixed destination. */
     void open(PublishDestination to) {
-        open(to.exchange(), to.routingKey());
+        open(to.exchange(), requireNonNull(to.routingKey()));
     }
 
     boolean permitsDelivery() {

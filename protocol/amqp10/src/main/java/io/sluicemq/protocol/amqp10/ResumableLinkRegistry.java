@@ -1,5 +1,7 @@
 package io.sluicemq.protocol.amqp10;
 
+import static java.util.Objects.requireNonNull;
+
 import io.sluicemq.api.session.Broker;
 import io.sluicemq.base.LogEvent;
 import io.sluicemq.base.LogRateLimiter;
@@ -12,6 +14,7 @@ import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.TimeUnit;
 import org.apache.qpid.protonj2.types.transport.DeliveryState;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -43,10 +46,10 @@ final class ResumableLinkRegistry {
     private int retainedDeliveries;
 
     /** @param next the claim waiting for the owner to release the name; may be null */
-    private record Entry(LinkNameClaim owner, LinkNameClaim next) {}
+    private record Entry(LinkNameClaim owner, @Nullable LinkNameClaim next) {}
 
     /** @param expiry null if the state never expires */
-    private record Suspended(SuspendedLinkState state, Loop.Timer expiry) {}
+    private record Suspended(SuspendedLinkState state, Loop.@Nullable Timer expiry) {}
 
     ResumableLinkRegistry(Broker broker) {
         this.broker = broker;
@@ -60,7 +63,7 @@ final class ResumableLinkRegistry {
     }
 
     /** @param state the state to retain for a resumed link, or null */
-    void release(Loop current, LinkNameClaim claim, SuspendedLinkState state) {
+    void release(Loop current, LinkNameClaim claim, @Nullable SuspendedLinkState state) {
         current.send(home, () -> onRelease(claim, state));
     }
 
@@ -98,13 +101,13 @@ final class ResumableLinkRegistry {
         home.send(loser.loop(), () -> loser.listener().onStolen(entry.next == null));
     }
 
-    private void grant(LinkNameClaim claim, SuspendedLinkState state) {
+    private void grant(LinkNameClaim claim, @Nullable SuspendedLinkState state) {
         owned.put(claim.key(), new Entry(claim, null));
         home.send(claim.loop(), () -> claim.listener().onGranted(state));
     }
 
-    private void onRelease(LinkNameClaim claim, SuspendedLinkState state) {
-        Entry entry = owned.get(claim.key());
+    private void onRelease(LinkNameClaim claim, @Nullable SuspendedLinkState state) {
+        Entry entry = requireNonNull(owned.get(claim.key()));
         if (entry.next != null) {
             grant(entry.next, state);
             return;
@@ -160,7 +163,7 @@ final class ResumableLinkRegistry {
         drop(key);
     }
 
-    private SuspendedLinkState take(LinkNameClaim.Key key) {
+    private @Nullable SuspendedLinkState take(LinkNameClaim.Key key) {
         Suspended link = suspended.remove(key);
         if (link == null) {
             return null;

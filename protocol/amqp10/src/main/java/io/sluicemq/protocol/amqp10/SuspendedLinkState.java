@@ -6,6 +6,7 @@ import io.sluicemq.base.Loop;
 import java.nio.ByteBuffer;
 import java.util.List;
 import org.apache.qpid.protonj2.types.transport.DeliveryState;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The unsettled deliveries of an ended link, retained until it is resumed (part 2, §2.6.5). Ownership moves from the
@@ -25,9 +26,9 @@ record SuspendedLinkState(List<Incoming> incoming, List<Outgoing> outgoing, int 
     static final class Incoming {
 
         private final ByteBuffer tag;
-        private DeliveryState outcome;
+        private @Nullable DeliveryState outcome;
 
-        Incoming(ByteBuffer tag, DeliveryState outcome) {
+        Incoming(ByteBuffer tag, @Nullable DeliveryState outcome) {
             this.tag = tag;
             this.outcome = outcome;
         }
@@ -37,11 +38,11 @@ record SuspendedLinkState(List<Incoming> incoming, List<Outgoing> outgoing, int 
         }
 
         /** Returns null while the outcome is pending. */
-        DeliveryState outcome() {
+        @Nullable DeliveryState outcome() {
             return outcome;
         }
 
-        void outcome(DeliveryState state) {
+        void outcome(@Nullable DeliveryState state) {
             outcome = state;
         }
     }

@@ -43,7 +43,7 @@ final class SuspendedProducerLinks {
         int remaining = unsettled.size();
         for (IncomingDelivery each : unsettled) {
             // A repeated tag could report one delivery's outcome for another.
-            if (remaining-- > MAX_DELIVERIES_PER_LINK || uses.get(each.tag()) > 1) {
+            if (remaining-- > MAX_DELIVERIES_PER_LINK || uses.getOrDefault(each.tag(), 0) > 1) {
                 each.markSettled();
             } else {
                 byTag.put(each.tag(), each);

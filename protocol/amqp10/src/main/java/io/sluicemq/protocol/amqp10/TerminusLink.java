@@ -1,5 +1,7 @@
 package io.sluicemq.protocol.amqp10;
 
+import static java.util.Objects.requireNonNull;
+
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.protocol.amqp10.terminus.Amqp10Error;
 import io.sluicemq.protocol.amqp10.terminus.LinkEndCause;
@@ -9,6 +11,7 @@ import java.util.function.BiConsumer;
 import org.apache.qpid.protonj2.types.messaging.TerminusExpiryPolicy;
 import org.apache.qpid.protonj2.types.transport.Attach;
 import org.apache.qpid.protonj2.types.transport.DeliveryState;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The attach and cleanup steps of a link whose terminus is a destination in the broker. The link first claims its name
@@ -21,18 +24,18 @@ abstract sealed class TerminusLink extends Amqp10Link implements LinkNameClaim.L
         permits ProducerLink, ConsumerLink {
 
     /** The broker-wide claim on the link name; null if the terminus does not outlive the connection. */
-    private LinkNameClaim claim;
+    private @Nullable LinkNameClaim claim;
     private boolean claimGranted;
     private boolean claimReleased;
     private boolean resolving;
-    private LinkEndCause endCause;
+    private @Nullable LinkEndCause endCause;
 
     TerminusLink(Amqp10Session session, Attach attach, int handle) {
         super(session, attach, handle);
     }
 
     /** Returns null until the link has ended. */
-    final LinkEndCause endCause() {
+    final @Nullable LinkEndCause endCause() {
         return endCause;
     }
 
@@ -44,7 +47,7 @@ abstract sealed class TerminusLink extends Amqp10Link implements LinkNameClaim.L
     abstract long retentionSeconds();
 
     /** Takes over the state of the previous link, which may be null, and calls {@link #continueAttach}. */
-    abstract void restore(SuspendedLinkState state);
+    abstract void restore(@Nullable SuspendedLinkState state);
 
     /** Resolves the terminus. Must eventually call {@link #finishAttach} or {@link #failAttach}. */
     abstract void resolve();
@@ -102,22 +105,22 @@ abstract sealed class TerminusLink extends Amqp10Link implements LinkNameClaim.L
     }
 
     /** Frees the name and passes on the suspended state, if any. The link must have no requests in flight. */
-    final void releaseClaim(SuspendedLinkState state) {
+    final void releaseClaim(@Nullable SuspendedLinkState state) {
         if (claimGranted) {
             claimGranted = false;
             claimReleased = true;
-            connection().links().release(connection().loop(), claim, state);
+            connection().links().release(connection().loop(), requireNonNull(claim), state);
         }
     }
 
     /** Forwards a late outcome to the current owner of the suspended state. */
     final void forwardOutcome(SuspendedLinkState.Incoming delivery, DeliveryState outcome) {
-        connection().links().outcome(connection().loop(), claim.key(), delivery, outcome);
+        connection().links().outcome(connection().loop(), requireNonNull(claim).key(), delivery, outcome);
     }
 
     /** Forwards a consumer timeout to the current owner of the suspended state. */
     final void forwardAckTimeout(String reason) {
-        connection().links().ackTimeout(connection().loop(), claim.key(), reason);
+        connection().links().ackTimeout(connection().loop(), requireNonNull(claim).key(), reason);
     }
 
     @Override
@@ -131,7 +134,7 @@ abstract sealed class TerminusLink extends Amqp10Link implements LinkNameClaim.L
     }
 
     @Override
-    public final void onGranted(SuspendedLinkState state) {
+    public final void onGranted(@Nullable SuspendedLinkState state) {
         claimGranted = true;
         restore(state);
     }
@@ -165,7 +168,7 @@ abstract sealed class TerminusLink extends Amqp10Link implements LinkNameClaim.L
      */
     final void endTerminus(
             boolean endsWithSession, TerminusExpiryPolicy expiry,
-            BiConsumer<LinkEndCause, TerminusCallback<Void>> expire) {
+            BiConsumer<LinkEndCause, TerminusCallback<@Nullable Void>> expire) {
         DetachedTermini.EndAction action =
                 (cause, done) -> expire.accept(cause, TerminusCallback.of(_ -> done.run(), error -> {
                     onCleanupFailed(error);
@@ -174,6 +177,6 @@ abstract sealed class TerminusLink extends Amqp10Link implements LinkNameClaim.L
         if (endCause == LinkEndCause.DETACHED && endsWithSession) {
             connection().detachedTermini().add(this, expiry, action);
         }
-        action.end(endCause, this::onReleased);
+        action.end(requireNonNull(endCause), this::onReleased);
     }
 }

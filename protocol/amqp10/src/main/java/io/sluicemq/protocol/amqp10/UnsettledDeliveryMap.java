@@ -2,11 +2,12 @@ package io.sluicemq.protocol.amqp10;
 
 import io.sluicemq.protocol.common.consumer.UnackedDeliveries;
 import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
 
 /** A session's unsettled deliveries by delivery-id, an increasing serial number (§2.8.10, RFC 1982). Not thread-safe. */
 final class UnsettledDeliveryMap<T> {
 
-    private final UnackedDeliveries<T, Void> entries = new UnackedDeliveries<>();
+    private final UnackedDeliveries<T, @Nullable Void> entries = new UnackedDeliveries<>();
     private long latest;
 
     int size() {
@@ -25,12 +26,12 @@ final class UnsettledDeliveryMap<T> {
     }
 
     /** Returns the delivery, or null if absent. */
-    T get(int id) {
+    @Nullable T get(int id) {
         return entries.get(unwrap(id));
     }
 
     /** Returns the removed delivery, or null if absent. */
-    T remove(int id) {
+    @Nullable T remove(int id) {
         return entries.remove(unwrap(id));
     }
 

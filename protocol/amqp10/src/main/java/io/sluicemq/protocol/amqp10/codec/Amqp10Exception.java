@@ -1,8 +1,11 @@
 package io.sluicemq.protocol.amqp10.codec;
 
+import static java.util.Objects.requireNonNull;
+
 import java.util.Map;
 import org.apache.qpid.protonj2.types.Symbol;
 import org.apache.qpid.protonj2.types.transport.ErrorCondition;
+import org.jspecify.annotations.Nullable;
 
 /** A protocol violation or refused request that closes a link, session or connection with an AMQP error. */
 public final class Amqp10Exception extends Exception {
@@ -21,9 +24,9 @@ public final class Amqp10Exception extends Exception {
 
     private final Scope scope;
     private final transient Symbol condition;
-    private final transient Map<Symbol, Object> info;
+    private final transient @Nullable Map<Symbol, Object> info;
 
-    private Amqp10Exception(Scope scope, Symbol condition, String description, Map<Symbol, Object> info) {
+    private Amqp10Exception(Scope scope, Symbol condition, String description, @Nullable Map<Symbol, Object> info) {
         super(
                 description.length() > MAX_DESCRIPTION_CHARS
                         ? description.substring(0, MAX_DESCRIPTION_CHARS) + '…'
@@ -61,5 +64,10 @@ public final class Amqp10Exception extends Exception {
 
     public ErrorCondition error() {
         return new ErrorCondition(condition, getMessage(), info);
+    }
+
+    @Override
+    public String getMessage() {
+        return requireNonNull(super.getMessage());
     }
 }

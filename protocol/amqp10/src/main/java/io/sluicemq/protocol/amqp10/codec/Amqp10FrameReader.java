@@ -1,9 +1,12 @@
 package io.sluicemq.protocol.amqp10.codec;
 
+import static java.util.Objects.requireNonNull;
+
 import io.netty.buffer.ByteBuf;
 import org.apache.qpid.protonj2.buffer.ProtonBuffer;
 import org.apache.qpid.protonj2.buffer.impl.ProtonByteArrayBufferAllocator;
 import org.apache.qpid.protonj2.types.transport.ConnectionError;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Splits the input into frames (§2.3.1). The body buffer is reused for every frame. Not thread-safe.
@@ -32,7 +35,7 @@ public final class Amqp10FrameReader {
     private static final int WORD = 4;
 
     /** Readers borrow their thread's buffer for one batch of input, so that an idle connection retains none. */
-    private static final ThreadLocal<BodyBuffer> SPARE = new ThreadLocal<>();
+    private static final ThreadLocal<@Nullable BodyBuffer> SPARE = new ThreadLocal<>();
 
     private record BodyBuffer(byte[] bytes, ProtonBuffer view) {}
 
@@ -43,7 +46,7 @@ public final class Amqp10FrameReader {
         boolean onFrame(int type, int channel, ProtonBuffer body) throws Amqp10Exception;
     }
 
-    private BodyBuffer buffer;
+    private @Nullable BodyBuffer buffer;
     private long maxFrameBytes;
 
     public Amqp10FrameReader(long maxFrameBytes) {
@@ -91,10 +94,10 @@ public final class Amqp10FrameReader {
             int length = (int) size - offset;
             int type = in.getUnsignedByte(start + 5);
             int channel = in.getUnsignedShort(start + 6);
-            ensureCapacity(length);
-            in.getBytes(start + offset, buffer.bytes, 0, length);
+            BodyBuffer frame = ensureCapacity(length);
+            in.getBytes(start + offset, frame.bytes, 0, length);
             in.skipBytes((int) size);
-            ProtonBuffer body = buffer.view;
+            ProtonBuffer body = frame.view;
             body.setReadOffset(0);
             body.setWriteOffset(length);
             more = handler.onFrame(type, channel, body);
@@ -105,15 +108,16 @@ public final class Amqp10FrameReader {
         return Amqp10Exception.connection(ConnectionError.FRAMING_ERROR, description);
     }
 
-    private void ensureCapacity(int length) {
+    private BodyBuffer ensureCapacity(int length) {
         if (buffer == null || buffer.bytes.length < length) {
             byte[] bytes = new byte[(int) Math.min(2L * length, maxFrameBytes)];
             buffer = new BodyBuffer(bytes, ProtonByteArrayBufferAllocator.wrapped(bytes));
         }
+        return buffer;
     }
 
     /** Returns the array behind the current frame's body. Call only from the handler. */
     public byte[] bodyBytes() {
-        return buffer.bytes;
+        return requireNonNull(buffer).bytes;
     }
 }

@@ -7,6 +7,7 @@ import org.apache.qpid.protonj2.types.transport.Disposition;
 import org.apache.qpid.protonj2.types.transport.End;
 import org.apache.qpid.protonj2.types.transport.ErrorCondition;
 import org.apache.qpid.protonj2.types.transport.Performative;
+import org.jspecify.annotations.Nullable;
 
 /** Truncates error descriptions so that a performative fits into the smallest permitted frame size. */
 public final class ErrorDescriptionTruncator {
@@ -16,7 +17,7 @@ public final class ErrorDescriptionTruncator {
     private ErrorDescriptionTruncator() {}
 
     /** Returns a truncated copy, or null if this kind of performative carries no error. */
-    public static Performative truncate(Performative performative) {
+    public static @Nullable Performative truncate(Performative performative) {
         return switch (performative) {
             case Close close -> new Close().setError(truncateError(close.getError()));
             case End end -> new End().setError(truncateError(end.getError()));
@@ -30,7 +31,7 @@ public final class ErrorDescriptionTruncator {
         };
     }
 
-    private static ErrorCondition truncateError(ErrorCondition error) {
+    private static @Nullable ErrorCondition truncateError(@Nullable ErrorCondition error) {
         if (error == null) {
             return null;
         }

@@ -7,11 +7,12 @@ import java.nio.charset.StandardCharsets;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.Map;
+import org.jspecify.annotations.Nullable;
 
 /** The fields of a request body or query. Accessors throw {@link IllegalArgumentException} for invalid values. */
 record ManagementFields(Map<?, ?> values) {
 
-    static ManagementFields ofBody(Object body) {
+    static ManagementFields ofBody(@Nullable Object body) {
         if (FieldValueConverter.toField(body, 0) instanceof Map<?, ?> map) {
             return new ManagementFields(map);
         }
@@ -41,7 +42,7 @@ record ManagementFields(Map<?, ?> values) {
     }
 
     /** @param fallback null if the field is required */
-    private <T> T get(String name, Class<T> type, T fallback) {
+    private <T> T get(String name, Class<T> type, @Nullable T fallback) {
         Object value = values.get(name) == null ? fallback : values.get(name);
         if (!type.isInstance(value)) {
             throw new IllegalArgumentException("the field '" + name + "' must be a " + type.getSimpleName());
@@ -49,7 +50,7 @@ record ManagementFields(Map<?, ?> values) {
         return type.cast(value);
     }
 
-    String text(String name, String fallback) {
+    String text(String name, @Nullable String fallback) {
         return checkLength(get(name, String.class, fallback));
     }
 
@@ -57,9 +58,9 @@ record ManagementFields(Map<?, ?> values) {
         return get(name, Boolean.class, fallback);
     }
 
-    Map<String, Object> arguments() {
+    Map<String, @Nullable Object> arguments() {
         Map<?, ?> given = get("arguments", Map.class, Map.of());
-        Map<String, Object> arguments = new LinkedHashMap<>();
+        Map<String, @Nullable Object> arguments = new LinkedHashMap<>();
         given.forEach((name, value) -> arguments.put(name.toString(), value));
         return arguments;
     }

@@ -21,6 +21,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.UUID;
 import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
 
 /** Runs one management request with the client's own permissions. Paths and status codes are those of RabbitMQ 4. */
 @LoopOwned
@@ -32,7 +33,7 @@ public final class ManagementOperation {
     private static final String RESERVED_PREFIX = "amq.";
 
     /** An HTTP status code and a portable value, which is the explanation for an error. */
-    public record Response(int status, Object body) {}
+    public record Response(int status, @Nullable Object body) {}
 
     private final BrokerSession session;
     private final String node;
@@ -65,14 +66,14 @@ public final class ManagementOperation {
         switch (request.method() + " " + String.join("/", path)) {
             case "GET /queues/*" -> session.topology().findQueue(name(id), then(status -> describe(200, status)));
             case "PUT /queues/*" -> declareQueue(name(id), ManagementFields.ofBody(request.body()));
-            case "DELETE /queues/*" -> session.topology().deleteQueue(name(id), false, false, orIfMissing(0L, this::counted));
+            case "DELETE /queues/*" -> session.topology().deleteQueue(name(id), false, false, orIfMissing(count -> counted(count == null ? 0 : count)));
             case "DELETE /queues/*/messages" -> session.topology().purgeQueue(name(id), then(this::counted));
             case "PUT /exchanges/*" -> declareExchange(name(id), ManagementFields.ofBody(request.body()));
-            case "DELETE /exchanges/*" -> session.topology().deleteExchange(name(id), false, orIfMissing(null, _ -> noContent()));
+            case "DELETE /exchanges/*" -> session.topology().deleteExchange(name(id), false, orIfMissing(_ -> noContent()));
             case "POST /bindings" -> session.topology().bind(
                     ManagementFields.ofBody(request.body())
                             .binding("source", "destination_queue", "destination_exchange", "binding_key"),
-                    then(_ -> noContent()));
+                    Callback.then(this::noContent, this::fail));
             case "GET /bindings" -> session.topology().findBindings(
                     binding(ManagementFields.ofPairs(query, "&")),
                     then(found -> respond(200, found.stream().map(ManagementOperation::toMap).toList())));
@@ -95,7 +96,7 @@ public final class ManagementOperation {
         QueueSpec spec = new QueueSpec(
                 name, body.flag("durable", true), body.flag("exclusive", false), body.flag("auto_delete", false),
                 body.arguments());
-        session.topology().describeQueue(name, orIfMissing(null, existing -> {
+        session.topology().describeQueue(name, orIfMissing(existing -> {
             if (existing != null || !rejectIfReserved(name)) {
                 session.topology().declareQueue(spec, then(status -> describe(existing == null ? 201 : 200, status)));
             }
@@ -104,7 +105,7 @@ public final class ManagementOperation {
 
     private void describe(int code, QueueStatus status) {
         session.topology().describeQueue(status.name(), then(spec -> {
-            Map<String, Object> arguments = new LinkedHashMap<>(spec.arguments());
+            Map<String, @Nullable Object> arguments = new LinkedHashMap<>(spec.arguments());
             arguments.values().removeIf(value -> value == null); // the Java client rejects null values
             arguments.putIfAbsent("x-queue-type", "classic");
             respond(code, Map.ofEntries(
@@ -113,7 +114,7 @@ public final class ManagementOperation {
                     Map.entry("durable", spec.durable()),
                     Map.entry("exclusive", spec.exclusive()),
                     Map.entry("auto_delete", spec.autoDelete()),
-                    Map.entry("type", arguments.get("x-queue-type").toString()),
+                    Map.entry("type", String.valueOf(arguments.get("x-queue-type"))),
                     Map.entry("arguments", FieldValueConverter.toPortable(arguments)),
                     Map.entry("leader", node),
                     Map.entry("replicas", new Array(List.of(node))),
@@ -126,9 +127,9 @@ public final class ManagementOperation {
         ExchangeSpec spec = new ExchangeSpec(
                 name, body.text("type", "direct"), body.flag("durable", true), body.flag("auto_delete", false),
                 body.flag("internal", false), body.arguments());
-        session.topology().describeExchange(name, orIfMissing(null, existing -> {
+        session.topology().describeExchange(name, orIfMissing(existing -> {
             if (existing != null || !rejectIfReserved(name)) {
-                session.topology().declareExchange(spec, then(_ -> noContent()));
+                session.topology().declareExchange(spec, Callback.then(this::noContent, this::fail));
             }
         }));
     }
@@ -152,7 +153,7 @@ public final class ManagementOperation {
         session.topology().findBindings(binding(pairs), then(found -> found.stream()
                 .filter(each -> argumentsHash(each).equals(hash))
                 .findFirst()
-                .ifPresentOrElse(each -> session.topology().unbind(each, then(_ -> noContent())), this::noContent)));
+                .ifPresentOrElse(each -> session.topology().unbind(each, Callback.then(this::noContent, this::fail)), this::noContent)));
     }
 
     private static Map<String, Object> toMap(BindingSpec binding) {
@@ -169,21 +170,22 @@ public final class ManagementOperation {
 
     /** Distinguishes bindings with the same key. The hash code separates values that print alike, such as 1 and "1". */
     private static String argumentsHash(BindingSpec binding) {
-        Map<String, Object> arguments = binding.arguments();
+        Map<String, @Nullable Object> arguments = binding.arguments();
         byte[] text = (arguments.hashCode() + ":" + arguments).getBytes(StandardCharsets.UTF_8);
         return arguments.isEmpty() ? "" : UUID.nameUUIDFromBytes(text).toString();
     }
 
     // ---- responses
 
-    private <T> Callback<T> then(Consumer<T> next) {
+    private <T extends @Nullable Object> Callback<T> then(Consumer<T> next) {
         return Callback.of(next, this::fail);
     }
 
-    private <T> Callback<T> orIfMissing(T fallback, Consumer<T> next) {
-        return Callback.of(next, error -> {
+    /** Passes null to {@code next} if the resource does not exist. */
+    private <T extends @Nullable Object> Callback<T> orIfMissing(Consumer<@Nullable T> next) {
+        return Callback.of(next::accept, error -> {
             if (error instanceof BrokerError.NotFound) {
-                next.accept(fallback);
+                next.accept(null);
             } else {
                 fail(error);
             }
@@ -210,7 +212,7 @@ public final class ManagementOperation {
         respond(204, null);
     }
 
-    private void respond(int status, Object body) {
+    private void respond(int status, @Nullable Object body) {
         done.accept(new Response(status, body));
     }
 }

@@ -26,7 +26,7 @@ public final class Amqp10MessageFormat extends JmsMessageFormat<byte[]> {
     }
 
     @Override
-    public Map<String, Object> headers(Message message) {
+    public Map<String, @Nullable Object> headers(Message message) {
         int map = EncodedValueReader.findSection(message.header(), MessageSectionCode.APPLICATION_PROPERTIES);
         return map < 0 ? Map.of() : Amqp10ValueDecoder.decodeMap(message.header(), map);
     }
@@ -39,7 +39,7 @@ public final class Amqp10MessageFormat extends JmsMessageFormat<byte[]> {
     }
 
     @Override
-    public String originalExpiration(Message message) {
+    public @Nullable String originalExpiration(Message message) {
         byte[] header = message.header();
         int at = fieldAt(header, MessageSectionCode.HEADER, MessageSectionCode.TTL);
         return at < 0 ? null : Long.toString(EncodedValueReader.integer(header, at));

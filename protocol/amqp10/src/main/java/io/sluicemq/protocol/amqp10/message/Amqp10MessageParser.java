@@ -8,6 +8,7 @@ import io.sluicemq.protocol.common.jms.JmsRules;
 import java.nio.charset.StandardCharsets;
 import java.util.Arrays;
 import java.util.List;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Validates an incoming message and locates its sections (part 3 §3.2) without allocating. The instance is reused:
@@ -46,7 +47,7 @@ public final class Amqp10MessageParser {
     private int bodyFrom;
     private boolean hasBody;
     /** The body, if it is already in a separate array; otherwise null. */
-    private byte[] ownBody;
+    private byte @Nullable [] ownBody;
     private boolean durable;
     private int priority;
     private long ttlMillis;
@@ -329,22 +330,22 @@ public final class Amqp10MessageParser {
     }
 
     /** Returns the destination address, or null. */
-    public String to() {
+    public @Nullable String to() {
         return text(MessageSectionCode.TO);
     }
 
     /** Returns the subject, or null. On a link to an exchange it is the routing key. */
-    public String subject() {
+    public @Nullable String subject() {
         return text(MessageSectionCode.SUBJECT);
     }
 
     /** Returns the message group, or null. */
-    public String groupId() {
+    public @Nullable String groupId() {
         return text(MessageSectionCode.GROUP_ID);
     }
 
     /** Returns the unverified user-id, or null. */
-    public byte[] userId() {
+    public byte @Nullable [] userId() {
         int at = properties[MessageSectionCode.USER_ID];
         return at < 0 ? null : EncodedValueReader.octets(bytes, at);
     }
@@ -357,7 +358,7 @@ public final class Amqp10MessageParser {
         return claimed == null || user.maySendAs(claimed.toString());
     }
 
-    private String text(int field) {
+    private @Nullable String text(int field) {
         int at = properties[field];
         return at < 0 ? null : EncodedValueReader.text(bytes, at);
     }
@@ -368,7 +369,7 @@ public final class Amqp10MessageParser {
     }
 
     /** Returns the destination type from {@code x-opt-jms-dest}, or null. */
-    public Byte jmsDestination() {
+    public @Nullable Byte jmsDestination() {
         if (destinationAt < 0 || !EncodedValueReader.isInteger(bytes, destinationAt)) {
             return null;
         }
@@ -405,7 +406,7 @@ public final class Amqp10MessageParser {
      * @param publisher the publishing broker session
      * @param nowMillis the current time in epoch milliseconds
      */
-    public Message toMessage(String exchange, String routingKey, ConnectionIdentity publisher, long nowMillis) {
+    public Message toMessage(String exchange, String routingKey, @Nullable ConnectionIdentity publisher, long nowMillis) {
         Message message = new Message(
                 Amqp10MessageFormat.INSTANCE,
                 exchange,
@@ -429,7 +430,7 @@ public final class Amqp10MessageParser {
     }
 
     /** Returns a copy of the binary delivery annotation with this key, or null. */
-    byte[] deliveryAnnotation(byte[] key) {
+    byte @Nullable [] deliveryAnnotation(byte[] key) {
         int at = deliveryAnnotationsFrom == deliveryAnnotationsTo
                 ? -1
                 : EncodedValueReader.mapValue(bytes, EncodedValueReader.end(bytes, deliveryAnnotationsFrom + 1), key);
@@ -439,7 +440,7 @@ public final class Amqp10MessageParser {
     }
 
     /** Returns a copy of the first data section's content, or null if the body has another type. */
-    byte[] data() {
+    byte @Nullable [] data() {
         byte[] source = ownBody == null ? bytes : ownBody;
         int at = ownBody == null ? bodyFrom : 0;
         return hasBody && EncodedValueReader.section(source, at) == MessageSectionCode.DATA

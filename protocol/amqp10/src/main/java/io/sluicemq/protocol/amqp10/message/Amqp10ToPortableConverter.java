@@ -1,5 +1,7 @@
 package io.sluicemq.protocol.amqp10.message;
 
+import static java.util.Objects.requireNonNull;
+
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.message.PortableMessage;
 import io.sluicemq.api.message.PortableMessage.Body;
@@ -21,8 +23,8 @@ final class Amqp10ToPortableConverter {
 
     private final Message message;
     private final Map<Property, Object> properties;
-    private Map<String, Object> annotations;
-    private Map<String, Object> headers;
+    private Map<String, @Nullable Object> annotations;
+    private Map<String, @Nullable Object> headers;
 
     Amqp10ToPortableConverter(Message message, Map<Property, Object> properties) {
         this.message = message;
@@ -43,8 +45,8 @@ final class Amqp10ToPortableConverter {
         if (annotations.isEmpty()) {
             return;
         }
-        Map<String, Object> kept = new LinkedHashMap<>();
-        Map<String, Object> withLists = new LinkedHashMap<>(headers);
+        Map<String, @Nullable Object> kept = new LinkedHashMap<>();
+        Map<String, @Nullable Object> withLists = new LinkedHashMap<>(headers);
         annotations.forEach((name, value) -> {
             if (name.startsWith(PortableToAmqp10Converter.HEADER_PREFIX)) {
                 withLists.putIfAbsent(name.substring(PortableToAmqp10Converter.HEADER_PREFIX.length()), value);
@@ -109,10 +111,10 @@ final class Amqp10ToPortableConverter {
             return new Body.Data(body, from, EncodedValueReader.end(body, value) - from);
         }
         if (Amqp10TypeCode.isMap(code) && isJms(JmsMessageType.MAP)) {
-            return new Body.Fields((Map<?, ?>) Amqp10ValueDecoder.decode(body, value), asSent());
+            return new Body.Fields((Map<?, ?>) requireNonNull(Amqp10ValueDecoder.decode(body, value)), asSent());
         }
         if (Amqp10TypeCode.isList(code) && isJms(JmsMessageType.STREAM)) {
-            return new Body.Elements((List<?>) Amqp10ValueDecoder.decode(body, value), asSent());
+            return new Body.Elements((List<?>) requireNonNull(Amqp10ValueDecoder.decode(body, value)), asSent());
         }
         return asSent();
     }
@@ -122,7 +124,7 @@ final class Amqp10ToPortableConverter {
         int at = 0;
         while (at < body.length && EncodedValueReader.section(body, at) == MessageSectionCode.AMQP_SEQUENCE) {
             int value = EncodedValueReader.end(body, at + 1);
-            elements.addAll((List<?>) Amqp10ValueDecoder.decode(body, value));
+            elements.addAll((List<?>) requireNonNull(Amqp10ValueDecoder.decode(body, value)));
             at = EncodedValueReader.end(body, value);
         }
         return new Body.Elements(elements, asSent());

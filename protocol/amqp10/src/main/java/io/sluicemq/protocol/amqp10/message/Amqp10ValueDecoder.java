@@ -15,13 +15,14 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.UUID;
+import org.jspecify.annotations.Nullable;
 
 /** Decodes validated AMQP values (part 1) into {@link io.sluicemq.api.message.PortableMessage} value types. */
 final class Amqp10ValueDecoder {
 
     private Amqp10ValueDecoder() {}
 
-    static Object decode(byte[] bytes, int at) {
+    static @Nullable Object decode(byte[] bytes, int at) {
         int code = EncodedValueReader.code(bytes, at);
         if (code == Amqp10TypeCode.DESCRIBED) {
             int value = EncodedValueReader.end(bytes, at + 1);
@@ -31,7 +32,7 @@ final class Amqp10ValueDecoder {
     }
 
     /** Decodes a value whose data, excluding the constructor, starts at {@code at}. */
-    private static Object of(byte[] bytes, int at, int code) {
+    private static @Nullable Object of(byte[] bytes, int at, int code) {
         return switch (code) {
             case Amqp10TypeCode.NULL -> null;
             case Amqp10TypeCode.TRUE -> true;
@@ -84,9 +85,9 @@ final class Amqp10ValueDecoder {
         return width == 1 ? bytes[at] & 0xFF : EncodedValueReader.intAt(bytes, at);
     }
 
-    private static List<Object> list(byte[] bytes, int at, int width) {
+    private static List<@Nullable Object> list(byte[] bytes, int at, int width) {
         int count = number(bytes, at + width, width);
-        List<Object> list = new ArrayList<>(count);
+        List<@Nullable Object> list = new ArrayList<>(count);
         int item = at + 2 * width;
         for (int i = 0; i < count; i++) {
             list.add(decode(bytes, item));
@@ -95,9 +96,9 @@ final class Amqp10ValueDecoder {
         return Collections.unmodifiableList(list);
     }
 
-    private static Map<Object, Object> map(byte[] bytes, int at, int width) {
+    private static Map<@Nullable Object, @Nullable Object> map(byte[] bytes, int at, int width) {
         int count = number(bytes, at + width, width);
-        Map<Object, Object> map = new LinkedHashMap<>();
+        Map<@Nullable Object, @Nullable Object> map = new LinkedHashMap<>();
         int item = at + 2 * width;
         for (int i = 0; i < count; i += 2) {
             int value = EncodedValueReader.end(bytes, item);
@@ -109,14 +110,14 @@ final class Amqp10ValueDecoder {
 
     private static Array array(byte[] bytes, int at, int width) {
         int count = number(bytes, at + width, width);
-        List<Object> descriptors = new ArrayList<>(0);
+        List<@Nullable Object> descriptors = new ArrayList<>(0);
         int constructor = at + 2 * width;
         while (bytes[constructor] == Amqp10TypeCode.DESCRIBED) {
             descriptors.addFirst(decode(bytes, constructor + 1));
             constructor = EncodedValueReader.end(bytes, constructor + 1);
         }
         int code = EncodedValueReader.code(bytes, constructor);
-        List<Object> elements = new ArrayList<>(count);
+        List<@Nullable Object> elements = new ArrayList<>(count);
         int element = constructor + 1;
         for (int i = 0; i < count; i++) {
             Object value = of(bytes, element, code);
@@ -130,8 +131,8 @@ final class Amqp10ValueDecoder {
     }
 
     /** Decodes a map, skipping keys that are not strings or symbols. */
-    static Map<String, Object> decodeMap(byte[] bytes, int at) {
-        Map<String, Object> named = new LinkedHashMap<>();
+    static Map<String, @Nullable Object> decodeMap(byte[] bytes, int at) {
+        Map<String, @Nullable Object> named = new LinkedHashMap<>();
         int key = EncodedValueReader.firstItem(bytes, at);
         for (int left = EncodedValueReader.items(bytes, at); left > 0; left -= 2) {
             int value = EncodedValueReader.end(bytes, key);

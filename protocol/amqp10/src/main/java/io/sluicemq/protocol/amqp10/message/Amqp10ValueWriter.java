@@ -14,6 +14,7 @@ import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
 import java.util.UUID;
+import org.jspecify.annotations.Nullable;
 
 /** Encodes AMQP values (part 1) into a growable, reusable array. Not thread-safe. */
 final class Amqp10ValueWriter {
@@ -169,7 +170,7 @@ final class Amqp10ValueWriter {
     // ---- values of any type
 
     /** Writes any {@link io.sluicemq.api.message.PortableMessage} value type. Other types are written as strings. */
-    Amqp10ValueWriter value(Object value) {
+    Amqp10ValueWriter value(@Nullable Object value) {
         switch (value) {
             case null -> nullValue();
             case BigDecimal number -> decimal(number);

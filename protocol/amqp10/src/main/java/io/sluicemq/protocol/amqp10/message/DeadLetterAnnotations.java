@@ -4,6 +4,7 @@ import io.sluicemq.api.message.DeadLetterEvent;
 import io.sluicemq.api.value.Array;
 import java.util.ArrayList;
 import java.util.List;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Encodes the dead-letter history as RabbitMQ-compatible message annotations: {@code x-opt-deaths} (an array of maps,
@@ -112,7 +113,7 @@ final class DeadLetterAnnotations {
         out.close(map, items);
     }
 
-    private static long milliseconds(String expiration) {
+    private static long milliseconds(@Nullable String expiration) {
         if (expiration == null || expiration.isEmpty() || expiration.length() > MAX_UINT_DIGITS) {
             return -1;
         }

@@ -20,7 +20,7 @@ public final class EncodedValueValidator {
     private static final byte[] NO_BYTES = {};
 
     private long totalElements;
-    private byte[] bytes;
+    private byte[] bytes = NO_BYTES;
     private int limit;
     private int emptyElements;
     private boolean performative;

@@ -1,5 +1,7 @@
 package io.sluicemq.protocol.amqp10.message;
 
+import static java.util.Objects.requireNonNull;
+
 /** Thrown for an invalid AMQP 1.0 message. The text is sent to the client with {@code amqp:decode-error}. */
 public final class MalformedMessageException extends Exception {
 
@@ -7,5 +9,10 @@ public final class MalformedMessageException extends Exception {
 
     MalformedMessageException(String message) {
         super(message, null, false, false);
+    }
+
+    @Override
+    public String getMessage() {
+        return requireNonNull(super.getMessage());
     }
 }

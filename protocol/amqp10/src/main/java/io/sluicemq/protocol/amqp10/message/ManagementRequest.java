@@ -3,6 +3,7 @@ package io.sluicemq.protocol.amqp10.message;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
+import org.jspecify.annotations.Nullable;
 
 /**
  * A request in the format of HTTP over AMQP 1.0 (working draft 06, §4 and §5). Values have portable types.
@@ -12,7 +13,7 @@ import java.util.Map;
  * @param target the percent-encoded path and query
  * @param body the amqp-value, or null
  */
-public record ManagementRequest(Object id, String method, String target, Object body) {
+public record ManagementRequest(@Nullable Object id, String method, String target, @Nullable Object body) {
 
     /** Validates and decodes the first {@code length} bytes. */
     public static ManagementRequest decode(byte[] bytes, int length) throws MalformedMessageException {
@@ -41,8 +42,8 @@ public record ManagementRequest(Object id, String method, String target, Object 
     }
 
     /** Encodes the response message with an HTTP status code. {@code value} may be null. */
-    public byte[] encodeResponse(int status, Object value) {
-        Object[] properties = new Object[MessageSectionCode.CORRELATION_ID + 1];
+    public byte[] encodeResponse(int status, @Nullable Object value) {
+        @Nullable Object[] properties = new Object[MessageSectionCode.CORRELATION_ID + 1];
         properties[MessageSectionCode.SUBJECT] = Integer.toString(status);
         properties[MessageSectionCode.CORRELATION_ID] = id;
         Amqp10ValueWriter out = new Amqp10ValueWriter(256);

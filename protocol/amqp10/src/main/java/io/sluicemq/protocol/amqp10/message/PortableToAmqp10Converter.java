@@ -14,6 +14,7 @@ import java.time.Instant;
 import java.util.List;
 import java.util.Map;
 import java.util.UUID;
+import org.jspecify.annotations.Nullable;
 
 /** Encodes a message from another protocol as AMQP 1.0 sections. See docs/protocols/conversion.md for the mapping. */
 final class PortableToAmqp10Converter {
@@ -43,11 +44,11 @@ final class PortableToAmqp10Converter {
         int items = 4;
         out.symbol("x-exchange").string(message.exchange());
         out.symbol("x-routing-key").string(message.routingKey());
-        for (Map.Entry<String, Object> annotation : portable.annotations().entrySet()) {
+        for (Map.Entry<String, @Nullable Object> annotation : portable.annotations().entrySet()) {
             out.symbol(annotation.getKey()).value(annotation.getValue());
             items += 2;
         }
-        for (Map.Entry<String, Object> header : portable.headers().entrySet()) {
+        for (Map.Entry<String, @Nullable Object> header : portable.headers().entrySet()) {
             if (!isSimple(header.getValue())) {
                 out.symbol(HEADER_PREFIX + header.getKey()).value(header.getValue());
                 items += 2;
@@ -59,7 +60,7 @@ final class PortableToAmqp10Converter {
         out.close(map, items);
     }
 
-    private static boolean isSimple(Object value) {
+    private static boolean isSimple(@Nullable Object value) {
         return !(value instanceof List<?>
                 || value instanceof Map<?, ?>
                 || value instanceof Array
@@ -84,7 +85,7 @@ final class PortableToAmqp10Converter {
     }
 
     /** Omits values whose type the property does not allow. */
-    private static void writeProperty(Amqp10ValueWriter out, Property property, Object value) {
+    private static void writeProperty(Amqp10ValueWriter out, Property property, @Nullable Object value) {
         switch (value) {
             case String text when property == Property.CONTENT_TYPE || property == Property.CONTENT_ENCODING ->
                 out.symbol(text);
@@ -110,10 +111,10 @@ final class PortableToAmqp10Converter {
         };
     }
 
-    private static void writeHeaders(Amqp10ValueWriter out, Map<String, Object> headers) {
+    private static void writeHeaders(Amqp10ValueWriter out, Map<String, @Nullable Object> headers) {
         int items = 0;
         int map = -1;
-        for (Map.Entry<String, Object> header : headers.entrySet()) {
+        for (Map.Entry<String, @Nullable Object> header : headers.entrySet()) {
             if (isSimple(header.getValue())) {
                 if (map < 0) {
                     out.section(MessageSectionCode.APPLICATION_PROPERTIES);

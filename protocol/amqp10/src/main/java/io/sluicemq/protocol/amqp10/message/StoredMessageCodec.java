@@ -11,6 +11,7 @@ import java.util.Arrays;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Transfers messages between two SluiceMQ brokers in their stored form, because conversion is not lossless.
@@ -95,7 +96,7 @@ public final class StoredMessageCodec {
         }
     }
 
-    private static void write(Amqp10ValueWriter out, String text) {
+    private static void write(Amqp10ValueWriter out, @Nullable String text) {
         if (text == null) {
             out.fourOctets(ABSENT);
         } else {
@@ -153,7 +154,7 @@ public final class StoredMessageCodec {
         return List.of(texts);
     }
 
-    private static String optionalText(ByteBuffer in) {
+    private static @Nullable String optionalText(ByteBuffer in) {
         return in.mark().getInt() == ABSENT ? null : text(in.reset(), MAX_ITEMS);
     }
 

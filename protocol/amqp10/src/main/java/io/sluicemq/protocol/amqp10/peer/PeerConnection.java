@@ -9,6 +9,7 @@ import org.apache.qpid.protonj2.types.Symbol;
 import org.apache.qpid.protonj2.types.transport.Attach;
 import org.apache.qpid.protonj2.types.transport.ErrorCondition;
 import org.apache.qpid.protonj2.types.transport.Open;
+import org.jspecify.annotations.Nullable;
 
 /** An open connection to another broker, whichever side initiated it. */
 public interface PeerConnection {
@@ -20,7 +21,7 @@ public interface PeerConnection {
     int maxFrameBytes();
 
     /** Closes the connection; {@code error} is null for an orderly close. */
-    void close(ErrorCondition error);
+    void close(@Nullable ErrorCondition error);
 
     /** Runs the links of one connection. */
     interface Handler {
@@ -54,6 +55,6 @@ public interface PeerConnection {
     interface Acceptor {
 
         /** Returns null for an ordinary client, or throws to refuse the connection. */
-        Handler accept(Open remote, UserPrincipal user, TransportConnection transport) throws Amqp10Exception;
+        @Nullable Handler accept(Open remote, UserPrincipal user, TransportConnection transport) throws Amqp10Exception;
     }
 }

@@ -1,12 +1,13 @@
 package io.sluicemq.protocol.amqp10.peer;
 
 import org.apache.qpid.protonj2.types.transport.ErrorCondition;
+import org.jspecify.annotations.Nullable;
 
 /** The local end of a link to another broker. */
 public interface PeerLink {
 
     /** Closes or refuses the link; {@code error} may be null. The handler's {@code onEnded} follows immediately. */
-    void close(ErrorCondition error);
+    void close(@Nullable ErrorCondition error);
 
     long remainingCredit();
 
@@ -14,6 +15,6 @@ public interface PeerLink {
     sealed interface Handler permits PeerSender.Handler, PeerReceiver.Handler {
 
         /** Called once, last, even if the peer never responded to the attach. {@code error} may be null. */
-        void onEnded(ErrorCondition error);
+        void onEnded(@Nullable ErrorCondition error);
     }
 }

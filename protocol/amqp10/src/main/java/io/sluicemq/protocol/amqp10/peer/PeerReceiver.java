@@ -4,12 +4,12 @@ import io.sluicemq.api.message.Message;
 import io.sluicemq.api.producer.Producer;
 import io.sluicemq.protocol.amqp10.message.Amqp10MessageParser;
 import io.sluicemq.protocol.amqp10.message.MalformedMessageException;
-import io.sluicemq.protocol.common.address.PublishDestination;
 import java.util.function.Consumer;
 import org.apache.qpid.protonj2.types.transport.Attach;
 import org.apache.qpid.protonj2.types.transport.DeliveryState;
 import org.apache.qpid.protonj2.types.transport.ErrorCondition;
 import org.apache.qpid.protonj2.types.transport.Flow;
+import org.jspecify.annotations.Nullable;
 
 /** The receiving end of a link to another broker. */
 public interface PeerReceiver extends PeerLink {
@@ -18,9 +18,9 @@ public interface PeerReceiver extends PeerLink {
      * Completes the attach and starts to grant credit.
      *
      * @param response ignored if this side initiated the link
-     * @param destination where credit reserves capacity; nothing is reserved if its routing key is null
+     * @param queue where credit reserves capacity; nothing is reserved if it is null
      */
-    void start(Attach response, PublishDestination destination);
+    void start(Attach response, @Nullable String queue);
 
     /** Returns the producer with which to publish the link's messages. */
     Producer producer();
@@ -53,12 +53,12 @@ public interface PeerReceiver extends PeerLink {
         Message decode(Amqp10MessageParser parsed) throws MalformedMessageException;
 
         /** Publishes a message. {@code settlement} is null, and the tag 0, for a pre-settled delivery. */
-        void onMessage(Message message, long tag, Consumer<DeliveryState> settlement);
+        void onMessage(Message message, long tag, @Nullable Consumer<@Nullable DeliveryState> settlement);
 
         /**
          * Receives a delivery that is malformed or too large. {@code settlement} is null if it is pre-settled. Passing
          * it null sends no outcome, so the peer holds the message until the link ends.
          */
-        void onInvalidMessage(ErrorCondition error, Consumer<DeliveryState> settlement);
+        void onInvalidMessage(ErrorCondition error, @Nullable Consumer<@Nullable DeliveryState> settlement);
     }
 }

@@ -6,6 +6,7 @@ import io.sluicemq.protocol.amqp10.message.Amqp10MessageEncoder;
 import org.apache.qpid.protonj2.types.transport.Attach;
 import org.apache.qpid.protonj2.types.transport.DeliveryState;
 import org.apache.qpid.protonj2.types.transport.Flow;
+import org.jspecify.annotations.Nullable;
 
 /** The sending end of a link to another broker. */
 public interface PeerSender extends PeerLink {
@@ -45,7 +46,7 @@ public interface PeerSender extends PeerLink {
         void encode(Delivery delivery, Amqp10MessageEncoder encoder);
 
         /** Receives the outcome, or null if the peer settled without one. A pre-settled delivery is accepted. */
-        void onOutcome(Delivery delivery, DeliveryState outcome);
+        void onOutcome(Delivery delivery, @Nullable DeliveryState outcome);
 
         /** Returns a delivery that was not sent, because the peer revoked its credit or the link ended. */
         void onUnsent(Delivery delivery);

@@ -1,5 +1,7 @@
 package io.sluicemq.protocol.amqp10.terminus;
 
+import static java.util.Objects.requireNonNull;
+
 import io.sluicemq.api.consumer.ConsumerOperations.ReplyAddress;
 import io.sluicemq.api.session.ConnectionMemory;
 import io.sluicemq.api.topology.AddressOperations;
@@ -13,6 +15,7 @@ import java.util.List;
 import java.util.Map;
 import org.apache.qpid.protonj2.types.messaging.Target;
 import org.apache.qpid.protonj2.types.transport.AmqpError;
+import org.jspecify.annotations.Nullable;
 
 /** A target without an address: each message is routed by its {@code to} field. Resolved addresses are cached. */
 @LoopOwned
@@ -47,7 +50,7 @@ public final class AnonymousRelay implements ResolvedTarget {
     }
 
     /** Returns the cached destination without allocating, or null if the caller must use {@link #resolve}. */
-    public PublishDestination cached(String to, DestinationKind kind) {
+    public @Nullable PublishDestination cached(String to, DestinationKind kind) {
         Map<DestinationKind, PublishDestination> byKind = cache.get(to);
         PublishDestination destination = byKind == null ? null : byKind.get(kind);
         if (destination != null && !waiting.isEmpty() && waiting.containsKey(new LookupKey(to, kind))) {
@@ -55,7 +58,7 @@ public final class AnonymousRelay implements ResolvedTarget {
         }
         boolean outdated = destination != null
                 && destination.exchange().equals(AddressOperations.TOPIC_EXCHANGE)
-                && destinations.resolver().exchangeExists(destination.routingKey());
+                && destinations.resolver().exchangeExists(requireNonNull(destination.routingKey()));
         return outdated ? null : destination;
     }
 
@@ -65,7 +68,7 @@ public final class AnonymousRelay implements ResolvedTarget {
      *
      * @param to the address; null fails with {@code amqp:precondition-failed}
      */
-    public void resolve(String to, DestinationKind kind, TerminusCallback<PublishDestination> callback) {
+    public void resolve(@Nullable String to, DestinationKind kind, TerminusCallback<PublishDestination> callback) {
         if (to == null || to.isEmpty()) {
             callback.onFailure(new Amqp10Error(
                     AmqpError.PRECONDITION_FAILED, "a message sent to the anonymous relay must have a 'to' address"));
@@ -113,7 +116,7 @@ public final class AnonymousRelay implements ResolvedTarget {
     }
 
     /** Evicts an address whose destination no longer exists. */
-    public void invalidate(String to) {
+    public void invalidate(@Nullable String to) {
         cache.remove(to);
     }
 }

@@ -1,6 +1,7 @@
 package io.sluicemq.protocol.amqp10.terminus;
 
 import org.apache.qpid.protonj2.types.Symbol;
+import org.jspecify.annotations.Nullable;
 
 /** The destination type that a client specifies in a terminus capability or message annotation. */
 public enum DestinationKind {
@@ -12,18 +13,18 @@ public enum DestinationKind {
 
     private static final DestinationKind[] BY_ANNOTATION = {QUEUE, TOPIC, TEMPORARY_QUEUE, TEMPORARY_TOPIC};
 
-    private final Symbol capability;
+    private final @Nullable Symbol capability;
 
-    DestinationKind(String capability) {
+    DestinationKind(@Nullable String capability) {
         this.capability = capability == null ? null : Symbol.valueOf(capability);
     }
 
     /** Returns the first kind found in the capabilities, which may be null. */
-    static DestinationKind of(Symbol[] capabilities) {
+    static DestinationKind of(Symbol @Nullable [] capabilities) {
         if (capabilities != null) {
             for (Symbol each : capabilities) {
                 for (DestinationKind kind : BY_ANNOTATION) {
-                    if (kind.capability.equals(each)) {
+                    if (each != null && each.equals(kind.capability)) {
                         return kind;
                     }
                 }
@@ -33,14 +34,14 @@ public enum DestinationKind {
     }
 
     /** Decodes an {@code x-opt-jms-dest} or {@code x-opt-jms-reply-to} value, which may be null. */
-    public static DestinationKind ofAnnotation(Object annotation) {
+    public static DestinationKind ofAnnotation(@Nullable Object annotation) {
         return annotation instanceof Byte number && number >= 0 && number < BY_ANNOTATION.length
                 ? BY_ANNOTATION[number]
                 : ANY;
     }
 
     /** Returns null for {@link #ANY}. */
-    Symbol capability() {
+    @Nullable Symbol capability() {
         return capability;
     }
 

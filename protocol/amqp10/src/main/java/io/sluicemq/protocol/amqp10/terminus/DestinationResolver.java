@@ -8,6 +8,7 @@ import io.sluicemq.base.LoopOwned;
 import io.sluicemq.protocol.common.address.AddressResolver;
 import io.sluicemq.protocol.common.address.PublishDestination;
 import io.sluicemq.protocol.common.address.PublishDestination.UnroutableOutcome;
+import org.jspecify.annotations.Nullable;
 
 /** Applies the AMQP 1.0 address syntax on top of the {@link AddressResolver}. */
 @LoopOwned
@@ -22,7 +23,7 @@ final class DestinationResolver {
     }
 
     /** Returns null unless the address is a fully qualified queue name. */
-    QualifiedQueueName qualifiedName(LinkAddress address) {
+    @Nullable QualifiedQueueName qualifiedName(LinkAddress address) {
         return switch (address) {
             case LinkAddress.Name name -> addresses.qualifiedName(name.name(), false);
             case LinkAddress.Queue queue when queue.create() -> addresses.qualifiedName(queue.name(), false);

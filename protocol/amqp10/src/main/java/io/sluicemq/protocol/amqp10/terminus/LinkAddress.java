@@ -5,6 +5,7 @@ import io.sluicemq.protocol.common.address.PublishDestination;
 import java.nio.ByteBuffer;
 import java.nio.charset.CharacterCodingException;
 import java.nio.charset.StandardCharsets;
+import org.jspecify.annotations.Nullable;
 
 /**
  * A parsed source or target address. The supported forms are:
@@ -36,7 +37,7 @@ sealed interface LinkAddress {
      * @param key the routing or binding key; null to route by subject or to bind to all keys
      * @param rabbit whether the address uses the RabbitMQ 4 syntax
      */
-    record Exchange(String name, String key, boolean rabbit) implements LinkAddress {}
+    record Exchange(String name, @Nullable String key, boolean rabbit) implements LinkAddress {}
 
     record Invalid(String reason) implements LinkAddress {}
 
@@ -83,7 +84,7 @@ sealed interface LinkAddress {
     }
 
     /** Parses a RabbitMQ-style address; returns null for any other form. */
-    private static LinkAddress path(String text) {
+    private static @Nullable LinkAddress path(String text) {
         if (text.startsWith("/queues/")) {
             String queue = text.substring(8);
             String name = decoded(queue);
@@ -123,7 +124,7 @@ sealed interface LinkAddress {
     }
 
     /** Decodes percent-encoded UTF-8; returns null if malformed. */
-    private static String decoded(String text) {
+    private static @Nullable String decoded(String text) {
         if (text.indexOf('%') < 0) {
             return text;
         }

@@ -1,6 +1,7 @@
 package io.sluicemq.protocol.amqp10.terminus;
 
 import org.apache.qpid.protonj2.types.messaging.TerminusExpiryPolicy;
+import org.jspecify.annotations.Nullable;
 
 /** Why a link ended. Together with the expiry policy, this decides whether its terminus expires (part 3, §3.5.6). */
 public enum LinkEndCause {
@@ -14,7 +15,7 @@ public enum LinkEndCause {
     SESSION_ENDED;
 
     /** Returns whether this cause expires a terminus with the given policy and no timeout. */
-    public boolean expires(TerminusExpiryPolicy policy) {
+    public boolean expires(@Nullable TerminusExpiryPolicy policy) {
         return switch (this) {
             case CLOSED, FAILED -> true;
             case DETACHED -> policy == TerminusExpiryPolicy.LINK_DETACH;

@@ -4,6 +4,7 @@ import org.apache.qpid.protonj2.types.UnsignedInteger;
 import org.apache.qpid.protonj2.types.messaging.Source;
 import org.apache.qpid.protonj2.types.messaging.Target;
 import org.apache.qpid.protonj2.types.messaging.TerminusExpiryPolicy;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Derives the retention time of a suspended link from its terminus expiry policy and timeout (part 3, §3.5.3, §3.5.4).
@@ -34,7 +35,7 @@ public final class LinkRetention {
     }
 
     /** Returns the retention time as for a source. The target may be null. */
-    public static long seconds(Target requested) {
+    public static long seconds(@Nullable Target requested) {
         return requested == null || requested.isDynamic()
                 ? 0
                 : seconds(requested.getExpiryPolicy(), requested.getTimeout());
@@ -44,12 +45,12 @@ public final class LinkRetention {
         return expiry == TerminusExpiryPolicy.NEVER ? FOREVER : seconds(timeout);
     }
 
-    static long seconds(UnsignedInteger timeout) {
+    static long seconds(@Nullable UnsignedInteger timeout) {
         return timeout == null ? 0 : Math.min(timeout.longValue(), MAX_TIMEOUT_SECONDS);
     }
 
     /** Returns the timeout for the attach response. */
-    static UnsignedInteger timeout(UnsignedInteger requested) {
+    static UnsignedInteger timeout(@Nullable UnsignedInteger requested) {
         return requested == null ? UnsignedInteger.ZERO : requested;
     }
 }

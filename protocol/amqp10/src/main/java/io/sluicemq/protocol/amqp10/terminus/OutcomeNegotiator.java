@@ -9,6 +9,7 @@ import org.apache.qpid.protonj2.types.messaging.Outcome;
 import org.apache.qpid.protonj2.types.messaging.Rejected;
 import org.apache.qpid.protonj2.types.messaging.Released;
 import org.apache.qpid.protonj2.types.messaging.Source;
+import org.jspecify.annotations.Nullable;
 
 /** Negotiates a source's outcomes (part 3, §3.5.3): the requested standard outcomes, or all four by default. */
 public final class OutcomeNegotiator {
@@ -32,7 +33,7 @@ public final class OutcomeNegotiator {
     }
 
     /** Returns false if a sender lists its outcomes without {@code rejected}. Most senders list none but handle all. */
-    public static boolean supportsRejected(Source source) {
+    public static boolean supportsRejected(@Nullable Source source) {
         Symbol[] listed = source == null ? null : source.getOutcomes();
         return listed == null || listed.length == 0 || Arrays.asList(listed).contains(Rejected.DESCRIPTOR_SYMBOL);
     }

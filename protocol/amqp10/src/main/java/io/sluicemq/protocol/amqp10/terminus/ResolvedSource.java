@@ -4,6 +4,7 @@ import io.sluicemq.api.consumer.ConsumerSpec;
 import io.sluicemq.api.message.MessageFilter;
 import java.util.Map;
 import org.apache.qpid.protonj2.types.messaging.Source;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The queue and consumer settings that a link's source resolves to.
@@ -22,9 +23,9 @@ public record ResolvedSource(
         boolean browses,
         boolean noLocal,
         boolean exclusive,
-        MessageFilter filter,
+        @Nullable MessageFilter filter,
         QueueLifetime lifetime,
-        TemporaryDestination.LinkRef dynamic) {
+        TemporaryDestination.@Nullable LinkRef dynamic) {
 
     /** Determines whether the queue is deleted when the link ends. */
     public enum QueueLifetime {

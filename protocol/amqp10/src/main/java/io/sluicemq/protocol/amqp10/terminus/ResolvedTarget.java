@@ -2,6 +2,7 @@ package io.sluicemq.protocol.amqp10.terminus;
 
 import io.sluicemq.protocol.common.address.PublishDestination;
 import org.apache.qpid.protonj2.types.messaging.Target;
+import org.jspecify.annotations.Nullable;
 
 /** The destination that a producer link's target resolves to. */
 public sealed interface ResolvedTarget permits ResolvedTarget.Fixed, AnonymousRelay {
@@ -15,6 +16,6 @@ public sealed interface ResolvedTarget permits ResolvedTarget.Fixed, AnonymousRe
     }
 
     /** A single queue, topic or exchange. {@code dynamic} is null unless it is a dynamic node of this connection. */
-    record Fixed(Target response, PublishDestination destination, TemporaryDestination.LinkRef dynamic)
+    record Fixed(Target response, PublishDestination destination, TemporaryDestination.@Nullable LinkRef dynamic)
             implements ResolvedTarget {}
 }

@@ -8,6 +8,7 @@ import java.util.function.Function;
 import org.apache.qpid.protonj2.types.DescribedType;
 import org.apache.qpid.protonj2.types.Symbol;
 import org.apache.qpid.protonj2.types.UnsignedLong;
+import org.jspecify.annotations.Nullable;
 
 /**
  * A source's parsed filter set (part 3, §3.5.8). Unknown filters are ignored and omitted from the attach response.
@@ -17,7 +18,7 @@ import org.apache.qpid.protonj2.types.UnsignedLong;
  * @param bindingKey the binding key for an exchange subscription; null to match all keys
  * @param recognized the original entries of the recognized filters
  */
-record SourceFilterSet(MessageFilter selector, boolean noLocal, String bindingKey,
+record SourceFilterSet(@Nullable MessageFilter selector, boolean noLocal, @Nullable String bindingKey,
         Map<Kind, Map.Entry<Symbol, Object>> recognized) {
 
     /** The supported filters, with the numeric and symbolic descriptors registered by Apache Qpid. */
@@ -41,7 +42,7 @@ record SourceFilterSet(MessageFilter selector, boolean noLocal, String bindingKe
             return code;
         }
 
-        private static Kind of(Object descriptor) {
+        private static @Nullable Kind of(Object descriptor) {
             for (Kind kind : values()) {
                 if (kind.code.equals(descriptor) || kind.symbol.equals(descriptor)) {
                     return kind;
@@ -55,7 +56,7 @@ record SourceFilterSet(MessageFilter selector, boolean noLocal, String bindingKe
      * @param filters may be null
      * @throws IllegalArgumentException if a recognized filter is invalid
      */
-    static SourceFilterSet read(Map<Symbol, Object> filters, Function<String, MessageFilter> selectors) {
+    static SourceFilterSet read(@Nullable Map<Symbol, Object> filters, Function<String, @Nullable MessageFilter> selectors) {
         Map<Kind, Map.Entry<Symbol, Object>> recognized = new LinkedHashMap<>();
         MessageFilter selector = null;
         String bindingKey = null;
@@ -87,7 +88,7 @@ record SourceFilterSet(MessageFilter selector, boolean noLocal, String bindingKe
         throw new IllegalArgumentException("filter '" + key + "' needs a string, got '" + value + "'");
     }
 
-    private static MessageFilter selector(Symbol key, String text, Function<String, MessageFilter> selectors) {
+    private static @Nullable MessageFilter selector(Symbol key, String text, Function<String, @Nullable MessageFilter> selectors) {
         if (text.isBlank()) {
             return null;
         }
@@ -99,7 +100,7 @@ record SourceFilterSet(MessageFilter selector, boolean noLocal, String bindingKe
     }
 
     /** Returns the filters for the attach response, or null if none. {@code bindings} includes binding key filters. */
-    Map<Symbol, Object> applied(boolean bindings) {
+    @Nullable Map<Symbol, Object> applied(boolean bindings) {
         Map<Symbol, Object> applied = new LinkedHashMap<>();
         recognized.forEach((kind, filter) -> {
             boolean binding = kind == Kind.DIRECT_BINDING || kind == Kind.TOPIC_BINDING;

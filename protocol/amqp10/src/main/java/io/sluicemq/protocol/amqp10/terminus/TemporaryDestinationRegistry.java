@@ -14,6 +14,7 @@ import org.apache.qpid.protonj2.types.messaging.DeleteOnNoMessages;
 import org.apache.qpid.protonj2.types.messaging.LifetimePolicy;
 import org.apache.qpid.protonj2.types.messaging.TerminusExpiryPolicy;
 import org.apache.qpid.protonj2.types.transport.AmqpError;
+import org.jspecify.annotations.Nullable;
 
 /** Ties the lifetime of a connection's temporary destinations (dynamic nodes) to its links. */
 @LoopOwned
@@ -30,7 +31,7 @@ final class TemporaryDestinationRegistry {
         this.names = names;
     }
 
-    void create(DestinationKind kind, Map<Symbol, Object> properties, LinkKey creator,
+    void create(DestinationKind kind, @Nullable Map<Symbol, Object> properties, LinkKey creator,
             TerminusCallback<TemporaryDestination> callback) {
         Object requested = properties == null ? null : properties.get(LIFETIME_POLICY);
         Amqp10Error refusal = switch (requested) {
@@ -64,13 +65,13 @@ final class TemporaryDestinationRegistry {
     }
 
     /** Adds a reference to the named node; returns null if it is not a dynamic node of this connection. */
-    TemporaryDestination.LinkRef link(String name, LinkKey key, TerminusExpiryPolicy expiry) {
+    TemporaryDestination.@Nullable LinkRef link(String name, LinkKey key, TerminusExpiryPolicy expiry) {
         TemporaryDestination node = nodes.get(name);
         return node == null ? null : node.link(key, expiry);
     }
 
     /** Deletes the node if its lifetime ends with this link, then completes the callback. */
-    void onLinkEnded(TemporaryDestination.LinkRef link, LinkEndCause cause, TerminusCallback<Void> callback) {
+    void onLinkEnded(TemporaryDestination.@Nullable LinkRef link, LinkEndCause cause, TerminusCallback<@Nullable Void> callback) {
         if (link == null || !link.expires(cause) || !nodes.remove(link.node().name(), link.node())) {
             callback.onSuccess(null);
             return;

@@ -3,6 +3,7 @@ package io.sluicemq.protocol.amqp10.terminus;
 import io.sluicemq.api.message.MessageFilter;
 import java.util.function.Function;
 import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Settings for resolving sources and targets.
@@ -12,4 +13,4 @@ import java.util.function.Supplier;
  * @param names generates unguessable names
  */
 public record TerminusOptions(
-        boolean autoCreateQueues, Function<String, MessageFilter> selectors, Supplier<String> names) {}
+        boolean autoCreateQueues, Function<String, @Nullable MessageFilter> selectors, Supplier<String> names) {}

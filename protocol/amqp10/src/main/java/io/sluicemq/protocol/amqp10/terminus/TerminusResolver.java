@@ -1,5 +1,7 @@
 package io.sluicemq.protocol.amqp10.terminus;
 
+import static java.util.Objects.requireNonNull;
+
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.session.BrokerSession;
 import io.sluicemq.api.topology.QualifiedQueueName;
@@ -14,6 +16,7 @@ import org.apache.qpid.protonj2.types.messaging.Target;
 import org.apache.qpid.protonj2.types.messaging.TerminusDurability;
 import org.apache.qpid.protonj2.types.messaging.TerminusExpiryPolicy;
 import org.apache.qpid.protonj2.types.transport.AmqpError;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Maps the sources and targets of one connection's links (part 3, §3.5) to queues, exchanges and subscriptions.
@@ -81,7 +84,7 @@ public final class TerminusResolver {
     }
 
     /** Targets are never durable: their only state is unsettled deliveries, which are retained in memory. */
-    private static Target responseTarget(Target requested, Symbol capability) {
+    private static Target responseTarget(Target requested, @Nullable Symbol capability) {
         Target response = new Target();
         response.setAddress(requested.getAddress());
         response.setDurable(TerminusDurability.NONE);
@@ -242,13 +245,13 @@ public final class TerminusResolver {
      * Deletes the resources that expire with a link, whose consumer must already be cancelled. Call this on detach, and
      * again at session end if the link was not closed.
      */
-    public void onLinkEnded(ResolvedSource source, LinkEndCause cause, TerminusCallback<Void> callback) {
+    public void onLinkEnded(ResolvedSource source, LinkEndCause cause, TerminusCallback<@Nullable Void> callback) {
         subscriptions.onLinkEnded(
                 source, cause, callback.chain(result -> dynamicNodes.onLinkEnded(source.dynamic(), cause, callback)));
     }
 
     /** Deletes the resources that expire with a producer link. Called at the same points as for a source. */
-    public void onLinkEnded(ResolvedTarget target, LinkEndCause cause, TerminusCallback<Void> callback) {
+    public void onLinkEnded(ResolvedTarget target, LinkEndCause cause, TerminusCallback<@Nullable Void> callback) {
         switch (target) {
             case ResolvedTarget.Fixed fixed -> dynamicNodes.onLinkEnded(fixed.dynamic(), cause, callback);
             case AnonymousRelay relay -> {
@@ -259,7 +262,7 @@ public final class TerminusResolver {
     }
 
     private static String nodeName(PublishDestination destination) {
-        return destination.exchange().isEmpty() ? destination.routingKey() : destination.exchange();
+        return destination.exchange().isEmpty() ? requireNonNull(destination.routingKey()) : destination.exchange();
     }
 
     /** §3.5.3, §3.5.4: session-end is the default. */

@@ -14,6 +14,7 @@ import io.sluicemq.protocol.common.address.SubscriptionIdentity;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.HashMap;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import org.apache.qpid.protonj2.types.Symbol;
@@ -23,6 +24,7 @@ import org.apache.qpid.protonj2.types.messaging.Source;
 import org.apache.qpid.protonj2.types.messaging.TerminusDurability;
 import org.apache.qpid.protonj2.types.messaging.TerminusExpiryPolicy;
 import org.apache.qpid.protonj2.types.transport.AmqpError;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Creates, resumes and deletes topic subscriptions, each of which is a bound queue. A subscription that outlives the
@@ -98,7 +100,7 @@ final class TopicSubscriptionResolver {
         }));
     }
 
-    private SubscriptionInfo info(Source requested, String topic, String key, SourceFilterSet filters) {
+    private SubscriptionInfo info(Source requested, String topic, @Nullable String key, SourceFilterSet filters) {
         return new SubscriptionInfo(
                 topic, key, filters.selector() == null ? null : filters.selector().text(),
                 filters.noLocal() ? container : null, has(requested, SHARED));
@@ -123,7 +125,7 @@ final class TopicSubscriptionResolver {
             QueueSpec queue = new SubscriptionIdentity(container, request.linkName, true).queue(request.info);
             openNamed(request, queue, QueueLifetime.DURABLE, callback);
         } else if (neverExpires || timeoutSeconds > 0) {
-            Map<String, Object> arguments = request.info.arguments();
+            Map<String, @Nullable Object> arguments = new LinkedHashMap<>(request.info.arguments());
             if (!neverExpires) {
                 arguments.put(EXPIRES, timeoutSeconds * 1_000);
             }
@@ -138,14 +140,14 @@ final class TopicSubscriptionResolver {
 
     private void openPrivate(Request request, TerminusCallback<ResolvedSource> callback) {
         PrivateSubscription existing = privateByLink.get(request.linkName);
-        boolean resumed = existing != null && existing.info.equals(request.info);
-        if (existing != null && !resumed) {
+        if (existing != null && !existing.info.equals(request.info)) {
             privateByLink.remove(request.linkName);
             client.topology().deleteQueue(existing.queue, false, false, Callback.of(count -> {}, error -> {}));
+            existing = null;
         }
         // A resumed queue is redeclared because it may be about to be deleted, and rebound because the topic may now
         // map to a different exchange.
-        QueueSpec queue = SubscriptionIdentity.privateQueue(resumed ? existing.queue : "", request.info);
+        QueueSpec queue = SubscriptionIdentity.privateQueue(existing == null ? "" : existing.queue, request.info);
         client.topology().declareBoundQueue(queue, request.exchange, request.bindingKey, callback.after(status -> {
             ResolvedSource node = node(request, status.name(), QueueLifetime.PRIVATE, 0);
             privateByLink.put(request.linkName, new PrivateSubscription(status.name(), request.info, node.response()));
@@ -193,7 +195,7 @@ final class TopicSubscriptionResolver {
         return new ResolvedSource(request.linkName, queue, response, false, false, exclusive, null, lifetime, null);
     }
 
-    private static Symbol[] capabilities(DestinationKind kind, boolean shared, boolean global) {
+    private static Symbol @Nullable [] capabilities(DestinationKind kind, boolean shared, boolean global) {
         List<Symbol> capabilities = new ArrayList<>();
         if (kind.isTopic()) {
             capabilities.add(kind.capability());
@@ -219,7 +221,7 @@ final class TopicSubscriptionResolver {
         });
     }
 
-    private void lookup(String linkName, String scope, String name, TerminusCallback<ResolvedSource> callback,
+    private void lookup(String linkName, @Nullable String scope, String name, TerminusCallback<ResolvedSource> callback,
             Runnable otherwise) {
         client.topology().describeQueue(SubscriptionQueueName.durable(scope, name), Callback.of(
                 found -> {
@@ -255,7 +257,7 @@ final class TopicSubscriptionResolver {
     // ---- cleanup
 
     /** Deletes the subscription if it ends with the link. The consumer must already be cancelled. */
-    void onLinkEnded(ResolvedSource source, LinkEndCause cause, TerminusCallback<Void> callback) {
+    void onLinkEnded(ResolvedSource source, LinkEndCause cause, TerminusCallback<@Nullable Void> callback) {
         boolean delete = switch (source.lifetime()) {
             case INDEPENDENT -> false;
             case PRIVATE -> ownsSubscription(source) && cause.expires(source.response().getExpiryPolicy());
