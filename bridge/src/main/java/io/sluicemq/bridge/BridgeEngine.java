@@ -1,5 +1,7 @@
 package io.sluicemq.bridge;
 
+import static java.util.Objects.requireNonNull;
+
 import io.sluicemq.api.auth.UserPrincipal;
 import io.sluicemq.api.bridge.BridgeAdmin;
 import io.sluicemq.api.bridge.BridgeConfig;
@@ -26,6 +28,7 @@ import org.apache.qpid.protonj2.types.transport.AmqpError;
 import org.apache.qpid.protonj2.types.transport.ConnectionError;
 import org.apache.qpid.protonj2.types.transport.ErrorCondition;
 import org.apache.qpid.protonj2.types.transport.Open;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Runs a broker's bridges and federations, and those that other brokers open to it. Callable from any thread; the
@@ -141,7 +144,7 @@ public final class BridgeEngine implements BridgeAdmin {
 
     private static boolean isObsolete(String virtualHost, TopologyOperations.QueueSpec queue,
             List<BridgeConfig> configs) {
-        String link = BridgeQueueSpec.linkOf(queue);
+        String link = requireNonNull(BridgeQueueSpec.linkOf(queue));
         return BridgeEntry.nameOf(link).equals(link)
                 && configs.stream().noneMatch(config -> config.virtualHost().equals(virtualHost)
                         && new BridgedTopics(BridgeEntry.of(config)).uses(queue.name()));
@@ -167,7 +170,7 @@ public final class BridgeEngine implements BridgeAdmin {
 
     // ---- entries of other brokers
 
-    private PeerConnection.Handler accept(Open open, UserPrincipal user, TransportConnection transport)
+    private PeerConnection.@Nullable Handler accept(Open open, UserPrincipal user, TransportConnection transport)
             throws Amqp10Exception {
         if (PeerDialect.of(open) != PeerDialect.SLUICEMQ) {
             return null;
@@ -189,7 +192,7 @@ public final class BridgeEngine implements BridgeAdmin {
     private final class AcceptedPeerListener implements BridgedPeer.Listener {
 
         private final String user;
-        private PeerKey key;
+        private @Nullable PeerKey key;
 
         AcceptedPeerListener(String user) {
             this.user = user;
@@ -235,7 +238,7 @@ public final class BridgeEngine implements BridgeAdmin {
     }
 
     /** @param outgoingQueue the only route to include; null for all routes */
-    CompletableFuture<List<BridgeReports.Snapshot>> snapshots(String outgoingQueue) {
+    CompletableFuture<List<BridgeReports.Snapshot>> snapshots(@Nullable String outgoingQueue) {
         return on(home, () -> {
             List<CompletableFuture<BridgeReports.Snapshot>> parts = entries()
                     .map(each -> on(each.loop(), () -> CompletableFuture.completedFuture(

@@ -5,6 +5,7 @@ import io.sluicemq.api.bridge.BridgePolicy;
 import io.sluicemq.protocol.common.address.PublishDestination;
 import java.time.Duration;
 import org.apache.qpid.protonj2.types.Symbol;
+import org.jspecify.annotations.Nullable;
 
 /**
  * A bridge or federation as one of its two brokers sees it. The initiating broker sends it in its open frame.
@@ -18,9 +19,9 @@ record BridgeEntry(
         String key,
         boolean configuredHere,
         BridgePolicy policy,
-        String addressTemplate,
+        @Nullable String addressTemplate,
         Duration maxRetryInterval,
-        Duration inDoubtTimeout) {
+        @Nullable Duration inDoubtTimeout) {
 
     static final String PLACEHOLDER = "{name}";
 

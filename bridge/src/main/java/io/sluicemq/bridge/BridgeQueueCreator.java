@@ -14,6 +14,7 @@ import io.sluicemq.base.LoopOwned;
 import io.sluicemq.protocol.amqp10.Amqp10Protocol;
 import io.sluicemq.protocol.amqp10.terminus.Amqp10Error;
 import java.util.concurrent.CompletableFuture;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -56,7 +57,7 @@ final class BridgeQueueCreator implements SessionListener {
         countDown(session);
     }
 
-    private Callback<Void> step(BrokerSession session) {
+    private Callback<@Nullable Void> step(BrokerSession session) {
         pending++;
         return Callback.of(created -> countDown(session), error -> {
             log(error);

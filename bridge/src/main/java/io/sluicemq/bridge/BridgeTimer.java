@@ -2,13 +2,14 @@ package io.sluicemq.bridge;
 
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
+import org.jspecify.annotations.Nullable;
 
 /** A timer that has at most one run pending. */
 @LoopOwned
 final class BridgeTimer {
 
     private final Loop loop;
-    private Loop.Timer pending;
+    private Loop.@Nullable Timer pending;
 
     BridgeTimer(Loop loop) {
         this.loop = loop;

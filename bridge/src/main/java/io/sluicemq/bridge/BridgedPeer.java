@@ -1,5 +1,7 @@
 package io.sluicemq.bridge;
 
+import static java.util.Objects.requireNonNull;
+
 import io.sluicemq.api.Callback;
 import io.sluicemq.api.auth.UserPrincipal;
 import io.sluicemq.api.blocking.BlockingEpisode.Subject;
@@ -39,6 +41,7 @@ import org.apache.qpid.protonj2.types.transport.Attach;
 import org.apache.qpid.protonj2.types.transport.ErrorCondition;
 import org.apache.qpid.protonj2.types.transport.Open;
 import org.apache.qpid.protonj2.types.transport.Role;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -65,9 +68,9 @@ final class BridgedPeer implements PeerConnection.Handler, RunningEntry {
     }
 
     /** Several remote queues may send to one local queue, but a local queue has one outgoing route. */
-    private record RouteKey(String queue, String source) {
+    private record RouteKey(String queue, @Nullable String source) {
 
-        static RouteKey of(String queue, String remoteAddress, boolean outgoing) {
+        static RouteKey of(String queue, @Nullable String remoteAddress, boolean outgoing) {
             return new RouteKey(queue, outgoing ? null : remoteAddress);
         }
     }
@@ -89,15 +92,15 @@ final class BridgedPeer implements PeerConnection.Handler, RunningEntry {
     private final Map<RouteKey, QueueRoute> routes = new LinkedHashMap<>();
     private final CompletableFuture<Void> closed = new CompletableFuture<>();
     private final List<BridgeOperations.Watch> watches = new ArrayList<>();
-    private BrokerSession session;
-    private BridgeOperations operations;
-    private PeerConnection connection;
+    private @Nullable BrokerSession session;
+    private @Nullable BridgeOperations operations;
+    private @Nullable PeerConnection connection;
     private PeerDialect dialect = PeerDialect.GENERIC;
-    private String node;
+    private String node = "";
     private long maxMessageBytes;
     private boolean running;
     /** Runs once the last route is removed. */
-    private Runnable afterRoutes;
+    private @Nullable Runnable afterRoutes;
     private boolean closing;
     private long openedMillis;
     private long linkNames;
@@ -138,15 +141,15 @@ final class BridgedPeer implements PeerConnection.Handler, RunningEntry {
     }
 
     BrokerSession session() {
-        return session;
+        return requireNonNull(session);
     }
 
     BridgeOperations operations() {
-        return operations;
+        return requireNonNull(operations);
     }
 
     PeerConnection connection() {
-        return connection;
+        return requireNonNull(connection);
     }
 
     PeerDialect dialect() {
@@ -199,10 +202,10 @@ final class BridgedPeer implements PeerConnection.Handler, RunningEntry {
 
     /** Returns a name that no other link between the two containers has, so that no link steals or resumes another. */
     String newLinkName() {
-        return entry.name() + "/" + operations.nodeId() + "/" + openedMillis + "/" + ++linkNames;
+        return entry.name() + "/" + operations().nodeId() + "/" + openedMillis + "/" + ++linkNames;
     }
 
-    MessageFilter compileSelector(String text) {
+    @Nullable MessageFilter compileSelector(String text) {
         return environment().options().termini().selectors().apply(text);
     }
 
@@ -230,13 +233,13 @@ final class BridgedPeer implements PeerConnection.Handler, RunningEntry {
     /** A peer that this broker connects to has no user here, and so is never told the names of consumers. */
     CompletableFuture<List<String>> describeFullQueue(String queue) {
         boolean monitor = !entry.configuredHere() && user.access().get().monitor();
-        return engine.reports().describeFullQueue(session.virtualHost(), queue, monitor);
+        return engine.reports().describeFullQueue(session().virtualHost(), queue, monitor);
     }
 
     /** Closes the connection if a reload has withdrawn the user's permission. */
     void checkPermission() {
         if (running && !user.access().get().link()) {
-            connection.close(notPermitted(user).error());
+            connection().close(notPermitted(user).error());
         }
     }
 
@@ -252,10 +255,10 @@ final class BridgedPeer implements PeerConnection.Handler, RunningEntry {
     public Map<Symbol, Object> onSession(BrokerSession opened) {
         session = opened;
         operations = environment().broker().links(opened);
-        operations.allowTakeoverFrom(engine::isRevoked);
+        operations().allowTakeoverFrom(engine::isRevoked);
         long limit = Math.min(environment().options().maxMessageBytes(), opened.producers().maxMessageBytes());
         LinkProperties properties = new LinkProperties()
-                .put(LinkProperties.NODE, operations.nodeId())
+                .put(LinkProperties.NODE, operations().nodeId())
                 .put(LinkProperties.MAX_MESSAGE_BYTES, limit);
         if (entry.configuredHere()) {
             entry.write(properties);
@@ -287,7 +290,7 @@ final class BridgedPeer implements PeerConnection.Handler, RunningEntry {
     }
 
     /** Reads the peer's identity and limits; returns why the entry cannot run with it, or null. */
-    private String identify(LinkProperties open) {
+    private @Nullable String identify(LinkProperties open) {
         if (isForeign()) {
             node = address;
             if (entry.policy().duplex()) {
@@ -306,7 +309,7 @@ final class BridgedPeer implements PeerConnection.Handler, RunningEntry {
         } catch (IllegalArgumentException e) {
             return "invalid open frame: " + e.getMessage();
         }
-        return node.equals(operations.nodeId())
+        return node.equals(operations().nodeId())
                 ? "cannot link a virtual host to itself; check the URL, and that the data directory is not a copy"
                 : null;
     }
@@ -322,7 +325,7 @@ final class BridgedPeer implements PeerConnection.Handler, RunningEntry {
         }
     }
 
-    private void onSourceChanged(String queue, QueueDemand demand) {
+    private void onSourceChanged(String queue, @Nullable QueueDemand demand) {
         if (!entry.onDemand()) {
             route(queue, names.remoteAddress(queue, dialect), true).setDemand(demand);
         } else if (demand != null && routes.get(RouteKey.of(queue, null, true)) instanceof QueueRoute route) {
@@ -331,9 +334,9 @@ final class BridgedPeer implements PeerConnection.Handler, RunningEntry {
     }
 
     /** @param events receives a null demand for a deleted queue */
-    private void watch(QueueWatchSpec.Detail detail, BiConsumer<String, QueueDemand> events) {
+    private void watch(QueueWatchSpec.Detail detail, BiConsumer<String, @Nullable QueueDemand> events) {
         QueueWatchSpec spec = new QueueWatchSpec(names, node, entry.policy().maxHops(), detail);
-        watches.add(operations.watch(spec, new BridgeOperations.QueueListener() {
+        watches.add(operations().watch(spec, new BridgeOperations.QueueListener() {
             @Override
             public void onDemand(String queue, QueueDemand demand) {
                 events.accept(queue, demand);
@@ -350,14 +353,14 @@ final class BridgedPeer implements PeerConnection.Handler, RunningEntry {
     void resolveInDoubt() {
         Consumer<List<InDoubtMessages>> resolve = all -> {
             for (InDoubtMessages each : all) {
-                if (running && each.link().equals(entry.key()) && each.virtualHost().equals(session.virtualHost())) {
+                if (running && each.link().equals(entry.key()) && each.virtualHost().equals(session().virtualHost())) {
                     route(each.queue(), names.remoteAddress(each.queue(), dialect), true).resolve();
                 }
             }
         };
         if (running && !isForeign()) {
             environment().broker().inDoubt(loop, each -> false,
-                    Callback.of(resolve, error -> connection.close(Amqp10Error.of(error).toCondition())));
+                    Callback.of(resolve, error -> connection().close(Amqp10Error.of(error).toCondition())));
         }
     }
 
@@ -371,7 +374,7 @@ final class BridgedPeer implements PeerConnection.Handler, RunningEntry {
         return route(TopicRoutes.routeName(linkQueue, outgoing), remoteAddress, outgoing, linkQueue);
     }
 
-    private QueueRoute route(String queue, String remoteAddress, boolean outgoing, BridgeQueueSpec linkQueue) {
+    private QueueRoute route(String queue, String remoteAddress, boolean outgoing, @Nullable BridgeQueueSpec linkQueue) {
         return routes.computeIfAbsent(
                 RouteKey.of(queue, remoteAddress, outgoing),
                 key -> new QueueRoute(this, queue, remoteAddress, outgoing, linkQueue));
@@ -382,7 +385,7 @@ final class BridgedPeer implements PeerConnection.Handler, RunningEntry {
         boolean outgoing = request.getRole() == Role.RECEIVER;
         String source = request.getSource() == null ? null : request.getSource().getAddress();
         String target = request.<Terminus>getTarget() instanceof Target terminus ? terminus.getAddress() : null;
-        if (isForeign() || !isQueueName(source) || !isQueueName(target)) {
+        if (isForeign() || source == null || target == null || !isQueueName(source) || !isQueueName(target)) {
             throw Amqp10Exception.link(AmqpError.INVALID_FIELD, "a link between brokers must join two queues");
         }
         if (routes.size() >= MAX_ROUTES) {
@@ -414,12 +417,12 @@ final class BridgedPeer implements PeerConnection.Handler, RunningEntry {
     }
 
     private static boolean isQueueName(String name) {
-        return name != null && !name.isEmpty() && PublishDestination.fits(name);
+        return !name.isEmpty() && PublishDestination.fits(name);
     }
 
     BridgeBlockRecorder newBlockRecorder(String queue, boolean outgoing) {
         return new BridgeBlockRecorder(environment().broker().blockingEpisodes(loop), new Subject(
-                session.virtualHost(), entry.policy().mode().kind(), entry.name(), queue,
+                session().virtualHost(), entry.policy().mode().kind(), entry.name(), queue,
                 (outgoing ? "to " : "from ") + address));
     }
 
@@ -429,12 +432,12 @@ final class BridgedPeer implements PeerConnection.Handler, RunningEntry {
     }
 
     @Override
-    public BridgeStatus status(String outgoingQueue) {
+    public BridgeStatus status(@Nullable String outgoingQueue) {
         Stream<QueueRoute> selected = outgoingQueue == null
                 ? routes.values().stream().filter(QueueRoute::isVisible)
                 : Stream.ofNullable(routes.get(RouteKey.of(outgoingQueue, null, true)));
         return new BridgeStatus(
-                entry.name(), entry.policy().mode(), session.virtualHost(), entry.configuredHere(), address,
+                entry.name(), entry.policy().mode(), session().virtualHost(), entry.configuredHere(), address,
                 BridgeState.FLOWING, openedMillis, "", sent, received, selected.map(QueueRoute::status).toList());
     }
 
@@ -445,8 +448,8 @@ final class BridgedPeer implements PeerConnection.Handler, RunningEntry {
         if (running) {
             ErrorCondition error =
                     removed && !isForeign() ? new ErrorCondition(ENTRY_REMOVED, "the entry was removed") : null;
-            drainTimeout.start(DRAIN_NANOS, () -> connection.close(error));
-            stopRoutes(() -> connection.close(error));
+            drainTimeout.start(DRAIN_NANOS, () -> connection().close(error));
+            stopRoutes(() -> connection().close(error));
         }
         return closed;
     }

@@ -5,6 +5,7 @@ import java.util.List;
 import java.util.Objects;
 import java.util.function.Predicate;
 import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 
 /** Selects the local queues of an entry and maps them to the peer's addresses. Immutable. */
 final class BridgedQueueNames implements Predicate<String> {
@@ -66,7 +67,7 @@ final class BridgedQueueNames implements Predicate<String> {
     }
 
     /** Inverts the address template; returns null if no name maps to the queue. */
-    private String initiatorName(String queue) {
+    private @Nullable String initiatorName(String queue) {
         String template = queueTemplate();
         int start = template.indexOf(BridgeEntry.PLACEHOLDER);
         if (start < 0) {

@@ -8,6 +8,7 @@ import java.util.HexFormat;
 import java.util.List;
 import java.util.UUID;
 import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 
 /** Derives an entry's link queues: one for each topic pattern, and one per connection for replies. Immutable. */
 final class BridgedTopics {
@@ -37,7 +38,7 @@ final class BridgedTopics {
     }
 
     /** @param peerNode null without a connection */
-    List<BridgeQueueSpec> topics(String peerNode) {
+    List<BridgeQueueSpec> topics(@Nullable String peerNode) {
         List<BridgeQueueSpec> all = new ArrayList<>();
         for (String pattern : patterns) {
             int index = compiled.size() - patterns.size() + all.size();

@@ -6,6 +6,7 @@ import io.sluicemq.protocol.amqp10.message.CommaSeparatedList;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.function.Function;
+import org.jspecify.annotations.Nullable;
 
 /** Encodes a receiver's demand for its attach frame: a list of sources, each a selector followed by its path. */
 final class DemandCodec {
@@ -14,7 +15,7 @@ final class DemandCodec {
 
     /** Replaces the selectors with {@link DemandSource#UNKNOWN} if they are too long to combine or to send. */
     static List<DemandSource> limit(
-            List<DemandSource> sources, Function<String, MessageFilter> compiler, int maxFrameBytes) {
+            List<DemandSource> sources, Function<String, @Nullable MessageFilter> compiler, int maxFrameBytes) {
         if (fits(sources, compiler, maxFrameBytes)) {
             return sources;
         }
@@ -28,7 +29,7 @@ final class DemandCodec {
     }
 
     private static boolean fits(
-            List<DemandSource> sources, Function<String, MessageFilter> compiler, int maxFrameBytes) {
+            List<DemandSource> sources, Function<String, @Nullable MessageFilter> compiler, int maxFrameBytes) {
         try {
             MessageFilter filter = filter(sources, compiler);
             return (filter == null || LinkProperties.fits(filter.text(), maxFrameBytes))
@@ -43,7 +44,7 @@ final class DemandCodec {
      *
      * @throws IllegalArgumentException if the combined selector is invalid
      */
-    static MessageFilter filter(List<DemandSource> sources, Function<String, MessageFilter> compiler) {
+    static @Nullable MessageFilter filter(List<DemandSource> sources, Function<String, @Nullable MessageFilter> compiler) {
         if (sources.isEmpty() || !sources.stream().allMatch(DemandSource::hasSelector)) {
             return null;
         }

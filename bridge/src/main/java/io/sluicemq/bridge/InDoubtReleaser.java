@@ -1,5 +1,7 @@
 package io.sluicemq.bridge;
 
+import static java.util.Objects.requireNonNull;
+
 import io.sluicemq.api.Callback;
 import io.sluicemq.api.bridge.BridgeBroker;
 import io.sluicemq.api.bridge.InDoubtMessages;
@@ -80,7 +82,7 @@ final class InDoubtReleaser {
 
     private void expire(BridgeEntry entry) {
         timeouts.remove(entry.key());
-        long cutoff = loop.currentTimeMillis() - entry.inDoubtTimeout().toMillis();
+        long cutoff = loop.currentTimeMillis() - requireNonNull(entry.inDoubtTimeout()).toMillis();
         Predicate<InDoubtMessages> own = each -> each.link().equals(entry.key());
         var _ = visit(own.and(each -> each.sinceMillis() <= cutoff), "in-doubt-timeout expired")
                 .thenAccept(all -> all.stream()

@@ -6,6 +6,7 @@ import io.sluicemq.protocol.amqp10.message.StoredMessageCodec;
 import java.util.ArrayList;
 import java.util.List;
 import org.apache.qpid.protonj2.types.Symbol;
+import org.jspecify.annotations.Nullable;
 
 /** Transfers a complete set of interests in the properties of one or more flow frames. An instance reassembles it. */
 final class InterestCodec {
@@ -56,7 +57,7 @@ final class InterestCodec {
      *
      * @throws IllegalArgumentException if the set is malformed or too large
      */
-    List<BridgeInterest> decode(LinkProperties flow) {
+    @Nullable List<BridgeInterest> decode(LinkProperties flow) {
         String part = flow.text(PART);
         if (part == null) {
             return null;

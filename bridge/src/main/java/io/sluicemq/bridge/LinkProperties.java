@@ -7,6 +7,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import org.apache.qpid.protonj2.types.Symbol;
+import org.jspecify.annotations.Nullable;
 
 /** The properties that SluiceMQ brokers add to open, attach and flow frames. All values are strings. */
 record LinkProperties(Map<Symbol, Object> map) {
@@ -53,8 +54,8 @@ record LinkProperties(Map<Symbol, Object> map) {
     private static final int MAX_REASON_CHARS = 400;
 
     /** @param map null for a frame without properties */
-    LinkProperties {
-        map = map == null ? Map.of() : map;
+    LinkProperties(@Nullable Map<Symbol, Object> map) {
+        this.map = map == null ? Map.of() : map;
     }
 
     LinkProperties() {
@@ -66,7 +67,7 @@ record LinkProperties(Map<Symbol, Object> map) {
     }
 
     /** Omits a null value. */
-    LinkProperties put(Symbol key, Object value) {
+    LinkProperties put(Symbol key, @Nullable Object value) {
         if (value != null) {
             map.put(key, value.toString());
         }
@@ -78,7 +79,7 @@ record LinkProperties(Map<Symbol, Object> map) {
     }
 
     /** Returns null if the property is absent. */
-    String text(Symbol key) {
+    @Nullable String text(Symbol key) {
         return map.get(key) instanceof String text ? text : null;
     }
 
@@ -87,7 +88,7 @@ record LinkProperties(Map<Symbol, Object> map) {
     }
 
     List<String> list(Symbol key) {
-        return text(key) == null ? List.of() : CommaSeparatedList.split(text(key));
+        return text(key) instanceof String text ? CommaSeparatedList.split(text) : List.of();
     }
 
     /** @throws IllegalArgumentException if the property is absent, too long or has control characters */

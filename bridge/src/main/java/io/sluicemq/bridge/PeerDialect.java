@@ -8,6 +8,7 @@ import org.apache.qpid.protonj2.types.Symbol;
 import org.apache.qpid.protonj2.types.messaging.Released;
 import org.apache.qpid.protonj2.types.transport.DeliveryState;
 import org.apache.qpid.protonj2.types.transport.Open;
+import org.jspecify.annotations.Nullable;
 
 /** The conventions of the peer's product, which its open frame identifies. */
 enum PeerDialect {
@@ -36,7 +37,7 @@ enum PeerDialect {
     }
 
     /** @param template null for the product's queue address */
-    String address(String template, String queue) {
+    String address(@Nullable String template, String queue) {
         String usual = this == RABBITMQ ? "/queues/" + BridgeEntry.PLACEHOLDER : BridgeEntry.PLACEHOLDER;
         String name = this == RABBITMQ ? QpidAddressConverter.encoded(queue) : queue;
         return Objects.requireNonNullElse(template, usual).replace(BridgeEntry.PLACEHOLDER, name);
@@ -67,7 +68,7 @@ enum PeerDialect {
     }
 
     /** Returns whether the outcome only means that a topic has no subscriber. */
-    boolean isUnroutable(DeliveryState outcome) {
+    boolean isUnroutable(@Nullable DeliveryState outcome) {
         return this == RABBITMQ && outcome instanceof Released;
     }
 

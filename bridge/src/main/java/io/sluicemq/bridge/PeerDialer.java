@@ -19,6 +19,7 @@ import java.util.List;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -43,10 +44,10 @@ final class PeerDialer implements RunningEntry, OutboundConnector.ConnectHandler
     private final BridgeBlockRecorder blocks;
     private final Set<String> logged = new HashSet<>();
     private int urlIndex;
-    private String hostname;
+    private String hostname = "";
     private PeerDialect dialect = PeerDialect.GENERIC;
-    private TransportConnection transport;
-    private BridgedPeer peer;
+    private @Nullable TransportConnection transport;
+    private @Nullable BridgedPeer peer;
     private boolean open;
     private boolean stopped;
     private BridgeState state = BridgeState.CONNECTING;
@@ -189,13 +190,13 @@ final class PeerDialer implements RunningEntry, OutboundConnector.ConnectHandler
     }
 
     @Override
-    public BridgeStatus status(String outgoingQueue) {
-        BridgeStatus live = open ? peer.status(outgoingQueue) : null;
+    public BridgeStatus status(@Nullable String outgoingQueue) {
+        BridgeStatus live = open && peer != null ? peer.status(outgoingQueue) : null;
         return new BridgeStatus(
                 entry.name(), entry.policy().mode(), config.virtualHost(), true, url().toString(),
-                open ? live.state() : state, open ? live.sinceMillis() : sinceMillis, open ? "" : reason,
-                sent + (open ? live.sent() : 0), received + (open ? live.received() : 0),
-                open ? live.links() : List.of());
+                live != null ? live.state() : state, live != null ? live.sinceMillis() : sinceMillis,
+                live != null ? "" : reason, sent + (live != null ? live.sent() : 0),
+                received + (live != null ? live.received() : 0), live != null ? live.links() : List.of());
     }
 
     @Override
@@ -204,7 +205,7 @@ final class PeerDialer implements RunningEntry, OutboundConnector.ConnectHandler
         blocks.clear();
         engine.withLoginRetries(limiter -> limiter.remove(entry.name()));
         timer.cancel();
-        if (open) {
+        if (open && peer != null) {
             return peer.stop(removed);
         }
         if (transport != null) {

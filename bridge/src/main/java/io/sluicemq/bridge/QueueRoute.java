@@ -9,6 +9,7 @@ import io.sluicemq.base.LoopOwned;
 import java.util.ArrayDeque;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
 
 /**
  * One queue in one direction on one connection. Decides when to attach, backs off after a failure and keeps the state
@@ -32,30 +33,30 @@ final class QueueRoute {
     private final String queue;
     private final String remoteAddress;
     private final boolean outgoing;
-    private final BridgeQueueSpec linkQueue;
+    private final @Nullable BridgeQueueSpec linkQueue;
     private final RetryBackoff backoff;
     private final BridgeTimer retry;
     private final BridgeTimer recovery;
     private final BridgeTimer expiry;
     /** Links that the peer has attached and that wait for the active one to end. */
     private final ArrayDeque<RouteLink> waiting = new ArrayDeque<>(0);
-    private RouteLink link;
+    private @Nullable RouteLink link;
     /** Null until the route is first blocked. */
-    private BridgeBlockRecorder blocks;
+    private @Nullable BridgeBlockRecorder blocks;
     /** Null unless this side watches the queue in order to initiate the link. */
-    private QueueDemand demand;
+    private @Nullable QueueDemand demand;
     private boolean inDoubt;
     private BridgeState state = BridgeState.NO_DEMAND;
     private List<String> reasons = List.of();
     private long sinceMillis;
-    private String failure;
-    private String loggedFailure;
+    private @Nullable String failure;
+    private @Nullable String loggedFailure;
     private long loggedNanos;
-    private String refusedMessage;
+    private @Nullable String refusedMessage;
     private long refusedNanos;
     private long messages;
 
-    QueueRoute(BridgedPeer peer, String queue, String remoteAddress, boolean outgoing, BridgeQueueSpec linkQueue) {
+    QueueRoute(BridgedPeer peer, String queue, String remoteAddress, boolean outgoing, @Nullable BridgeQueueSpec linkQueue) {
         this.linkQueue = linkQueue;
         this.peer = peer;
         this.queue = queue;
@@ -90,7 +91,7 @@ final class QueueRoute {
     }
 
     /** Returns the topics or replies that the route carries; null for an ordinary queue. */
-    BridgeQueueSpec linkQueue() {
+    @Nullable BridgeQueueSpec linkQueue() {
         return linkQueue;
     }
 
@@ -103,7 +104,7 @@ final class QueueRoute {
         return !isResolveOnly() && (!carriesReplies() || messages > 0 || failure != null);
     }
 
-    QueueDemand demand() {
+    @Nullable QueueDemand demand() {
         return demand;
     }
 
@@ -114,7 +115,7 @@ final class QueueRoute {
     // ---- links
 
     /** @param latest null if the queue was deleted */
-    void setDemand(QueueDemand latest) {
+    void setDemand(@Nullable QueueDemand latest) {
         demand = latest;
         if (latest == null && link != null) {
             link.stop();
@@ -187,7 +188,7 @@ final class QueueRoute {
         }
     }
 
-    private RouteLink nextLink() {
+    private @Nullable RouteLink nextLink() {
         boolean mayInitiate = peer.isRunning() && !retry.isPending();
         if (mayInitiate && inDoubt && queueExists()) {
             return new RouteSender(this, RouteSender.Purpose.RESOLVE);

@@ -22,6 +22,7 @@ import org.apache.qpid.protonj2.types.transport.LinkError;
 import org.apache.qpid.protonj2.types.transport.ReceiverSettleMode;
 import org.apache.qpid.protonj2.types.transport.Role;
 import org.apache.qpid.protonj2.types.transport.SenderSettleMode;
+import org.jspecify.annotations.Nullable;
 
 /**
  * One attachment of a {@link QueueRoute}. Events only record facts; {@link #evaluate} acts on them at the end of the
@@ -41,7 +42,7 @@ abstract class RouteLink {
     private int requests;
     private boolean stopping;
     private boolean ended;
-    private ErrorCondition error;
+    private @Nullable ErrorCondition error;
 
     RouteLink(QueueRoute route) {
         this.route = route;
@@ -77,7 +78,7 @@ abstract class RouteLink {
     }
 
     /** Returns the callback for a broker request. A failure stops the link. */
-    final <T> Callback<T> request(Consumer<T> done) {
+    final <T extends @Nullable Object> Callback<T> request(Consumer<T> done) {
         requests++;
         return Callback.of(
                 result -> {
@@ -120,7 +121,7 @@ abstract class RouteLink {
         stop();
     }
 
-    public void onEnded(ErrorCondition cause) {
+    public void onEnded(@Nullable ErrorCondition cause) {
         ended = true;
         if (cause != null && !LinkProperties.FINISHED.equals(cause.getCondition())) {
             fail(cause);
@@ -145,7 +146,7 @@ abstract class RouteLink {
     }
 
     /** Returns null unless the link has failed. */
-    final ErrorCondition error() {
+    final @Nullable ErrorCondition error() {
         return error;
     }
 

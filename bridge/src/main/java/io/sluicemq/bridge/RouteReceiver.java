@@ -1,5 +1,7 @@
 package io.sluicemq.bridge;
 
+import static java.util.Objects.requireNonNull;
+
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.Completion;
 import io.sluicemq.api.bridge.BridgeInterest;
@@ -17,7 +19,6 @@ import io.sluicemq.protocol.amqp10.message.ForeignMessageCodec;
 import io.sluicemq.protocol.amqp10.message.MalformedMessageException;
 import io.sluicemq.protocol.amqp10.peer.PeerReceiver;
 import io.sluicemq.protocol.amqp10.terminus.Amqp10Error;
-import io.sluicemq.protocol.common.address.PublishDestination;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.TimeUnit;
@@ -35,6 +36,7 @@ import org.apache.qpid.protonj2.types.transport.ErrorCondition;
 import org.apache.qpid.protonj2.types.transport.Flow;
 import org.apache.qpid.protonj2.types.transport.LinkError;
 import org.apache.qpid.protonj2.types.transport.Role;
+import org.jspecify.annotations.Nullable;
 
 /** Receives a queue's messages over one AMQP link, and grants credit according to the entry's rule. */
 @LoopOwned
@@ -55,23 +57,23 @@ final class RouteReceiver extends RouteLink implements PeerReceiver.Handler {
     private static final long UNSET = Long.MIN_VALUE;
 
     /** The demand when the link was attached; null if the peer initiated it. */
-    private final List<DemandSource> sources;
-    private final ExcessCapacityRule capacity;
+    private final @Nullable List<DemandSource> sources;
+    private final @Nullable ExcessCapacityRule capacity;
     private final WithheldCreditReporter reporter;
     private final BridgeTimer linger = new BridgeTimer(loop);
     private final BridgeTimer quiet = new BridgeTimer(loop);
     private final BridgeTimer decay = new BridgeTimer(loop);
-    private PeerReceiver link;
-    private Attach remote;
-    private InboundStream stream;
-    private BridgeOperations.Watch interestWatch;
+    private @Nullable PeerReceiver link;
+    private @Nullable Attach remote;
+    private @Nullable InboundStream stream;
+    private BridgeOperations.@Nullable Watch interestWatch;
 
     /** The part of the interests to add to the flow frame that is being sent, or null. */
-    private LinkProperties interestPart;
+    private @Nullable LinkProperties interestPart;
 
-    private QueueSpec declaration;
+    private @Nullable QueueSpec declaration;
     /** The selector that was sent to another product, or null. */
-    private String selector;
+    private @Nullable String selector;
     private boolean attachRequested;
     private boolean started;
     private boolean stopSent;
@@ -90,14 +92,26 @@ final class RouteReceiver extends RouteLink implements PeerReceiver.Handler {
     private long grantNanos = UNSET;
 
     /** @param demand null if the peer initiates the link */
-    RouteReceiver(QueueRoute route, QueueDemand demand) {
+    RouteReceiver(QueueRoute route, @Nullable QueueDemand demand) {
         super(route);
         this.sources = demand == null ? null : demand.sources();
         this.capacity =
                 demand != null && route.linkQueue() == null && peer.entry().pullsExcessCapacity()
                         ? new ExcessCapacityRule(demand.consumed())
                         : null;
-        this.reporter = new WithheldCreditReporter(route, this::state, () -> link.blockedOn(), this::onReportChanged);
+        this.reporter = new WithheldCreditReporter(route, this::state, () -> link().blockedOn(), this::onReportChanged);
+    }
+
+    private PeerReceiver link() {
+        return requireNonNull(link);
+    }
+
+    private Attach remote() {
+        return requireNonNull(remote);
+    }
+
+    private InboundStream stream() {
+        return requireNonNull(stream);
     }
 
     @Override
@@ -131,11 +145,11 @@ final class RouteReceiver extends RouteLink implements PeerReceiver.Handler {
     private Attach attachRequest() {
         Attach attach = newAttach(Role.RECEIVER);
         List<DemandSource> requested =
-                DemandCodec.limit(sources, peer::compileSelector, peer.connection().maxFrameBytes());
+                DemandCodec.limit(requireNonNull(sources), peer::compileSelector, peer.connection().maxFrameBytes());
         if (!peer.isForeign()) {
             return attach.setProperties(new LinkProperties()
                     .putList(LinkProperties.SOURCES, DemandCodec.encode(requested))
-                    .put(LinkProperties.CREATE, mayCreateSource() ? true : null)
+                    .put(LinkProperties.CREATE, mayCreateSource(requireNonNull(declaration)) ? true : null)
                     .map());
         }
         if (DemandCodec.filter(requested, peer::compileSelector) instanceof MessageFilter filter) {
@@ -146,24 +160,24 @@ final class RouteReceiver extends RouteLink implements PeerReceiver.Handler {
     }
 
     /** An application that declares the queue with other settings would fail to do so on the peer afterwards. */
-    private boolean mayCreateSource() {
+    private static boolean mayCreateSource(QueueSpec declaration) {
         return declaration.durable() && !declaration.autoDelete()
                 && (declaration.arguments().isEmpty() || declaration.arguments().containsKey(QueueSpec.AUTO_CREATED));
     }
 
     private void open() {
         boolean resolveOnly = route.isResolveOnly();
-        String id = new LinkProperties(remote.getProperties()).text(LinkProperties.STREAM);
+        String id = new LinkProperties(remote().getProperties()).text(LinkProperties.STREAM);
         if (isStopping()) {
-            link.close(error());
+            link().close(error());
         } else if (peerIgnoresSelector()) {
             fail(new ErrorCondition(
                     AmqpError.NOT_IMPLEMENTED, "all local consumers have selectors, which the peer does not apply"));
         } else if (stream != null) {
             started = true;
-            lastNumber = stream.highWaterMark();
+            lastNumber = stream().highWaterMark();
             boolean toQueue = !resolveOnly && route.linkQueue() == null;
-            link.start(newAttach(Role.RECEIVER), PublishDestination.queue(toQueue ? route.queue() : null));
+            link().start(newAttach(Role.RECEIVER), toQueue ? route.queue() : null);
             if (route.linkQueue() != null && !peer.isForeign()) {
                 interestWatch = peer.operations().watchInterests(route.linkQueue(), this::sendInterests);
             }
@@ -174,7 +188,7 @@ final class RouteReceiver extends RouteLink implements PeerReceiver.Handler {
         } else if (!resolveOnly && peer.session().producers().checkPublishAccess("", route.queue()) instanceof BrokerError denied) {
             fail(Amqp10Error.of(denied).toCondition());
         } else if (sources == null && !resolveOnly && !route.queueExists()) {
-            createQueue(remote);
+            createQueue(remote());
         } else {
             peer.operations().receive(
                     id, resolveOnly ? null : route.queue(), this::onReplaced, request(opened -> stream = opened));
@@ -182,13 +196,13 @@ final class RouteReceiver extends RouteLink implements PeerReceiver.Handler {
     }
 
     private boolean peerIgnoresSelector() {
-        return selector != null && new LinkProperties(remote.getSource().getFilter()).map().isEmpty();
+        return selector != null && new LinkProperties(remote().getSource().getFilter()).map().isEmpty();
     }
 
     private void sendInterests(List<BridgeInterest> interests) {
         for (LinkProperties part : InterestCodec.encode(interests)) {
             interestPart = part;
-            link.sendFlow();
+            link().sendFlow();
         }
         interestPart = null;
     }
@@ -216,7 +230,7 @@ final class RouteReceiver extends RouteLink implements PeerReceiver.Handler {
         }
         if (!route.hasDemand()) {
             linger.start(LINGER_NANOS, this::stop);
-        } else if (route.demand().sources().equals(sources)) {
+        } else if (requireNonNull(route.demand()).sources().equals(sources)) {
             linger.cancel();
         } else {
             stop();
@@ -238,15 +252,15 @@ final class RouteReceiver extends RouteLink implements PeerReceiver.Handler {
             }
         }
         target = (int) Math.min(wanted, peer.entry().policy().prefetchSize());
-        link.updateCredit();
+        link().updateCredit();
         if (!peer.isForeign() && (hasDemand() != demandReported || isStopping() != stopSent)) {
-            link.sendFlow();
+            link().sendFlow();
         }
         if (!isStopping()) {
             route.onEstablished();
             reporter.update();
         } else if (peer.isForeign() && storing == 0) {
-            quiet.start(QUIET_NANOS, () -> link.close(null));
+            quiet.start(QUIET_NANOS, () -> link().close(null));
         }
     }
 
@@ -258,18 +272,18 @@ final class RouteReceiver extends RouteLink implements PeerReceiver.Handler {
         long fixed = peer.entry().policy().consumerWindowBytes();
         long bytes = Math.min(peer.window().bytesPerLink(), fixed > 0 ? fixed : Long.MAX_VALUE);
         long window = Math.clamp(bytes / messageBytes, 1, INITIAL_CREDIT + CREDIT_GROWTH * received);
-        long ready = capacity == null ? 0 : route.demand().ready();
+        long ready = capacity == null ? 0 : requireNonNull(route.demand()).ready();
         return ExcessCapacityRule.creditChange((int) Math.min(target, window), ready, storing, credit);
     }
 
     private BridgeState state() {
         if (!wantsMessages()) {
             return BridgeState.NO_DEMAND;
-        } else if (!route.carriesReplies() && link.producer().parkedMessages() > 0) {
+        } else if (!route.carriesReplies() && link().producer().parkedMessages() > 0) {
             return BridgeState.NO_ROOM; // a topic's credit reserves no capacity
-        } else if (link.remainingCredit() > 0) {
+        } else if (link().remainingCredit() > 0) {
             return BridgeState.FLOWING;
-        } else if (!link.blockedOn().isEmpty()) {
+        } else if (!link().blockedOn().isEmpty()) {
             return BridgeState.NO_ROOM;
         }
         return capacity != null && storing == 0 ? BridgeState.NO_CAPACITY : BridgeState.FLOWING;
@@ -277,7 +291,7 @@ final class RouteReceiver extends RouteLink implements PeerReceiver.Handler {
 
     private void onReportChanged() {
         if (!peer.isForeign()) {
-            link.sendFlow();
+            link().sendFlow();
         }
     }
 
@@ -296,8 +310,8 @@ final class RouteReceiver extends RouteLink implements PeerReceiver.Handler {
         }
         demandReported = hasDemand();
         LinkProperties properties = new LinkProperties()
-                .put(LinkProperties.MARK, stream.highWaterMark())
-                .put(LinkProperties.MAY_REJECT, stream.mayReject() ? true : null)
+                .put(LinkProperties.MARK, stream().highWaterMark())
+                .put(LinkProperties.MAY_REJECT, stream().mayReject() ? true : null)
                 .put(LinkProperties.DEMAND, demandReported);
         reporter.write(properties);
         if (interestPart != null) {
@@ -329,7 +343,7 @@ final class RouteReceiver extends RouteLink implements PeerReceiver.Handler {
 
     @Override
     long credit() {
-        return started && !isEnded() ? link.remainingCredit() : 0;
+        return started && !isEnded() ? link().remainingCredit() : 0;
     }
 
     @Override
@@ -349,33 +363,33 @@ final class RouteReceiver extends RouteLink implements PeerReceiver.Handler {
     }
 
     private Message decodeForeign(Amqp10MessageParser parsed) {
-        String name = route.linkQueue() == null ? route.queue() : route.linkQueue().pattern();
+        String name = route.linkQueue() == null ? route.queue() : requireNonNull(route.linkQueue().pattern());
         String exchange = route.linkQueue() == null ? "" : peer.session().addresses().topic(name).exchange();
         return ForeignMessageCodec.decode(parsed, exchange, name, peer.node(), loop.currentTimeMillis());
     }
 
     @Override
-    public void onMessage(Message message, long tag, Consumer<DeliveryState> settlement) {
+    public void onMessage(Message message, long tag, @Nullable Consumer<@Nullable DeliveryState> settlement) {
         schedule();
-        if (received++ == 0 && grantNanos != UNSET) {
+        if (received++ == 0 && capacity != null && grantNanos != UNSET) {
             capacity.onFirstMessage(loop.nanoTime() - grantNanos);
         }
         long number = peer.numbersMessages() ? Math.max(0, tag) : 0;
         if (number != 0 && number <= lastNumber) {
-            link.close(new ErrorCondition(AmqpError.NOT_ALLOWED, "sequence number " + number + " is out of order"));
+            link().close(new ErrorCondition(AmqpError.NOT_ALLOWED, "sequence number " + number + " is out of order"));
         } else if (refusing && settlement != null) {
             settlement.accept(Released.getInstance());
         } else {
             lastNumber = Math.max(lastNumber, number);
             storing++;
             StoreCompletion completion = new StoreCompletion(settlement);
-            stream.publish(message, number, completion, link.producer());
+            stream().publish(message, number, completion, link().producer());
             completion.seal();
         }
     }
 
     @Override
-    public void onInvalidMessage(ErrorCondition cause, Consumer<DeliveryState> settlement) {
+    public void onInvalidMessage(ErrorCondition cause, @Nullable Consumer<@Nullable DeliveryState> settlement) {
         schedule();
         route.onMessageRefused(describe(cause) + (settlement == null ? "; the pre-settled message was dropped" : ""));
         if (settlement != null && peer.isForeign()) {
@@ -390,17 +404,17 @@ final class RouteReceiver extends RouteLink implements PeerReceiver.Handler {
 
     private final class StoreCompletion extends Completion {
 
-        private final Consumer<DeliveryState> settlement;
+        private final @Nullable Consumer<@Nullable DeliveryState> settlement;
         private final long startNanos;
 
-        StoreCompletion(Consumer<DeliveryState> settlement) {
+        StoreCompletion(@Nullable Consumer<@Nullable DeliveryState> settlement) {
             super(peer.loop());
             this.settlement = settlement;
             this.startNanos = capacity == null ? 0 : peer.loop().nanoTime();
         }
 
         @Override
-        protected void complete(BrokerError failure) {
+        protected void complete(@Nullable BrokerError failure) {
             storing--;
             schedule();
             if (failure == null) {
@@ -417,7 +431,7 @@ final class RouteReceiver extends RouteLink implements PeerReceiver.Handler {
                 String loss = settlement == null ? "; pre-settled messages were dropped" : "";
                 RouteReceiver.this.fail(new ErrorCondition(cause.getCondition(), cause.getDescription() + loss));
                 if (!stopSent && !peer.isForeign()) {
-                    link.sendFlow(); // the reason must precede the outcome
+                    link().sendFlow(); // the reason must precede the outcome
                 }
             }
             if (settlement != null) {
@@ -429,7 +443,7 @@ final class RouteReceiver extends RouteLink implements PeerReceiver.Handler {
     // ---- shutdown
 
     @Override
-    public void onEnded(ErrorCondition cause) {
+    public void onEnded(@Nullable ErrorCondition cause) {
         senderFinished = cause != null && LinkProperties.FINISHED.equals(cause.getCondition());
         super.onEnded(cause);
     }
@@ -446,7 +460,7 @@ final class RouteReceiver extends RouteLink implements PeerReceiver.Handler {
             return; // pre-settled messages are still being stored
         }
         if (stream != null) {
-            stream.close(senderFinished);
+            stream().close(senderFinished);
         }
         release();
     }

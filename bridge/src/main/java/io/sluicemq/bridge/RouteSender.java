@@ -1,5 +1,7 @@
 package io.sluicemq.bridge;
 
+import static java.util.Objects.requireNonNull;
+
 import io.sluicemq.api.bridge.BridgeConsumerHandle;
 import io.sluicemq.api.bridge.BridgeConsumerSpec;
 import io.sluicemq.api.bridge.BridgeConsumerTarget;
@@ -28,6 +30,7 @@ import org.apache.qpid.protonj2.types.transport.ErrorCondition;
 import org.apache.qpid.protonj2.types.transport.Flow;
 import org.apache.qpid.protonj2.types.transport.LinkError;
 import org.apache.qpid.protonj2.types.transport.Role;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Forwards a queue's messages over one AMQP link.
@@ -64,16 +67,16 @@ final class RouteSender extends RouteLink implements PeerSender.Handler, BridgeC
     private final boolean numbered;
 
     /** Null unless the link sends from a link queue. */
-    private final InterestCodec interestCodec;
+    private final @Nullable InterestCodec interestCodec;
 
     /** The peer's latest interests, until they are passed to the broker. */
-    private List<BridgeInterest> interests;
+    private @Nullable List<BridgeInterest> interests;
 
     private boolean declared;
     private List<Settlement> settlements = new ArrayList<>(0);
-    private PeerSender link;
-    private Attach remote;
-    private BridgeConsumerHandle consumer;
+    private @Nullable PeerSender link;
+    private @Nullable Attach remote;
+    private @Nullable BridgeConsumerHandle consumer;
     private boolean attachRequested;
     private boolean started;
     private boolean resolved;
@@ -83,7 +86,7 @@ final class RouteSender extends RouteLink implements PeerSender.Handler, BridgeC
     private boolean peerMayReject;
     private long mark = NO_MARK;
     private boolean hasDemand;
-    private BridgeState remoteState;
+    private @Nullable BridgeState remoteState;
     private List<String> remoteReasons = List.of();
     private List<String> flowingReasons = List.of();
     private long dispatched;
@@ -95,6 +98,18 @@ final class RouteSender extends RouteLink implements PeerSender.Handler, BridgeC
         this.purpose = purpose;
         this.numbered = purpose == Purpose.RESOLVE || peer.numbersMessages() && !route.carriesReplies();
         this.interestCodec = route.linkQueue() == null ? null : new InterestCodec();
+    }
+
+    private PeerSender link() {
+        return requireNonNull(link);
+    }
+
+    private Attach remote() {
+        return requireNonNull(remote);
+    }
+
+    private BridgeConsumerHandle consumer() {
+        return requireNonNull(consumer);
     }
 
     @Override
@@ -111,7 +126,7 @@ final class RouteSender extends RouteLink implements PeerSender.Handler, BridgeC
     void evaluate() {
         boolean ending = isEnded() || isStopping();
         if (ending && started && !finished) {
-            consumer.limit(0); // before settling, so that requeued messages are not dispatched again
+            consumer().limit(0); // before settling, so that requeued messages are not dispatched again
         }
         settle();
         if (ending) {
@@ -120,12 +135,12 @@ final class RouteSender extends RouteLink implements PeerSender.Handler, BridgeC
             open();
         } else if (numbered && !resolved) {
             if (mark != NO_MARK) {
-                consumer.resolve(mark, request(done -> resolved = true));
+                consumer().resolve(mark, request(done -> resolved = true));
             }
         } else if (purpose == Purpose.RESOLVE) {
             stop();
         } else {
-            link.updateLimit();
+            link().updateLimit();
             reportState();
             if (interests != null) {
                 updateLinkQueue();
@@ -140,7 +155,7 @@ final class RouteSender extends RouteLink implements PeerSender.Handler, BridgeC
         if (route.linkQueue() != null && !declared) {
             updateLinkQueue();
         } else if (purpose == Purpose.PULL && !route.queueExists()) {
-            createQueue(remote);
+            createQueue(remote());
         } else if (consumer == null && (link != null || !peer.isForeign())) {
             subscribe();
         } else if (link != null) {
@@ -154,17 +169,17 @@ final class RouteSender extends RouteLink implements PeerSender.Handler, BridgeC
 
     private void start() {
         started = true;
-        link.start(attachFrame(), route.queue(), consumer);
+        link().start(attachFrame(), route.queue(), consumer());
     }
 
     private void updateLinkQueue() {
         List<BridgeInterest> latest = interests;
         interests = null;
-        peer.operations().updateQueue(route.linkQueue(), latest, request(done -> declared = true));
+        peer.operations().updateQueue(requireNonNull(route.linkQueue()), latest, request(done -> declared = true));
     }
 
     private void subscribe() {
-        LinkProperties request = new LinkProperties(purpose == Purpose.PULL ? remote.getProperties() : null);
+        LinkProperties request = new LinkProperties(purpose == Purpose.PULL ? remote().getProperties() : null);
         List<DemandSource> sources = DemandCodec.decode(request.list(LinkProperties.SOURCES), peer.node());
         MessageFilter filter;
         try {
@@ -184,7 +199,7 @@ final class RouteSender extends RouteLink implements PeerSender.Handler, BridgeC
         if (!peer.isForeign()) {
             return peer.maxMessageBytes();
         }
-        long max = remote.getMaxMessageSize() == null ? 0 : remote.getMaxMessageSize().longValue();
+        long max = remote().getMaxMessageSize() == null ? 0 : remote().getMaxMessageSize().longValue();
         return max <= 0 ? Long.MAX_VALUE : Math.max(max / 2, max - ENCODING_BYTES);
     }
 
@@ -192,7 +207,7 @@ final class RouteSender extends RouteLink implements PeerSender.Handler, BridgeC
         Attach attach = newAttach(Role.SENDER).setInitialDeliveryCount(0);
         if (!peer.isForeign()) {
             attach.setProperties(new LinkProperties()
-                    .put(LinkProperties.STREAM, numbered ? consumer.streamId() : null)
+                    .put(LinkProperties.STREAM, numbered ? consumer().streamId() : null)
                     .put(LinkProperties.CREATE, route.demand() == null ? null : route.demand().durable())
                     .put(LinkProperties.RESOLVE_ONLY, purpose == Purpose.RESOLVE)
                     .map());
@@ -224,7 +239,7 @@ final class RouteSender extends RouteLink implements PeerSender.Handler, BridgeC
         remoteReasons = remoteState == null ? List.of() : peer.attribute(properties.list(LinkProperties.REASONS));
         if (properties.flag(LinkProperties.DEMAND) != hasDemand) {
             hasDemand = !hasDemand;
-            consumer.demand(hasDemand);
+            consumer().demand(hasDemand);
         }
         String stop = properties.text(LinkProperties.STOP);
         if (stop != null && stop.isEmpty()) {
@@ -259,7 +274,7 @@ final class RouteSender extends RouteLink implements PeerSender.Handler, BridgeC
 
     @Override
     long credit() {
-        return started && !isEnded() ? link.remainingCredit() : 0;
+        return started && !isEnded() ? link().remainingCredit() : 0;
     }
 
     @Override
@@ -272,7 +287,7 @@ final class RouteSender extends RouteLink implements PeerSender.Handler, BridgeC
     @Override
     public void deliver(Delivery delivery) {
         dispatched++;
-        link.deliver(delivery);
+        link().deliver(delivery);
     }
 
     @Override
@@ -306,7 +321,7 @@ final class RouteSender extends RouteLink implements PeerSender.Handler, BridgeC
     }
 
     @Override
-    public void onOutcome(Delivery delivery, DeliveryState outcome) {
+    public void onOutcome(Delivery delivery, @Nullable DeliveryState outcome) {
         ErrorCondition cause = outcome instanceof Rejected rejected ? rejected.getError() : null;
         if (outcome instanceof Accepted || (route.linkQueue() != null && peer.dialect().isUnroutable(outcome))) {
             route.onTransferred(error() == null);
@@ -373,10 +388,10 @@ final class RouteSender extends RouteLink implements PeerSender.Handler, BridgeC
         if (consumer != null && !finished) {
             if (!isEnded() && !drained) {
                 drained = true;
-                consumer.drain(request(done -> {}));
+                consumer().drain(request(done -> {}));
             } else if (isEnded() || unsettled() == 0) {
                 finished = true;
-                consumer.finish(request(result -> nothingInDoubt = result));
+                consumer().finish(request(result -> nothingInDoubt = result));
             }
         } else if (isEnded() || (link == null && !attachRequested)) {
             if (numbered && consumer != null) {
@@ -386,7 +401,7 @@ final class RouteSender extends RouteLink implements PeerSender.Handler, BridgeC
         } else if (link != null) {
             // Until the peer has sent its mark, a delayed attach and detach could erase that of a newer connection.
             boolean forgetMark = error() == null && resolved && nothingInDoubt;
-            link.close(forgetMark ? new ErrorCondition(LinkProperties.FINISHED, null) : error());
+            link().close(forgetMark ? new ErrorCondition(LinkProperties.FINISHED, null) : error());
         }
     }
 
@@ -409,6 +424,6 @@ final class RouteSender extends RouteLink implements PeerSender.Handler, BridgeC
 
     @Override
     public long sentBytes() {
-        return link == null ? 0 : link.sentBytes();
+        return link == null ? 0 : link().sentBytes();
     }
 }

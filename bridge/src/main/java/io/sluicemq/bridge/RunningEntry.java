@@ -3,6 +3,7 @@ package io.sluicemq.bridge;
 import io.sluicemq.api.bridge.BridgeStatus;
 import io.sluicemq.base.Loop;
 import java.util.concurrent.CompletableFuture;
+import org.jspecify.annotations.Nullable;
 
 /** A configured entry, or one that a connected peer runs here. Call {@link #status} and {@link #stop} on its loop. */
 interface RunningEntry {
@@ -12,7 +13,7 @@ interface RunningEntry {
     Loop loop();
 
     /** @param outgoingQueue the only route to include; null for all routes */
-    BridgeStatus status(String outgoingQueue);
+    BridgeStatus status(@Nullable String outgoingQueue);
 
     /**
      * Waits briefly for deliveries to be settled, then closes the connection. Idempotent.

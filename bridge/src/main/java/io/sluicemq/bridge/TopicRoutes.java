@@ -1,5 +1,7 @@
 package io.sluicemq.bridge;
 
+import static java.util.Objects.requireNonNull;
+
 import io.sluicemq.api.bridge.BridgeQueueSpec;
 import io.sluicemq.api.bridge.DemandSource;
 import io.sluicemq.api.bridge.QueueDemand;
@@ -10,6 +12,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.function.Predicate;
 import org.apache.qpid.protonj2.types.Symbol;
+import org.jspecify.annotations.Nullable;
 
 /**
  * One connection's routes for topics and replies. The sender attaches a link for each of its link queues, and the
@@ -42,7 +45,7 @@ final class TopicRoutes {
             peer.route(replies, REPLIES, true).setDemand(demand(false));
         }
         for (BridgeQueueSpec topics : names.topics(peer.node())) {
-            String address = peer.dialect().topicAddress(topics.pattern());
+            String address = peer.dialect().topicAddress(requireNonNull(topics.pattern()));
             if (entry.transfers(true)) {
                 peer.route(topics, address, true).setDemand(demand(false));
             }
@@ -72,7 +75,7 @@ final class TopicRoutes {
     }
 
     /** Returns what the peer's sending link carries, or null if it comes from an ordinary queue. */
-    BridgeQueueSpec incoming(String source, String target) {
+    @Nullable BridgeQueueSpec incoming(String source, String target) {
         return source.startsWith(BridgeQueueSpec.PREFIX) ? incoming.get(target) : null;
     }
 
@@ -85,11 +88,11 @@ final class TopicRoutes {
     }
 
     /** Returns why a route cannot work with the peer's product, or null. */
-    static String unsupported(QueueRoute route) {
+    static @Nullable String unsupported(QueueRoute route) {
         if (route.linkQueue() == null || !route.peer().isForeign()) {
             return null;
         }
-        String pattern = route.linkQueue().pattern();
+        String pattern = requireNonNull(route.linkQueue().pattern());
         if (WildcardPattern.hasWildcardCharacter(pattern)) {
             return "a wildcard in 'topics' needs a SluiceMQ peer; list each topic by name";
         }
