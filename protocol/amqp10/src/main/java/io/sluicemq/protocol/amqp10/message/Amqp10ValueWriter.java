@@ -180,10 +180,7 @@ final class Amqp10ValueWriter {
                 value(described.value());
             }
             case Array array -> array(array);
-            default -> {
-                octet(code(value));
-                content(value);
-            }
+            default -> typed(value, true);
         }
         return this;
     }
@@ -194,53 +191,38 @@ final class Amqp10ValueWriter {
         }
     }
 
-    /** Returns the widest format code for the value's type, or the string code for unknown types. */
-    private static int code(Object value) {
-        return switch (value) {
-            case Boolean ignored -> Amqp10TypeCode.BOOLEAN;
-            case Byte ignored -> Amqp10TypeCode.BYTE;
-            case Short ignored -> Amqp10TypeCode.SHORT;
-            case Integer ignored -> Amqp10TypeCode.INT;
-            case Long ignored -> Amqp10TypeCode.LONG;
-            case UnsignedInteger.OfByte ignored -> Amqp10TypeCode.UBYTE;
-            case UnsignedInteger.OfShort ignored -> Amqp10TypeCode.USHORT;
-            case UnsignedInteger.OfInt ignored -> Amqp10TypeCode.UINT;
-            case UnsignedLong ignored -> Amqp10TypeCode.ULONG;
-            case Float ignored -> Amqp10TypeCode.FLOAT;
-            case Double ignored -> Amqp10TypeCode.DOUBLE;
-            case CodePoint ignored -> Amqp10TypeCode.CHAR;
-            case Instant ignored -> Amqp10TypeCode.TIMESTAMP;
-            case UUID ignored -> Amqp10TypeCode.UUID;
-            case Binary ignored -> Amqp10TypeCode.BINARY_32;
-            case Symbol ignored -> Amqp10TypeCode.SYMBOL_32;
-            case List<?> ignored -> Amqp10TypeCode.LIST_32;
-            case Map<?, ?> ignored -> Amqp10TypeCode.MAP_32;
-            default -> Amqp10TypeCode.STRING_32;
-        };
+    /**
+     * Writes a value in the widest encoding of its type, or as a string if the type is unknown.
+     *
+     * @param withCode false for an array element that shares the constructor of the first
+     */
+    private void typed(Object value, boolean withCode) {
+        switch (value) {
+            case Boolean bool -> code(Amqp10TypeCode.BOOLEAN, withCode).octet(bool ? 1 : 0);
+            case Byte number -> code(Amqp10TypeCode.BYTE, withCode).octet(number);
+            case Short number -> code(Amqp10TypeCode.SHORT, withCode).twoOctets(number);
+            case Integer number -> code(Amqp10TypeCode.INT, withCode).fourOctets(number);
+            case Long number -> code(Amqp10TypeCode.LONG, withCode).eightOctets(number);
+            case UnsignedInteger.OfByte number -> code(Amqp10TypeCode.UBYTE, withCode).octet((int) number.value());
+            case UnsignedInteger.OfShort number -> code(Amqp10TypeCode.USHORT, withCode).twoOctets((int) number.value());
+            case UnsignedInteger.OfInt number -> code(Amqp10TypeCode.UINT, withCode).fourOctets((int) number.value());
+            case UnsignedLong number -> code(Amqp10TypeCode.ULONG, withCode).eightOctets(number.bits());
+            case Float number -> code(Amqp10TypeCode.FLOAT, withCode).fourOctets(Float.floatToRawIntBits(number));
+            case Double number -> code(Amqp10TypeCode.DOUBLE, withCode).eightOctets(Double.doubleToRawLongBits(number));
+            case CodePoint character -> code(Amqp10TypeCode.CHAR, withCode).fourOctets(character.value());
+            case Instant time -> code(Amqp10TypeCode.TIMESTAMP, withCode).eightOctets(time.toEpochMilli());
+            case UUID uuid -> code(Amqp10TypeCode.UUID, withCode).eightOctets(uuid.getMostSignificantBits())
+                    .eightOctets(uuid.getLeastSignificantBits());
+            case Binary binary -> code(Amqp10TypeCode.BINARY_32, withCode).sized(binary.bytes());
+            case Symbol symbol -> code(Amqp10TypeCode.SYMBOL_32, withCode).sized(symbol.name().getBytes(StandardCharsets.US_ASCII));
+            case List<?> list -> code(Amqp10TypeCode.LIST_32, withCode).list(list);
+            case Map<?, ?> map -> code(Amqp10TypeCode.MAP_32, withCode).map(map);
+            default -> code(Amqp10TypeCode.STRING_32, withCode).sized(value.toString().getBytes(StandardCharsets.UTF_8));
+        }
     }
 
-    private void content(Object value) {
-        switch (value) {
-            case Boolean bool -> octet(bool ? 1 : 0);
-            case Byte number -> octet(number);
-            case Short number -> twoOctets(number);
-            case Integer number -> fourOctets(number);
-            case Long number -> eightOctets(number);
-            case UnsignedInteger.OfByte number -> octet((int) number.value());
-            case UnsignedInteger.OfShort number -> twoOctets((int) number.value());
-            case UnsignedInteger.OfInt number -> fourOctets((int) number.value());
-            case UnsignedLong number -> eightOctets(number.bits());
-            case Float number -> fourOctets(Float.floatToRawIntBits(number));
-            case Double number -> eightOctets(Double.doubleToRawLongBits(number));
-            case CodePoint character -> fourOctets(character.value());
-            case Instant time -> eightOctets(time.toEpochMilli());
-            case UUID uuid -> eightOctets(uuid.getMostSignificantBits()).eightOctets(uuid.getLeastSignificantBits());
-            case Binary binary -> sized(binary.bytes());
-            case Symbol symbol -> sized(symbol.name().getBytes(StandardCharsets.US_ASCII));
-            case List<?> list -> list(list);
-            case Map<?, ?> map -> map(map);
-            default -> sized(value.toString().getBytes(StandardCharsets.UTF_8));
-        }
+    private Amqp10ValueWriter code(int code, boolean write) {
+        return write ? octet(code) : this;
     }
 
     private void sized(byte[] octets) {
@@ -276,9 +258,11 @@ final class Amqp10ValueWriter {
             return;
         }
         int start = open(Amqp10TypeCode.ARRAY_32);
-        octet(code(first));
-        for (Object element : elements) {
-            content(element);
+        if (elements.isEmpty()) {
+            octet(Amqp10TypeCode.STRING_32);
+        }
+        for (int i = 0; i < elements.size(); i++) {
+            typed(elements.get(i), i == 0);
         }
         close(start, elements.size());
     }
