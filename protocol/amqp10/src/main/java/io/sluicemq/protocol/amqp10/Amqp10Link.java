@@ -292,11 +292,9 @@ abstract sealed class Amqp10Link permits TerminusLink, ControlMessageLink, Manag
         }
     }
 
-    /** Stops the link without sending a detach; returns whether {@link #releaseWithSession} must follow. */
-    final boolean stop() {
-        boolean live = !releasing;
+    /** Stops the link without sending a detach. {@link #releaseWithSession} must follow. */
+    final void stop() {
         phase = Phase.ENDED;
-        return live;
     }
 
     final void releaseWithSession(boolean orderly) {
@@ -326,7 +324,7 @@ abstract sealed class Amqp10Link permits TerminusLink, ControlMessageLink, Manag
     final void onReleased() {
         released = true;
         if (!hasDetachedDeliveries()) {
-            session.freeName(this);
+            connection().linkNames().remove(key(), this);
         }
         if (phase == Phase.DETACH_RECEIVED) {
             phase = Phase.ENDED;

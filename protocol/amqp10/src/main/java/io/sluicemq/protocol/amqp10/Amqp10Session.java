@@ -520,10 +520,6 @@ final class Amqp10Session implements ProtocolChannel {
 
     // ---- shutdown
 
-    void freeName(Amqp10Link link) {
-        connection.linkNames().remove(link.key(), link);
-    }
-
     /** Called once both sides have detached the link and its resources are released. */
     void onLinkRemoved(Amqp10Link link) {
         handles.clear(link.handle());
@@ -544,7 +540,7 @@ final class Amqp10Session implements ProtocolChannel {
         endError = fault.error();
         phase = Phase.END_SENT;
         connection.write(channel, new End().setError(fault.error()));
-        stopLinks();
+        allLinks().forEach(Amqp10Link::stop);
         release(true);
     }
 
@@ -554,7 +550,7 @@ final class Amqp10Session implements ProtocolChannel {
         }
         endError = end.getError();
         phase = Phase.END_RECEIVED;
-        stopLinks();
+        allLinks().forEach(Amqp10Link::stop);
         release(true);
     }
 
@@ -563,14 +559,8 @@ final class Amqp10Session implements ProtocolChannel {
     public boolean stop() {
         boolean live = !releasing;
         phase = Phase.ENDED;
-        stopLinks();
+        allLinks().forEach(Amqp10Link::stop);
         return live;
-    }
-
-    private void stopLinks() {
-        for (Amqp10Link link : allLinks()) {
-            link.stop();
-        }
     }
 
     private List<Amqp10Link> allLinks() {

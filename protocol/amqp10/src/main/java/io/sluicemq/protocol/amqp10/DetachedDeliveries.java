@@ -45,7 +45,7 @@ final class DetachedDeliveries {
 
     /** Frees the link's name and memory; returns the seconds of the source's timeout that have passed. */
     long close() {
-        link.session().freeName(link);
+        link.connection().linkNames().remove(link.key(), link);
         link.connection().releaseLinkBytes(link.memoryBytes());
         if (expiry == null) {
             return 0;
