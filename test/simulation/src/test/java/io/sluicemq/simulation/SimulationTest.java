@@ -18,7 +18,7 @@ class SimulationTest {
     @ParameterizedTest
     @ValueSource(longs = 1)
     void shouldKeepItsGuaranteesUnderAnySchedule(long first) {
-        for (long seed = first; seed < first + 20; seed++) {
+        for (long seed = first; seed < first + SimulationSeeds.scaled(20); seed++) {
             run(seed, false);
         }
     }
@@ -27,7 +27,7 @@ class SimulationTest {
     @ValueSource(longs = 1001)
     void shouldRespectLimitsAndLoseNoWakeUp(long first) {
         SimulationStatistics statistics = new SimulationStatistics();
-        for (long seed = first; seed < first + 25; seed++) {
+        for (long seed = first; seed < first + SimulationSeeds.scaled(25); seed++) {
             statistics.add(run(seed, true));
         }
         assertThat(statistics.changesOfLimits()).isGreaterThan(25);
@@ -44,7 +44,7 @@ class SimulationTest {
     @ParameterizedTest
     @ValueSource(longs = 2001)
     void shouldKeepToTheCreditOfConsumersAndToDelays(long first) {
-        for (long seed = first; seed < first + 25; seed++) {
+        for (long seed = first; seed < first + SimulationSeeds.scaled(25); seed++) {
             run(seed, seed % 2 == 0, true, false);
         }
     }
@@ -52,7 +52,7 @@ class SimulationTest {
     @ParameterizedTest
     @ValueSource(longs = 3001)
     void shouldRespectGroupsFiltersAndBrowsers(long first) {
-        for (long seed = first; seed < first + 25; seed++) {
+        for (long seed = first; seed < first + SimulationSeeds.scaled(25); seed++) {
             run(seed, seed % 2 == 0, seed % 3 == 0, true);
         }
     }
@@ -60,7 +60,7 @@ class SimulationTest {
     @Test
     @Tag("extended")
     void shouldPassFurtherSeeds() {
-        LongStream.of(101, 201, 301).forEach(this::shouldKeepItsGuaranteesUnderAnySchedule);
+        SimulationSeeds.from(101, 60).forEach(seed -> run(seed, false));
         shouldRespectLimitsAndLoseNoWakeUp(1101);
         shouldKeepToTheCreditOfConsumersAndToDelays(2101);
         shouldRespectGroupsFiltersAndBrowsers(3101);
@@ -73,7 +73,7 @@ class SimulationTest {
         LongStream.iterate(4001, seed -> seed + 1).filter(seed -> {
             SimulationProfile profile = SimulationProfile.of(new SplittableRandom(seed));
             return profile.memoryBytes() == 64 << 10 && profile.maxBodyBytes() == 3000;
-        }).limit(40).forEach(seed -> statistics.add(run(seed, true, seed % 3 == 0, seed % 2 == 0)));
+        }).limit(SimulationSeeds.scaled(40)).forEach(seed -> statistics.add(run(seed, true, seed % 3 == 0, seed % 2 == 0)));
         assertThat(statistics.pagedUnackedSamples()).isGreaterThan(100);
         assertThat(statistics.deadLetterBacklogSamples()).isPositive();
     }

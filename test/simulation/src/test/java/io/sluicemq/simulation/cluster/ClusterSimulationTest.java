@@ -2,6 +2,7 @@ package io.sluicemq.simulation.cluster;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.sluicemq.simulation.SimulationSeeds;
 import java.util.stream.LongStream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -12,7 +13,7 @@ class ClusterSimulationTest {
 
     @Test
     void shouldLoseNothingConfirmedAndDeliverNothingUncommitted() {
-        ClusterSimulation.Totals totals = LongStream.range(0, 100)
+        ClusterSimulation.Totals totals = SimulationSeeds.from(0, 100)
                 .mapToObj(seed -> ClusterSimulation.run(seed, STEPS, PlantedFault.NONE))
                 .reduce(ClusterSimulation.Totals::plus)
                 .orElseThrow();

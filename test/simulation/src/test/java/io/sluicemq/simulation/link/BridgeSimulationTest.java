@@ -2,6 +2,7 @@ package io.sluicemq.simulation.link;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.sluicemq.simulation.SimulationSeeds;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -15,6 +16,8 @@ class BridgeSimulationTest {
     @ValueSource(longs = {0, 4, 5, 7, 8})
     void shouldNeitherLoseDuplicateLoopNorStrandMessages(long seed) {
         BridgeSimulation.Totals totals = BridgeSimulation.run(seed, STEPS);
+        // Every ninth seed has the same layout.
+        SimulationSeeds.from(0, 1).skip(1).forEach(round -> BridgeSimulation.run(seed + 9 * round, STEPS));
 
         assertThat(totals.forwarded()).isPositive();
         assertThat(totals.crashes() + totals.cuts()).isPositive();
