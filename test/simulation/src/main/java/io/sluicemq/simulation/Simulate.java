@@ -1,5 +1,6 @@
 package io.sluicemq.simulation;
 
+import io.sluicemq.simulation.feature.FeatureSimulation;
 import java.time.Duration;
 import java.util.List;
 import java.util.Locale;
@@ -10,8 +11,8 @@ public final class Simulate {
     private Simulate() {}
 
     /**
-     * Arguments: first seed, steps per seed, seed count, then any of {@code all}, {@code no-limits}, {@code credit} and
-     * {@code filters}. Exits with 1 on failure.
+     * Arguments: first seed, steps per seed, seed count, then any of {@code all}, {@code no-limits}, {@code credit},
+     * {@code filters} and {@code features}. Exits with 1 on failure.
      */
     public static void main(String[] arguments) {
         long first = Long.parseLong(arguments[0]);
@@ -19,6 +20,9 @@ public final class Simulate {
         long count = Long.parseLong(arguments[2]);
         List<String> others = List.of(arguments).subList(3, arguments.length);
         boolean goesOn = others.contains("all");
+        if (others.contains("features")) {
+            System.exit(FeatureSimulation.runAll(first, count, steps, goesOn) ? 0 : 1);
+        }
         boolean limited = !others.contains("no-limits");
         boolean credit = others.contains("credit");
         boolean filters = others.contains("filters");

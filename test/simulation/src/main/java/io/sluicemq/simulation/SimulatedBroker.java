@@ -30,10 +30,11 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Function;
+import java.util.function.UnaryOperator;
 import java.util.random.RandomGenerator;
 
 /** One broker generation with manually driven loops, journal workers and clock. Discarding it simulates a crash. */
-final class SimulatedBroker {
+public final class SimulatedBroker {
 
     private static final long MAX_DELAY_NANOS = 1_000_000_000L;
     private static final int MAX_STEPS = 300_000;
@@ -41,17 +42,17 @@ final class SimulatedBroker {
     /** An empty queue may keep the first part of an index for each of its priorities. */
     private static final long MAX_BYTES_WHEN_EMPTY = 8 << 10;
 
-    final ManualLoopGroup loops;
+    public final ManualLoopGroup loops;
     final ManualWorkerScheduler workers;
     final RecoveredBrokerState store;
-    final BrokerEngine engine;
+    public final BrokerEngine engine;
     private final RandomGenerator random;
     private int names;
 
     /** @param view wraps each loop to inject bugs; normally the identity */
-    SimulatedBroker(
-            Disk disk, SimulationProfile plan, AddressLimitModel limits, Function<ManualLoop, Loop> view, long nowNanos,
-            RandomGenerator random)
+    public SimulatedBroker(
+            Disk disk, SimulationProfile plan, UnaryOperator<BrokerConfig> settings, Function<ManualLoop, Loop> view,
+            long nowNanos, RandomGenerator random)
             throws IOException {
         this.random = random;
         loops = new ManualLoopGroup(plan.loops());
@@ -64,14 +65,14 @@ final class SimulatedBroker {
         }
         BrokerConfig config = new BrokerConfig(List.of("/"), plan.memoryBytes(), () -> "name-" + names++)
                 .withFormats(List.of(SimulatedMessageFormat.FORMAT));
-        engine = new BrokerEngine(limits.configure(config), all, store, state -> {});
+        engine = new BrokerEngine(settings.apply(config), all, store, state -> {});
     }
 
-    boolean hasFailed() {
+    public boolean hasFailed() {
         return store.journal().state().kind() == JournalState.Kind.FAILED;
     }
 
-    void stepLoop() {
+    public void stepLoop() {
         List<ManualLoop> ready = new ArrayList<>(loops.size());
         for (int i = 0; i < loops.size(); i++) {
             if (loops.get(i).isReady()) {
@@ -92,12 +93,12 @@ final class SimulatedBroker {
         return false;
     }
 
-    void stepWorker() {
+    public void stepWorker() {
         workers.step(random);
     }
 
     /** Runs until idle without advancing time. */
-    void drive() {
+    public void drive() {
         for (int steps = 0; steps < MAX_STEPS; steps++) {
             boolean loopReady = isAnyLoopReady();
             if (loopReady && random.nextBoolean()) {
@@ -114,7 +115,7 @@ final class SimulatedBroker {
     }
 
     /** Advances time until {@code done}, for at most {@code nanos}. */
-    boolean driveUntil(java.util.function.BooleanSupplier done, long nanos) {
+    public boolean driveUntil(java.util.function.BooleanSupplier done, long nanos) {
         long end = loops.nanoTime() + nanos;
         drive();
         for (long step = 1_000_000; !done.getAsBoolean() && loops.nanoTime() < end; step = step * 3 / 2) {
@@ -131,7 +132,7 @@ final class SimulatedBroker {
     }
 
     /** The number of live journal records. */
-    long retained() {
+    public long retained() {
         return store.journal().segmentUsage().stream().mapToLong(each -> each.retainedRecords()).sum();
     }
 

@@ -11,6 +11,16 @@ import java.util.Map;
 public enum SimulatedMessageFormat implements MessageFormat {
     FORMAT;
 
+    /** The name of the only property, whose value is {@link #key}. */
+    public static final String KEY = "key";
+
+    /** The number of distinct keys. */
+    public static final int KEYS = 4;
+
+    public static long key(long id) {
+        return id % KEYS;
+    }
+
     public static byte[] body(long id, int bytes) {
         byte[] body = new byte[Long.BYTES + bytes];
         ByteBuffer.wrap(body).putLong(id);
@@ -48,6 +58,11 @@ public enum SimulatedMessageFormat implements MessageFormat {
     public String group(Message message) {
         byte[] header = message.header();
         return header.length == Long.BYTES ? null : "group " + header[Long.BYTES];
+    }
+
+    @Override
+    public Object selectorValue(Message message, String identifier) {
+        return identifier.equals(KEY) ? key(~ByteBuffer.wrap(message.header()).getLong()) : null;
     }
 
     @Override

@@ -158,7 +158,8 @@ final class Simulation {
 
     private SimulatedBroker open(Disk from) {
         try {
-            return new SimulatedBroker(from, plan, limits, loops, nowNanos, new SplittableRandom(random.nextLong()));
+            return new SimulatedBroker(
+                    from, plan, limits::configure, loops, nowNanos, new SplittableRandom(random.nextLong()));
         } catch (IOException e) {
             throw new UncheckedIOException("the broker does not start: " + e.getMessage(), e);
         }

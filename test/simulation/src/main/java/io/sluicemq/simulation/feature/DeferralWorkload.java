@@ -1,0 +1,80 @@
+package io.sluicemq.simulation.feature;
+
+import static io.sluicemq.simulation.InvariantViolationError.unless;
+
+import io.sluicemq.api.consumer.Delivery;
+import io.sluicemq.api.topology.TopologyOperations.QueueStatus;
+import io.sluicemq.broker.settings.AddressRule;
+import java.time.Duration;
+import java.util.List;
+
+/**
+ * A producer whose blocked publishes and commits are deferred receives its confirms although the queue is full. The
+ * queue keeps its limit, and receives each message once and in order.
+ */
+final class DeferralWorkload extends FeatureWorkload {
+
+    private static final int LIMIT = 3;
+    private static final Duration DELAY = Duration.ofMillis(20);
+
+    /** The ID of the latest first delivery of a message that was published since the last crash. */
+    private long deliveredId;
+    /** Recovery may exceed the limit, because it brings back messages whose acknowledgements were not durable. */
+    private boolean mayExceedLimit;
+
+    DeferralWorkload(FeatureSimulation simulation) {
+        super(simulation, "deferring");
+    }
+
+    @Override
+    List<AddressRule> rules() {
+        return List.of(blockAt(queues.getFirst(), LIMIT));
+    }
+
+    @Override
+    void connect() {
+        super.connect();
+        mayExceedLimit = simulation.generation() > 0;
+        FeatureClient producer = clients.getLast();
+        producer.loop.run(() -> producer.session.producers().deferBlockedPublishes(DELAY));
+    }
+
+    @Override
+    void act() {
+        FeatureClient producer = clients.getLast();
+        int choice = random.nextInt(5);
+        if (choice < 2) {
+            consume(clients.getFirst());
+        } else if (choice == 2 && unconfirmed == 0) {
+            TrackedMessage message = newMessage(queues.getFirst());
+            commit(producer, message.toMessage(), () -> message.confirmed = true, producer::onUnexpected);
+        } else {
+            publishSome(producer);
+        }
+    }
+
+    @Override
+    HeldDelivery onDelivered(FeatureClient client, Delivery delivery) {
+        HeldDelivery next = super.onDelivered(client, delivery);
+        TrackedMessage message = next.message();
+        if (message.deliveries == 1 && message.generation == simulation.generation()) {
+            unless(message.id > deliveredId, "message %d overtook %s", deliveredId, message);
+            deliveredId = message.id;
+        }
+        return next;
+    }
+
+    @Override
+    void verify() {
+        unless(unconfirmed == 0, "%d blocked publishes were not deferred", unconfirmed);
+        FeatureClient client = clients.getFirst();
+        long depth = held.size() + client.<QueueStatus>await("a lookup",
+                done -> client.session.topology().findQueue(queues.getFirst(), client.expect(done))).readyMessages();
+        unless(depth <= LIMIT || mayExceedLimit, "deferral let %d messages into a queue for %d", depth, LIMIT);
+        drain().stream().skip(depth).forEach(message -> {
+            simulation.count(FeatureEvent.DEFERRED_MESSAGES, 1);
+            simulation.count(FeatureEvent.DEFERRED_MESSAGES_RECOVERED, message.generation < simulation.generation() ? 1 : 0);
+        });
+        mayExceedLimit = false;
+    }
+}

@@ -1,0 +1,20 @@
+package io.sluicemq.simulation.feature;
+
+/** What the runs count, to show that they exercise each feature. */
+enum FeatureEvent {
+    CRASHES,
+    XA_COMMITS,
+    XA_ROLLBACKS,
+    XA_BRANCHES_RECOVERED,
+    XA_COMPLETIONS_INTERRUPTED,
+    LAST_VALUES_REPLACED,
+    LAST_VALUES_RECOVERED,
+    DUPLICATES_CONFIRMED,
+    DUPLICATES_AFTER_CRASH,
+    DUPLICATE_COMMITS_REJECTED,
+    DEFERRED_MESSAGES,
+    DEFERRED_MESSAGES_RECOVERED,
+    CONSUMER_TIMEOUTS,
+    POLICY_CHANGES,
+    POLICY_REJECTIONS
+}

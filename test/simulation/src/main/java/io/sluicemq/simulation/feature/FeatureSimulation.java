@@ -1,0 +1,205 @@
+package io.sluicemq.simulation.feature;
+
+import static io.sluicemq.simulation.InvariantViolationError.unless;
+
+import io.sluicemq.broker.settings.AddressRule;
+import io.sluicemq.broker.settings.AddressSettings;
+import io.sluicemq.broker.settings.SlowConsumerTopicRules;
+import io.sluicemq.simulation.SimulatedBroker;
+import io.sluicemq.simulation.SimulationProfile;
+import io.sluicemq.store.sim.SimulatedDisk;
+import io.sluicemq.store.sim.SimulatedDisk.Loss;
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.util.EnumMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.SplittableRandom;
+import java.util.random.RandomGenerator;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * One deterministic run of XA, last-value queues, duplicate IDs, deferral, consumer timeouts and policies. Each feature
+ * has a {@link FeatureWorkload} with its own queues and oracle. They share a broker, and the seed chooses its profile,
+ * the schedule, checkpoints, disk faults and crashes.
+ */
+public final class FeatureSimulation {
+
+    /** Longer than every timeout that a workload configures. */
+    private static final long QUIET_NANOS = 300_000_000;
+
+    final RandomGenerator random;
+    final SimulationProfile profile;
+    private final long seed;
+    private final Map<FeatureEvent, Long> events;
+    private final SimulatedDisk disk = new SimulatedDisk();
+    private final PolicyWorkload policies;
+    private final List<FeatureWorkload> workloads;
+    private @Nullable SimulatedBroker broker;
+    private long generation;
+    private long step;
+
+    /** @param events receives the counts of this run */
+    FeatureSimulation(long seed, Map<FeatureEvent, Long> events) {
+        this.seed = seed;
+        this.events = events;
+        random = new SplittableRandom(seed);
+        profile = SimulationProfile.of(random);
+        policies = new PolicyWorkload(this);
+        workloads = List.of(
+                new XaWorkload(this), new LastValueWorkload(this), new DuplicateIdWorkload(this),
+                new DeferralWorkload(this), new ConsumerTimeoutWorkload(this), policies);
+    }
+
+    /** Runs consecutive seeds, prints each failure and the counts, and returns whether all seeds passed. */
+    public static boolean runAll(long first, long seeds, long steps, boolean continuesAfterFailure) {
+        Map<FeatureEvent, Long> events = new EnumMap<>(FeatureEvent.class);
+        boolean passed = true;
+        for (long seed = first; seed < first + seeds && (passed || continuesAfterFailure); seed++) {
+            try {
+                new FeatureSimulation(seed, events).run(steps);
+            } catch (AssertionError e) {
+                e.printStackTrace(System.out);
+                passed = false;
+            }
+        }
+        System.out.println(events);
+        return passed;
+    }
+
+    /** Throws an error with the replay command on the first violation. */
+    void run(long steps) {
+        try {
+            open(0);
+            workloads.forEach(FeatureWorkload::connect);
+            for (step = 0; step < steps; step++) {
+                step();
+            }
+            verify();
+            workloads.forEach(FeatureWorkload::finish);
+            // Nothing that was acknowledged may return.
+            crash();
+            verify();
+            broker().driveUntil(() -> broker().retained() == 0, 5 * QUIET_NANOS);
+            unless(broker().retained() == 0, "%d records are kept for empty queues", broker().retained());
+        } catch (RuntimeException | AssertionError e) {
+            Throwable cause = e;
+            while (cause.getCause() != null) {
+                cause = cause.getCause();
+            }
+            throw new AssertionError("FAILED: seed " + seed + ", step " + step + ": " + cause + "\n  " + profile
+                    + "\n  repeat with: test/run simulate --features --seed " + seed + " --steps " + steps, e);
+        }
+    }
+
+    private void open(long nowNanos) {
+        try {
+            broker = new SimulatedBroker(disk, profile, config -> config.withAddressSettings(settings()), loop -> loop,
+                    nowNanos, new SplittableRandom(random.nextLong()));
+        } catch (IOException e) {
+            throw new UncheckedIOException(e);
+        }
+    }
+
+    AddressSettings settings() {
+        List<AddressRule> rules = workloads.stream().flatMap(each -> each.rules().stream()).toList();
+        return new AddressSettings(rules, SlowConsumerTopicRules.NONE, Map.of("/", policies.current()));
+    }
+
+    private void step() {
+        if (broker().hasFailed() ? random.nextInt(30) == 0 : random.nextInt(100) == 0) {
+            injectFault();
+            return;
+        }
+        int choice = random.nextInt(120);
+        if (choice < profile.loopTurns()) {
+            broker().stepLoop();
+        } else if (choice < profile.loopTurns() + profile.workerTurns()) {
+            broker().stepWorker();
+        } else if (random.nextInt(8) == 0) {
+            broker().loops.passTime(random.nextInt(random.nextInt(10) == 0 ? 60_000_000 : 1_500_000));
+        } else if (random.nextInt(20) == 0) {
+            broker().drive();
+        } else {
+            // An XA branch needs several actions, so that workload gets a larger share.
+            (random.nextInt(4) == 0 ? workloads.getFirst() : pick(workloads)).act();
+        }
+    }
+
+    private void injectFault() {
+        switch (broker().hasFailed() ? 0 : random.nextInt(16)) {
+            case 0, 1, 2, 3 -> crash();
+            case 4 -> disk.failSync(1 + random.nextInt(3));
+            case 5 -> disk.failWrite(1 + random.nextInt(5));
+            case 6 -> disk.setCapacityBytes(disk.usedBytes() + random.nextInt(80_000));
+            case 7, 8 -> disk.setCapacityBytes(Long.MAX_VALUE);
+            case 9, 10, 11 -> verify();
+            default -> broker().engine.finalCheckpoint();
+        }
+    }
+
+    private void repairDisk() {
+        disk.setCapacityBytes(Long.MAX_VALUE);
+        disk.failSync(Integer.MAX_VALUE);
+        disk.failWrite(Integer.MAX_VALUE);
+    }
+
+    private void crash() {
+        boolean duringRecovery;
+        do {
+            generation++;
+            count(FeatureEvent.CRASHES, 1);
+            disk.crash(random, pick(List.of(Loss.values())));
+            repairDisk();
+            open(nanoTime() + 5_000_000);
+            duringRecovery = random.nextInt(5) == 0;
+            for (int i = duringRecovery ? random.nextInt(30) : 0; i > 0; i--) {
+                broker().stepWorker();
+                broker().stepLoop();
+            }
+        } while (duringRecovery);
+        workloads.forEach(FeatureWorkload::connect);
+        if (random.nextInt(3) == 0) {
+            verify();
+        }
+    }
+
+    private void verify() {
+        repairDisk();
+        // The journal notices only periodically that a full disk has space again.
+        broker().driveUntil(() -> false, 10 * QUIET_NANOS);
+        if (broker().hasFailed()) {
+            crash();
+        }
+        workloads.forEach(FeatureWorkload::verify);
+    }
+
+    /** Runs until every timer of the workloads has expired and the broker is idle. */
+    void quiesce() {
+        broker().drive();
+        broker().loops.passTime(QUIET_NANOS);
+        broker().drive();
+    }
+
+    SimulatedBroker broker() {
+        return Objects.requireNonNull(broker);
+    }
+
+    /** Returns the number of crashes so far. */
+    long generation() {
+        return generation;
+    }
+
+    long nanoTime() {
+        return broker().loops.nanoTime();
+    }
+
+    void count(FeatureEvent event, long times) {
+        events.merge(event, times, Long::sum);
+    }
+
+    <T> T pick(List<T> values) {
+        return values.get(random.nextInt(values.size()));
+    }
+}
