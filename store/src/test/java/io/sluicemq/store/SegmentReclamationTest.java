@@ -292,6 +292,43 @@ class SegmentReclamationTest {
         check(owner);
     }
 
+    /** A failed claim wakes the compactor, which must not claim again until its retry is due. */
+    @Test
+    void shouldNotSpinWhileTheDiskHasNoSpaceForCopies() throws IOException {
+        RecordOwner owner = open();
+        owner.start();
+        List<Long> added = new ArrayList<>();
+        for (int i = 0; i < 40; i++) {
+            added.add(owner.add("b".repeat(1000)));
+        }
+        owner.checkpoint();
+        owner.add("later");
+        owner.checkpoint();
+        disk.setCapacityBytes(disk.usedBytes());
+        while (owner.journal.journal.state().kind() == JournalState.Kind.OPEN) {
+            owner.add("b".repeat(100));
+            owner.journal.run();
+        }
+        while (owner.journal.appendReserved(2, "0") != JournalClient.NO_CAPACITY) {
+            owner.journal.run();
+        }
+
+        // The first segment becomes sparse, but no segment becomes empty and frees space.
+        long second = owner.journal.journal.segmentUsage().get(1).start();
+        for (long position : added.stream().skip(1).filter(each -> each < second).toList()) {
+            owner.journal.journal.release(position, owner.records.remove(position).length(), 1);
+        }
+        // This fails if the workers do not become idle.
+        owner.journal.advanceMillis(1100);
+        assertThat(owner.movesSeen).isZero();
+
+        disk.setCapacityBytes(Long.MAX_VALUE);
+        owner.journal.advanceMillis(2000);
+        checkpointRepeatedly(owner);
+        assertThat(owner.movesSeen).isPositive();
+        check(owner);
+    }
+
     private static void checkpointRepeatedly(RecordOwner owner) {
         for (int i = 0; i < 20; i++) {
             owner.journal.advanceMillis(1000);

@@ -13,6 +13,7 @@ import io.sluicemq.store.Journal;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.concurrent.CompletableFuture;
 import org.junit.jupiter.api.Test;
 
 /** Checkpoints with messages in flight between queues, and with records moved by compaction. */
@@ -76,6 +77,63 @@ class CheckpointTest {
         TestClient again = after.connect(0);
         assertThat(again.depth("q")).isZero();
         assertThat(again.depth("dead")).isEqualTo(2000);
+    }
+
+    /** With one loop, nothing else delays the checkpoint until the queue has the message. */
+    @Test
+    void shouldKeepTheMessageWhoseRecordMakesACheckpointDue() {
+        JournaledTestBroker broker = JournaledTestBroker.fresh(1);
+        TestClient client = broker.connect(0);
+        client.declaresDurable("q", Map.of());
+        // The first checkpoint is due after 1 MiB.
+        for (int i = 0; i < 150; i++) {
+            client.publishesConfirmed(persistent("q", "x".repeat(10_000))).result();
+        }
+
+        JournaledTestBroker after = broker.crashAndReopen();
+
+        assertThat(after.log().recovery().checkpoint()).isGreaterThan(1 << 20);
+        assertThat(after.connect(0).depth("q")).isEqualTo(150);
+    }
+
+    /** The copy follows the checkpoint's position, but the replay alone cannot tell that the queue holds it. */
+    @Test
+    void shouldKeepAMessageThatIsCompactedDuringACheckpoint() {
+        JournaledTestBroker broker = JournaledTestBroker.open(new JournaledTestBroker.Setup(8, MOVING.options()));
+        TestClient client = broker.connect(0);
+        for (int i = 0; i < 7; i++) {
+            client.declares("other" + i, Map.of());
+        }
+        // The checkpoint reaches the last loop only when its queues have the new positions.
+        client.declaresDurable("q", Map.of());
+        assertThat(broker.queue("q").loop().index()).isEqualTo(7);
+        client.publishesConfirmed(persistent("q", "kept")).result();
+        client.declaresDurable("filler", Map.of());
+        for (int i = 0; i < 200; i++) {
+            client.publishes(persistent("filler", PADDING));
+            client.settles(client.gets("filler"), Outcome.ACCEPTED);
+        }
+        broker.checkpoint();
+        client.publishes(persistent("filler", "late"));
+        broker.pauseDisk();
+        // The second checkpoint starts compaction, which selects the message but has not copied it yet.
+        CompletableFuture<Void> second = broker.engine.finalCheckpoint();
+        broker.settle();
+        while (!second.isDone() && broker.workers.runAll()) {
+            broker.settle();
+        }
+        assertThat(use(broker).getFirst().retainedRecords()).isOne();
+
+        long position = broker.log().end();
+        CompletableFuture<Void> checkpoint = broker.beginCheckpoint();
+        broker.workers.runAll();
+        broker.resumeDisk();
+
+        assertThat(checkpoint).isCompleted();
+        assertThat(use(broker)).noneMatch(segment -> segment.start() == 0 && segment.retainedRecords() > 0);
+        JournaledTestBroker after = broker.crashAndReopen();
+        assertThat(after.log().recovery().checkpoint()).isEqualTo(position);
+        assertThat(after.connect(0).consumes("q", 0).texts()).containsExactly("kept");
     }
 
     private static List<Journal.SegmentUsage> use(JournaledTestBroker broker) {

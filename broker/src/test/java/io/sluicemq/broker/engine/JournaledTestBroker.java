@@ -140,6 +140,16 @@ final class JournaledTestBroker extends TestBroker {
         }
     }
 
+    /** Runs the loops just until a checkpoint has chosen its position, which takes a round trip to each. */
+    CompletableFuture<Void> beginCheckpoint() {
+        CompletableFuture<Void> done = engine.finalCheckpoint();
+        for (int i = 0; i < loops.size(); i++) {
+            loops.get(i).runIteration();
+            loops.get(0).runIteration();
+        }
+        return done;
+    }
+
     Journal log() {
         return store.journal();
     }

@@ -16,10 +16,13 @@ import io.sluicemq.broker.engine.TestBroker.TestClient;
 import io.sluicemq.broker.settings.AddressFullPolicy;
 import io.sluicemq.broker.settings.AddressRule;
 import io.sluicemq.broker.settings.AddressSettings;
+import io.sluicemq.testkit.ManualLoop;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.SplittableRandom;
+import java.util.concurrent.CompletableFuture;
+import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -139,6 +142,30 @@ class LargeTransactionTest {
             assertDrains("a", "b");
         }
         assertNoRecords();
+    }
+
+    /** The bodies precede the checkpoint and the commit follows it, so the snapshot and the replay both have them. */
+    @Test
+    void shouldRecoverMessagesOnceIfTheyAreCommittedDuringACheckpoint() {
+        begin(new Setup(5, SETUP.config(), SETUP.options()));
+        publish(true, 0);
+        long position = broker.log().end();
+        CompletableFuture<Void> checkpoint = broker.beginCheckpoint();
+        RecordingCallback<Void> commit = client.asksLater(transaction::commit);
+        // The checkpoint waits for the last loop, which the commit does not need.
+        List<ManualLoop> others = IntStream.range(0, 4).mapToObj(broker.loops::get).toList();
+        do {
+            others.forEach(ManualLoop::runIteration);
+        } while (broker.workers.runAll() || others.stream().anyMatch(ManualLoop::isReady));
+        commit.result();
+        assertThat(checkpoint).isNotDone();
+        broker.settle();
+        assertThat(checkpoint).isCompleted();
+
+        broker = broker.crashAndReopen();
+
+        assertThat(broker.log().recovery().checkpoint()).isEqualTo(position);
+        assertDrains("a", "b");
     }
 
     @Test

@@ -78,18 +78,6 @@ class SimulationTest {
         assertThat(statistics.deadLetterBacklogSamples()).isPositive();
     }
 
-    /**
-     * Seeds that found bugs: a checkpoint during a publish (258, 21767), or missing just-compacted records (21437) or
-     * messages about to be dead-lettered (350, 574, 2214); a transactional message recovered twice (27); a settlement
-     * completed before its queue's deletion was durable (189); and maintenance spinning on a full disk (328, 1043).
-     * They reproduce those cases only while the simulation's random choices are unchanged.
-     */
-    @ParameterizedTest
-    @ValueSource(longs = {258, 21767, 21437, 350, 574, 2214, 27, 189, 328, 1043})
-    void shouldPassWhereItOnceFailed(long seed) {
-        run(seed, false);
-    }
-
     private static SimulationStatistics run(long seed, boolean limited) {
         return run(seed, limited, false, false);
     }
