@@ -10,7 +10,8 @@ import java.util.List;
 
 /**
  * A producer whose blocked publishes and commits are deferred receives its confirms although the queue is full. The
- * queue keeps its limit, and receives each message once and in order.
+ * queue keeps its limit, and receives each message once and in order. A crash may duplicate a deferred message,
+ * because it moves to its queue by at-least-once dead-lettering.
  */
 final class DeferralWorkload extends FeatureWorkload {
 
@@ -21,6 +22,8 @@ final class DeferralWorkload extends FeatureWorkload {
     private long deliveredId;
     /** Recovery may exceed the limit, because it brings back messages whose acknowledgements were not durable. */
     private boolean mayExceedLimit;
+    /** A client waits for its commit before it publishes again. */
+    private boolean committing;
 
     DeferralWorkload(FeatureSimulation simulation) {
         super(simulation, "deferring");
@@ -34,6 +37,7 @@ final class DeferralWorkload extends FeatureWorkload {
     @Override
     void connect() {
         super.connect();
+        committing = false;
         mayExceedLimit = simulation.generation() > 0;
         FeatureClient producer = clients.getLast();
         producer.loop.run(() -> producer.session.producers().deferBlockedPublishes(DELAY));
@@ -43,11 +47,16 @@ final class DeferralWorkload extends FeatureWorkload {
     void act() {
         FeatureClient producer = clients.getLast();
         int choice = random.nextInt(5);
-        if (choice < 2) {
+        if (choice < 2 || committing) {
             consume(clients.getFirst());
         } else if (choice == 2 && unconfirmed == 0) {
             TrackedMessage message = newMessage(queues.getFirst());
-            commit(producer, message.toMessage(), () -> message.confirmed = true, producer::onUnexpected);
+            Runnable committed = () -> {
+                message.confirmed = true;
+                committing = false;
+            };
+            committing = true;
+            commit(producer, message.toMessage(), committed, producer::onUnexpected);
         } else {
             publishSome(producer);
         }
@@ -55,8 +64,12 @@ final class DeferralWorkload extends FeatureWorkload {
 
     @Override
     HeldDelivery onDelivered(FeatureClient client, Delivery delivery) {
+        TrackedMessage message = trackedMessage(delivery);
+        if (message.generation < simulation.generation()) {
+            message.taken = false;
+            message.forbidden = null;
+        }
         HeldDelivery next = super.onDelivered(client, delivery);
-        TrackedMessage message = next.message();
         if (message.deliveries == 1 && message.generation == simulation.generation()) {
             unless(message.id > deliveredId, "message %d overtook %s", deliveredId, message);
             deliveredId = message.id;

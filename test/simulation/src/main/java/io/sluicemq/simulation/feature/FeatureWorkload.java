@@ -169,8 +169,12 @@ abstract class FeatureWorkload {
         }));
     }
 
+    final TrackedMessage trackedMessage(Delivery delivery) {
+        return Objects.requireNonNull(messages.get(SimulatedMessageFormat.id(delivery.message())));
+    }
+
     HeldDelivery onDelivered(FeatureClient client, Delivery delivery) {
-        TrackedMessage message = Objects.requireNonNull(messages.get(SimulatedMessageFormat.id(delivery.message())));
+        TrackedMessage message = trackedMessage(delivery);
         delivery.releaseMessage();
         unless(message.forbidden == null, "%s was delivered although %s", message, String.valueOf(message.forbidden));
         unless(!message.taken, "%s was delivered twice, or after it was rejected", message);
