@@ -151,10 +151,6 @@ final class SimulatedClient implements SessionListener {
         }
     }
 
-    private Completion completion(String description, java.util.function.Consumer<BrokerError> then) {
-        return completion(simulation.command(description), then);
-    }
-
     private Completion completion(PendingCommand command, java.util.function.Consumer<BrokerError> then) {
         return new Completion(loop) {
             @Override

@@ -4,6 +4,7 @@ import io.sluicemq.base.BoundedUsage;
 import io.sluicemq.broker.settings.AddressFullPolicy;
 import io.sluicemq.broker.settings.AddressLimits;
 import java.util.List;
+import org.jspecify.annotations.Nullable;
 
 /** Decides from limits and usage, independently of the gate, whether a producer should be blocked. */
 public final class GateOracle {
@@ -35,7 +36,7 @@ public final class GateOracle {
      *
      * @param drained whether no ready message is left for consumers to take
      */
-    public static String reason(CapacityAccount account, List<CapacityRequest> tickets, boolean drained) {
+    public static @Nullable String reason(CapacityAccount account, List<CapacityRequest> tickets, boolean drained) {
         CapacityRequest first = tickets.getFirst();
         AddressLimits limits = account.limits();
         if (limits.policy() == AddressFullPolicy.RING) {

@@ -18,20 +18,21 @@ import java.util.IdentityHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import org.jspecify.annotations.Nullable;
 
 /** Read-only access to the engine's internals between loop iterations. */
 public final class EngineInspector {
 
     private final BrokerEngine engine;
     /** Null until a client has connected. */
-    private VirtualHost host;
+    private @Nullable VirtualHost host;
 
     /** @param engine has one virtual host */
     public EngineInspector(BrokerEngine engine) {
         this.engine = engine;
     }
 
-    private VirtualHost host() {
+    private @Nullable VirtualHost host() {
         for (int i = 0; host == null && i < engine.loops(); i++) {
             for (ServerSession client : engine.sessions(i).all()) {
                 host = client.host();
@@ -54,7 +55,7 @@ public final class EngineInspector {
     }
 
     /** The virtual host's account; null if it has none or no client has connected. */
-    public CapacityAccount virtualHost() {
+    public @Nullable CapacityAccount virtualHost() {
         return host() == null ? null : host().account();
     }
 
