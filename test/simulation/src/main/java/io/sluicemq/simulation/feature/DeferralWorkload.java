@@ -56,7 +56,10 @@ final class DeferralWorkload extends FeatureWorkload {
                 committing = false;
             };
             committing = true;
-            commit(producer, message.toMessage(), committed, producer::onUnexpected);
+            commit(producer, message.toMessage(), committed, error -> {
+                committing = false;
+                producer.onCommitFailed(error);
+            });
         } else {
             publishSome(producer);
         }

@@ -56,7 +56,7 @@ final class DuplicateIdWorkload extends FeatureWorkload {
                     if (error instanceof BrokerError.InvalidArgument) {
                         onStored(tracked, FeatureEvent.DUPLICATE_COMMITS_REJECTED);
                     } else {
-                        client.onUnexpected(error);
+                        client.onCommitFailed(error);
                     }
                 });
     }

@@ -50,6 +50,13 @@ final class FeatureClient implements SessionListener {
         unless(broker.hasFailed(), "a request failed: %s", error);
     }
 
+    /** During a memory alarm, the broker limits the bytes in all transactions together. */
+    void onCommitFailed(BrokerError error) {
+        if (!(error instanceof BrokerError.LimitReached)) {
+            onUnexpected(error);
+        }
+    }
+
     Completion completion(Runnable success, Consumer<BrokerError> failure) {
         return new Completion(loop) {
             @Override

@@ -206,7 +206,7 @@ final class XaWorkload extends FeatureWorkload {
     /** A memory limit may end a branch before it is prepared. After a journal failure, recovery decides. */
     private void onRefused(Branch branch, XaResult result) {
         if (!simulation.broker().hasFailed()) {
-            unless(branch.state != State.COMMITTING && result.description().contains("bytes for XA branches"),
+            unless(branch.state != State.COMMITTING && result.description().matches(".*limit of \\d+ bytes.*"),
                     "branch %s failed while %s: %s", branch.xid, branch.state, result);
             onRolledBack(branch);
         }
