@@ -36,6 +36,13 @@ class ClusterConfigTest {
         assertThat(config.canReload(load("nodes: {a: {host: x, port: 1}}", "data: d"))).isFalse();
     }
 
+    @Test
+    void shouldAcceptAUserWithOnlyAPasswordHash() throws Exception {
+        String users = "users: [{name: ann, password-hash: " + "A".repeat(48) + "}]";
+
+        assertThat(load("nodes: {a: {host: x}}", "data: d, " + users)).isNotNull();
+    }
+
     @ParameterizedTest
     @CsvSource(delimiter = '|', textBlock = """
             nodes: {a: {host: x}}                             | io-threads: 1                | requires a data directory

@@ -99,7 +99,7 @@ public final class ClusterConfigReader {
 
     private void checkOtherSections(ServerConfig config) {
         for (ConfigValues user : root.list(UserConfigKeys.USERS)) {
-            if (!HashedPassword.canHash(user.get(UserConfigKeys.USER_PASSWORD))) {
+            if (!user.find(UserConfigKeys.USER_PASSWORD).map(HashedPassword::canHash).orElse(true)) {
                 report(user.location(UserConfigKeys.USER_PASSWORD), "users.password",
                         "cannot be replicated: expected only characters that SASLprep (RFC 4013) allows");
             }
