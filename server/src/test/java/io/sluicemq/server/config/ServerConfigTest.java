@@ -302,6 +302,14 @@ class ServerConfigTest {
         assertThat(ConfigTree.diff(two, one)).isEqualTo(ConfigTree.diff(one, two));
     }
 
+    @Test
+    void shouldDiffAbsentPermissionsFromEmptyOnes() {
+        ConfigValues unrestricted = settings("users: [{name: a, password: b}]");
+        ConfigValues denied = settings("{users: [{name: a, password: b, permissions: []}], topics: []}");
+
+        assertThat(ConfigTree.diff(unrestricted, denied)).containsExactly("users");
+    }
+
     private static ConfigValues settings(String yaml) {
         List<ConfigProblem> problems = new ArrayList<>();
         ConfigValues settings = YamlConfigReader.read(yaml, "sluicemq.yaml", ServerConfigKeys.ROOT, problems);

@@ -53,7 +53,8 @@ public final class ConfigTree {
     private Map<String, Object> section(ConfigValues values, List<? extends ConfigEntry> entries) {
         Map<String, Object> tree = new LinkedHashMap<>();
         entries.stream()
-                .filter(entry -> includesDefaults || values.has(entry))
+                // An absent list has no default: no "permissions" means full access, and an empty list means none.
+                .filter(entry -> values.has(entry) || (includesDefaults && !(entry instanceof ConfigSectionList)))
                 .forEach(entry -> tree.compute(entry.key(), (_, _) -> node(values, entry)));
         return tree;
     }
