@@ -3,7 +3,6 @@ package io.sluicemq.server;
 import io.sluicemq.base.option.ConfigLocation;
 import io.sluicemq.base.option.ConfigProblem;
 import io.sluicemq.base.option.ConfigValues;
-import io.sluicemq.base.option.InvalidOptionValueException;
 import io.sluicemq.base.option.Option;
 import io.sluicemq.broker.settings.AddressConfigKeys;
 import io.sluicemq.broker.settings.AddressConfigKeys.UncooperativeProducerAction;
@@ -28,8 +27,6 @@ public final class AddressOptions {
     /** Null if not set. */
     private final SlowConsumerOptions slowConsumer;
 
-    private record OptionValue<T>(Option<T> option, T value) {}
-
     private AddressOptions(String match, List<OptionValue<?>> values, SlowConsumerOptions slowConsumer) {
         this.match = match;
         this.values = values;
@@ -38,7 +35,7 @@ public final class AddressOptions {
 
     /** @param pattern dot-separated words; {@code *} matches one word, {@code #} zero or more */
     public static AddressOptions match(String pattern) {
-        return new AddressOptions(pattern, List.of(), null);
+        return new AddressOptions(pattern, List.of(new OptionValue<>(AddressConfigKeys.MATCH, pattern)), null);
     }
 
     /** Limits the total message size; with {@link AddressFullPolicy#PAGE}, the size in memory. */
@@ -127,23 +124,11 @@ public final class AddressOptions {
                     AddressConfigKeys.ADDRESS_SETTINGS.key() + " contains '" + match + "' twice"));
         }
         ConfigValues section = settings.add(AddressConfigKeys.ADDRESS_SETTINGS, location);
-        put(section, new OptionValue<>(AddressConfigKeys.MATCH, match), location, problems);
         for (OptionValue<?> each : values) {
-            put(section, each, location, problems);
+            each.setIn(section, each.option().key() + " of '" + match + "'", location, problems);
         }
         if (slowConsumer != null) {
             slowConsumer.addTo(section, location, problems);
-        }
-    }
-
-    private <T> void put(ConfigValues section, OptionValue<T> each, ConfigLocation location,
-            List<ConfigProblem> problems) {
-        try {
-            section.set(each.option(), each.value(), location);
-        } catch (InvalidOptionValueException e) {
-            problems.add(
-                    ConfigProblem.invalidValue(location, each.option().key() + " of '" + match + "'", each.option(),
-                            String.valueOf(each.value()), e.expected()));
         }
     }
 }

@@ -4,7 +4,6 @@ import io.sluicemq.api.consumer.ConsumerTarget;
 import io.sluicemq.base.option.ConfigLocation;
 import io.sluicemq.base.option.ConfigProblem;
 import io.sluicemq.base.option.ConfigValues;
-import io.sluicemq.base.option.InvalidOptionValueException;
 import io.sluicemq.base.option.Option;
 import io.sluicemq.broker.settings.AddressConfigKeys;
 import io.sluicemq.broker.settings.SlowConsumerPolicy;
@@ -24,54 +23,52 @@ public final class SlowConsumerOptions {
 
     private final List<OptionValue<?>> values;
 
-    private record OptionValue<T>(boolean inPolicy, Option<T> option, T value) {}
-
     private SlowConsumerOptions(List<OptionValue<?>> values) {
         this.values = values;
     }
 
     public static SlowConsumerOptions policy(SlowConsumerPolicy policy) {
-        return new SlowConsumerOptions(List.of()).with(true, AddressConfigKeys.CONSUMER_POLICY, policy);
+        return new SlowConsumerOptions(List.of()).with(AddressConfigKeys.CONSUMER_POLICY, policy);
     }
 
     /** Sets the maximum size of a consumer's pending and unacknowledged messages. */
     public SlowConsumerOptions depth(long bytes) {
-        return with(false, AddressConfigKeys.CONSUMER_DEPTH, bytes);
+        return with(AddressConfigKeys.CONSUMER_DEPTH, bytes);
     }
 
     /** Sets the maximum number of pending and unacknowledged messages. */
     public SlowConsumerOptions messageCount(long messages) {
-        return with(false, AddressConfigKeys.CONSUMER_MESSAGE_COUNT, messages);
+        return with(AddressConfigKeys.CONSUMER_MESSAGE_COUNT, messages);
     }
 
     /** Sets the maximum age of the oldest pending or unacknowledged message. */
     public SlowConsumerOptions messageAge(Duration age) {
-        return with(false, AddressConfigKeys.CONSUMER_MESSAGE_AGE, age);
+        return with(AddressConfigKeys.CONSUMER_MESSAGE_AGE, age);
     }
 
     /** Sets the minimum consumption rate while messages are available. */
     public SlowConsumerOptions rate(long messagesPerSecond) {
-        return with(false, AddressConfigKeys.CONSUMER_RATE, messagesPerSecond);
+        return with(AddressConfigKeys.CONSUMER_RATE, messagesPerSecond);
     }
 
     /** Sets the interval between checks. */
     public SlowConsumerOptions checkPeriod(Duration period) {
-        return with(false, AddressConfigKeys.CHECK_PERIOD, period);
+        return with(AddressConfigKeys.CHECK_PERIOD, period);
     }
 
     /** Sets whether {@link SlowConsumerPolicy#DELETE} also deletes durable subscriptions. */
     public SlowConsumerOptions deletePersistent(boolean deletes) {
-        return with(true, AddressConfigKeys.DELETE_PERSISTENT, deletes);
+        return with(AddressConfigKeys.DELETE_PERSISTENT, deletes);
     }
 
     /** Sets whether {@link SlowConsumerPolicy#DELETE} closes the channel or cancels only the consumer. */
     public SlowConsumerOptions disconnectScope(ConsumerTarget.DisconnectScope scope) {
-        return with(true, AddressConfigKeys.DISCONNECT_SCOPE, scope);
+        return with(AddressConfigKeys.DISCONNECT_SCOPE, scope);
     }
 
-    private <T> SlowConsumerOptions with(boolean inPolicy, Option<T> option, T value) {
+    private <T> SlowConsumerOptions with(Option<T> option, T value) {
         List<OptionValue<?>> copy = new ArrayList<>(values);
-        copy.add(new OptionValue<>(inPolicy, option, value));
+        copy.add(new OptionValue<>(option, value));
         return new SlowConsumerOptions(copy);
     }
 
@@ -79,18 +76,8 @@ public final class SlowConsumerOptions {
         ConfigValues section = parent.getOrCreate(AddressConfigKeys.SLOW_CONSUMER, location);
         ConfigValues policy = section.getOrCreate(AddressConfigKeys.CONSUMER_POLICY_SECTION, location);
         for (OptionValue<?> each : values) {
-            put(each.inPolicy ? policy : section, each, location, problems);
-        }
-    }
-
-    private static <T> void put(ConfigValues section, OptionValue<T> each, ConfigLocation location,
-            List<ConfigProblem> problems) {
-        try {
-            section.set(each.option, each.value, location);
-        } catch (InvalidOptionValueException e) {
-            problems.add(
-                    ConfigProblem.invalidValue(location, each.option.key(), each.option, String.valueOf(each.value),
-                            e.expected()));
+            boolean inPolicy = policy.section().entries().contains(each.option());
+            each.setIn(inPolicy ? policy : section, each.option().key(), location, problems);
         }
     }
 }

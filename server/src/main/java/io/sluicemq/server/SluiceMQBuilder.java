@@ -3,8 +3,8 @@ package io.sluicemq.server;
 import io.sluicemq.api.users.AdminRole;
 import io.sluicemq.base.option.ConfigLocation;
 import io.sluicemq.base.option.ConfigProblem;
+import io.sluicemq.base.option.ConfigSection;
 import io.sluicemq.base.option.ConfigValues;
-import io.sluicemq.base.option.InvalidOptionValueException;
 import io.sluicemq.base.option.Option;
 import io.sluicemq.broker.settings.AddressConfigKeys;
 import io.sluicemq.server.config.Amqp10ConfigKeys;
@@ -31,8 +31,6 @@ import java.util.Set;
 public final class SluiceMQBuilder {
 
     private static final SectionLocator ROOT = (settings, problems) -> settings;
-
-    private static final ConfigLocation DEFAULT = ConfigLocation.of("default");
 
     private final ConfigLocation location;
     private final String prefix;
@@ -72,12 +70,7 @@ public final class SluiceMQBuilder {
 
     /** Sets an {@code http} option, such as {@link HttpConfigKeys#HTTP_MAX_CONNECTIONS}. */
     public <T> SluiceMQBuilder http(Option<T> option, T value) {
-        if (!HttpConfigKeys.HTTP.entries().contains(option)) {
-            throw new IllegalArgumentException(option.key() + " is not an option of section http");
-        }
-        return set(
-                option.key(), (settings, problems) -> settings.getOrCreate(HttpConfigKeys.HTTP, location), option,
-                value);
+        return setIn(HttpConfigKeys.HTTP, option, value);
     }
 
     /** Sets the data directory, which is created if missing and locked by the broker. */
@@ -92,23 +85,21 @@ public final class SluiceMQBuilder {
 
     /** Adds a user with access to all virtual hosts. Adding a user disables {@code guest}. */
     public SluiceMQBuilder user(String name, String password) {
-        overrides.add((settings, problems) -> addUser(settings, problems, name, password));
-        return this;
+        return override((settings, problems) -> addUser(settings, problems, name, password));
     }
 
     /** Adds a user with access to the given virtual hosts only. */
     public SluiceMQBuilder user(String name, String password, Set<String> virtualHosts) {
         List<String> allowed = List.copyOf(virtualHosts);
-        overrides.add((settings, problems) -> {
+        return override((settings, problems) -> {
             ConfigValues user = addUser(settings, problems, name, password);
             put(user, problems, "user " + name, UserConfigKeys.USER_VIRTUAL_HOSTS, allowed);
         });
-        return this;
     }
 
     /** Sets the admin role of a previously added user. Users have no role by default. */
     public SluiceMQBuilder role(String name, AdminRole role) {
-        overrides.add((settings, problems) -> settings.list(UserConfigKeys.USERS).stream()
+        return override((settings, problems) -> settings.list(UserConfigKeys.USERS).stream()
                 .filter(user -> user.find(UserConfigKeys.USER_NAME).equals(Optional.ofNullable(name)))
                 .findFirst()
                 .ifPresentOrElse(
@@ -116,7 +107,6 @@ public final class SluiceMQBuilder {
                         () -> problems.add(ConfigProblem.of(
                                 location, UserConfigKeys.USERS.key(),
                                 "cannot set the role of unknown user '" + name + "'"))));
-        return this;
     }
 
     /** Sets whether loopback clients may log in with SASL ANONYMOUS. */
@@ -136,22 +126,12 @@ public final class SluiceMQBuilder {
 
     /** Sets a {@code limits} option, such as {@link LimitConfigKeys#MAX_MESSAGE_SIZE}. */
     public <T> SluiceMQBuilder limit(Option<T> limit, T value) {
-        if (!LimitConfigKeys.LIMITS.entries().contains(limit)) {
-            throw new IllegalArgumentException(limit.key() + " is not an option of section limits");
-        }
-        return set(
-                limit.key(), (settings, problems) -> settings.getOrCreate(LimitConfigKeys.LIMITS, location), limit,
-                value);
+        return setIn(LimitConfigKeys.LIMITS, limit, value);
     }
 
     /** Sets an {@code amqp10} option, such as {@link Amqp10ConfigKeys#AUTO_CREATE_QUEUES}. */
     public <T> SluiceMQBuilder amqp10(Option<T> option, T value) {
-        if (!Amqp10ConfigKeys.AMQP10.entries().contains(option)) {
-            throw new IllegalArgumentException(option.key() + " is not an option of section amqp10");
-        }
-        return set(
-                option.key(), (settings, problems) -> settings.getOrCreate(Amqp10ConfigKeys.AMQP10, location), option,
-                value);
+        return setIn(Amqp10ConfigKeys.AMQP10, option, value);
     }
 
     /** Adds to the file's address settings; patterns must be unique. See also {@link SluiceMQ#addressSettings}. */
@@ -168,28 +148,21 @@ public final class SluiceMQBuilder {
      * @param key dot-separated words; {@code *} matches one word, {@code #} zero or more
      */
     public SluiceMQBuilder topic(String key, SlowConsumerOptions consumer) {
-        overrides.add((settings, problems) -> {
+        return override((settings, problems) -> {
             if (settings.list(AddressConfigKeys.TOPICS).stream()
                     .anyMatch(other -> other.find(AddressConfigKeys.TOPIC_KEY).equals(Optional.ofNullable(key)))) {
                 problems.add(ConfigProblem.of(location, AddressConfigKeys.TOPICS.key(),
                         AddressConfigKeys.TOPICS.key() + " contains '" + key + "' twice"));
             }
             ConfigValues topic = settings.add(AddressConfigKeys.TOPICS, location);
-            try {
-                topic.set(AddressConfigKeys.TOPIC_KEY, key, location);
-            } catch (InvalidOptionValueException e) {
-                problems.add(ConfigProblem.invalidValue(
-                        location, AddressConfigKeys.TOPIC_KEY.key(), AddressConfigKeys.TOPIC_KEY, String.valueOf(key),
-                        e.expected()));
-            }
+            put(topic, problems, AddressConfigKeys.TOPIC_KEY.key(), AddressConfigKeys.TOPIC_KEY, key);
             consumer.addTo(topic, location, problems);
         });
-        return this;
     }
 
     /** Limits the total messages in a virtual host; producers are blocked at the limit. Null means unlimited. */
     public SluiceMQBuilder virtualHostLimit(String virtualHost, Long maxSizeBytes, Long maxMessages) {
-        overrides.add((settings, problems) -> {
+        return override((settings, problems) -> {
             if (settings.list(VhostConfigKeys.VIRTUAL_HOST_LIMITS).stream().anyMatch(
                     other -> other.find(VhostConfigKeys.HOST_NAME).equals(Optional.ofNullable(virtualHost)))) {
                 problems.add(ConfigProblem.of(location, VhostConfigKeys.VIRTUAL_HOST_LIMITS.key(),
@@ -204,17 +177,11 @@ public final class SluiceMQBuilder {
                 put(limit, problems, "maxMessages", VhostConfigKeys.HOST_MAX_SIZE_MESSAGES, maxMessages);
             }
         });
-        return this;
     }
 
     /** Sets a {@code storage} option, such as {@link StorageConfigKeys#SYNC}. */
     public <T> SluiceMQBuilder storage(Option<T> option, T value) {
-        if (!StorageConfigKeys.STORAGE.entries().contains(option)) {
-            throw new IllegalArgumentException(option.key() + " is not an option of section storage");
-        }
-        return set(
-                option.key(), (settings, problems) -> settings.getOrCreate(StorageConfigKeys.STORAGE, location), option,
-                value);
+        return setIn(StorageConfigKeys.STORAGE, option, value);
     }
 
     /**
@@ -235,30 +202,6 @@ public final class SluiceMQBuilder {
         return this;
     }
 
-    /** Sets the data directory unless the file or an earlier override does. */
-    SluiceMQBuilder defaultData(Path dir) {
-        overrides.add((settings, problems) -> {
-            if (!settings.has(ServerConfigKeys.DATA)) {
-                put(settings, problems, "data", ServerConfigKeys.DATA, dir, DEFAULT);
-            }
-        });
-        return this;
-    }
-
-    /** Sets {@code http.enabled} unless the file or an earlier override does. */
-    SluiceMQBuilder defaultHttp(boolean enabled) {
-        overrides.add((settings, problems) -> {
-            if (!settings.section(HttpConfigKeys.HTTP).has(HttpConfigKeys.HTTP_ENABLED)) {
-                put(
-                        settings.getOrCreate(HttpConfigKeys.HTTP, DEFAULT), problems, "http",
-                        HttpConfigKeys.HTTP_ENABLED,
-                        enabled,
-                        DEFAULT);
-            }
-        });
-        return this;
-    }
-
     ServerConfig toConfig() throws ConfigException {
         return source().read().config();
     }
@@ -267,28 +210,24 @@ public final class SluiceMQBuilder {
         return new ReloadableConfig(file, location, overrides);
     }
 
+    private <T> SluiceMQBuilder setIn(ConfigSection section, Option<T> option, T value) {
+        if (!section.entries().contains(option)) {
+            throw new IllegalArgumentException(option.key() + " is not an option of section " + section.key());
+        }
+        return set(option.key(), (settings, _) -> settings.getOrCreate(section, location), option, value);
+    }
+
     private <T> SluiceMQBuilder set(String label, SectionLocator target, Option<T> option, T value) {
-        overrides.add((settings, problems) -> {
+        return override((settings, problems) -> {
             ConfigValues section = target.find(settings, problems);
             if (section != null) {
                 put(section, problems, label, option, value);
             }
         });
-        return this;
     }
 
     private <T> void put(ConfigValues section, List<ConfigProblem> problems, String label, Option<T> option, T value) {
-        put(section, problems, label, option, value, location);
-    }
-
-    private <T> void put(
-            ConfigValues section, List<ConfigProblem> problems, String label, Option<T> option, T value,
-            ConfigLocation from) {
-        try {
-            section.set(option, value, from);
-        } catch (InvalidOptionValueException e) {
-            problems.add(ConfigProblem.invalidValue(from, prefix + label, option, String.valueOf(value), e.expected()));
-        }
+        new OptionValue<>(option, value).setIn(section, prefix + label, location, problems);
     }
 
     private ConfigValues addUser(ConfigValues settings, List<ConfigProblem> problems, String name, String password) {

@@ -4,8 +4,12 @@ import io.sluicemq.api.admin.ClusterUnavailableException;
 import io.sluicemq.api.users.UserView;
 import io.sluicemq.base.LogEvent;
 import io.sluicemq.base.option.ConfigLocation;
+import io.sluicemq.base.option.ConfigProblem;
+import io.sluicemq.base.option.ConfigValues;
 import io.sluicemq.server.config.ServerConfig;
+import io.sluicemq.server.config.ServerConfigKeys;
 import io.sluicemq.server.config.format.ConfigException;
+import io.sluicemq.server.config.listener.HttpConfigKeys;
 import io.sluicemq.transport.SocketIoBackend;
 import java.io.PrintWriter;
 import java.lang.management.ManagementFactory;
@@ -137,7 +141,19 @@ public final class StandaloneServer {
         if (options.data() != null) {
             builder.data(options.data());
         }
-        return builder.defaultData(DEFAULT_DATA).defaultHttp(true).source();
+        return builder.override(StandaloneServer::applyDefaults).source();
+    }
+
+    /** Sets the data directory and {@code http.enabled} unless the file or an earlier override does. */
+    private static void applyDefaults(ConfigValues settings, List<ConfigProblem> problems) {
+        ConfigLocation location = ConfigLocation.of("default");
+        if (!settings.has(ServerConfigKeys.DATA)) {
+            new OptionValue<>(ServerConfigKeys.DATA, DEFAULT_DATA).setIn(settings, "data", location, problems);
+        }
+        ConfigValues http = settings.getOrCreate(HttpConfigKeys.HTTP, location);
+        if (!http.has(HttpConfigKeys.HTTP_ENABLED)) {
+            new OptionValue<>(HttpConfigKeys.HTTP_ENABLED, true).setIn(http, "http", location, problems);
+        }
     }
 
     /** @param millis the time since the JVM started */
