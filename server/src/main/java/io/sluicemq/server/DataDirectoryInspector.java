@@ -4,7 +4,6 @@ import io.sluicemq.broker.journal.JournalRecordFormatter;
 import io.sluicemq.broker.recovery.JournalReplayer;
 import io.sluicemq.server.data.DataDirectory;
 import io.sluicemq.server.data.DataDirectoryException;
-import io.sluicemq.server.data.DataDirectoryReadLock;
 import io.sluicemq.store.JournalInspector;
 import java.io.BufferedWriter;
 import java.io.IOException;
@@ -82,7 +81,7 @@ public final class DataDirectoryInspector {
             out.flush();
             return false;
         }
-        if (DataDirectoryReadLock.isDataDirectory(dir)) {
+        if (DataDirectory.isDataDirectory(dir)) {
             return scanLocked(dir, Path.of(JOURNAL_DIRECTORY), scan, out);
         }
         if (!JournalInspector.hasSegments(dir)) {
@@ -90,14 +89,14 @@ public final class DataDirectoryInspector {
         }
         Path real = dir.toRealPath();
         Path parent = real.getParent();
-        return parent != null && DataDirectoryReadLock.isDataDirectory(parent)
+        return parent != null && DataDirectory.isDataDirectory(parent)
                 ? scanLocked(parent, real.getFileName(), scan, out)
                 : scanJournal(dir, scan, out);
     }
 
     private static boolean scanLocked(Path data, Path name, JournalScan scan, PrintWriter out)
             throws IOException, DataDirectoryException {
-        try (DataDirectoryReadLock lock = DataDirectoryReadLock.open(data)) {
+        try (DataDirectory lock = DataDirectory.openReadOnly(data)) {
             return scanJournal(lock.path().resolve(name), scan, out);
         }
     }

@@ -6,7 +6,6 @@ import io.sluicemq.store.disk.DurableFiles;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
-import java.nio.channels.FileLock;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.AccessDeniedException;
 import java.nio.file.FileAlreadyExistsException;
@@ -22,9 +21,10 @@ import java.util.Set;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 
 /**
- * A data directory, locked exclusively by this process until {@link #close}. Not thread-safe.
+ * A data directory, locked by this process until {@link #close}. Not thread-safe.
  *
  * <pre>
  * sluicemq.format   "sluicemq data folder, format 1" and a line feed
@@ -47,7 +47,7 @@ public final class DataDirectory implements AutoCloseable {
 
     static final String FORMAT_FILE = "sluicemq.format";
     static final String JOURNAL_MARKER = "sluicemq.journal";
-    static final String LOCK_FILE = "sluicemq.lock";
+    private static final String LOCK_FILE = "sluicemq.lock";
     private static final String NEW_FORMAT_FILE = FORMAT_FILE + DurableFiles.TEMP_SUFFIX;
 
     private static final int FORMAT = 1;
@@ -61,22 +61,23 @@ public final class DataDirectory implements AutoCloseable {
             UserConfigKeys.DEFAULT_USERS_FILE + ".lock");
 
     /** Past the text, so that the process id stays readable on systems with mandatory locks. */
-    static final long LOCK_POSITION = 1L << 62;
+    private static final long LOCK_POSITION = 1L << 62;
 
     private static final int MAX_PID_BYTES = 20;
 
     private final Path path;
     private final String openKey;
-    private final FileChannel lockChannel;
+    private @Nullable FileChannel lockChannel;
+    private boolean exclusive;
+    private boolean closed;
 
-    private DataDirectory(Path path, String openKey, FileChannel lockChannel) {
+    private DataDirectory(Path path) throws IOException, DataDirectoryException {
         this.path = path;
-        this.openKey = openKey;
-        this.lockChannel = lockChannel;
+        this.openKey = claim(path);
     }
 
     /**
-     * Opens the directory, creating it if necessary.
+     * Opens the directory and locks it exclusively, creating it if necessary.
      *
      * @throws DataDirectoryException if it is in use, foreign, read-only or in an unknown format; it is left unchanged
      */
@@ -108,26 +109,49 @@ public final class DataDirectory implements AutoCloseable {
             throw new DataDirectoryException("cannot use data directory " + path + ": not writable");
         }
         boolean initialized = checkFormat(path);
-        String openKey = claim(path);
-        FileChannel channel = null;
+        DataDirectory directory = new DataDirectory(path);
         try {
-            channel = lock(path);
+            directory.lockExclusively();
             // Another process may have initialized the directory between the check above and the lock.
             if (!initialized && !checkFormat(path)) {
                 writeFormat(path);
             }
-            DataDirectory dir = new DataDirectory(path, openKey, channel);
-            channel = null;
-            openKey = null;
-            return dir;
-        } finally {
-            if (channel != null) {
-                channel.close();
-            }
-            if (openKey != null) {
-                System.getProperties().remove(openKey);
-            }
+            return directory;
+        } catch (Throwable e) {
+            directory.close();
+            throw e;
         }
+    }
+
+    /**
+     * Takes a shared lock that keeps brokers out of a data directory until {@link #close}. It writes nothing, so
+     * read-only directories work. A directory without a lock file, such as a copy, is read unlocked.
+     *
+     * @throws DataDirectoryException if the directory is in use, foreign, unreadable or in an unknown format
+     */
+    public static DataDirectory openReadOnly(Path path) throws DataDirectoryException {
+        try {
+            if (!checkFormat(path)) {
+                throw new DataDirectoryException(path + " is not a data directory: missing " + FORMAT_FILE);
+            }
+            DataDirectory directory = new DataDirectory(path);
+            try {
+                if (Files.exists(path.resolve(LOCK_FILE))) {
+                    directory.lock(true, StandardOpenOption.READ);
+                }
+                return directory;
+            } catch (Throwable e) {
+                directory.close();
+                throw e;
+            }
+        } catch (IOException e) {
+            throw unusable(path, e);
+        }
+    }
+
+    /** Whether the directory has a format file, of any version. */
+    public static boolean isDataDirectory(Path path) {
+        return Files.exists(path.resolve(FORMAT_FILE));
     }
 
     private static void create(Path path) throws IOException, DataDirectoryException {
@@ -196,7 +220,7 @@ public final class DataDirectory implements AutoCloseable {
      *
      * @return the system property to remove on close
      */
-    static String claim(Path path) throws IOException, DataDirectoryException {
+    private static String claim(Path path) throws IOException, DataDirectoryException {
         Object fileKey = Files.readAttributes(path, BasicFileAttributes.class).fileKey();
         String key = "io.sluicemq.data.open:" + (fileKey != null ? fileKey : path.toRealPath());
         Properties shared = System.getProperties();
@@ -207,28 +231,23 @@ public final class DataDirectory implements AutoCloseable {
         return key;
     }
 
-    private static FileChannel lock(Path path) throws IOException, DataDirectoryException {
-        FileChannel channel = FileChannel.open(
-                path.resolve(LOCK_FILE), StandardOpenOption.READ, StandardOpenOption.WRITE, StandardOpenOption.CREATE);
-        boolean locked = false;
-        try {
-            FileLock lock = channel.tryLock(LOCK_POSITION, 1, false);
-            if (lock == null) {
-                throw inUse(path, channel);
-            }
-            channel.truncate(0);
-            channel.write(ByteBuffer.wrap((ownPid() + "\n").getBytes(StandardCharsets.US_ASCII)), 0);
-            locked = true;
-            return channel;
-        } finally {
-            if (!locked) {
-                channel.close();
-            }
+    private void lockExclusively() throws IOException, DataDirectoryException {
+        FileChannel channel = lock(false, StandardOpenOption.READ, StandardOpenOption.WRITE, StandardOpenOption.CREATE);
+        exclusive = true;
+        channel.truncate(0);
+        channel.write(ByteBuffer.wrap((ownPid() + "\n").getBytes(StandardCharsets.US_ASCII)), 0);
+    }
+
+    private FileChannel lock(boolean shared, StandardOpenOption... options) throws IOException, DataDirectoryException {
+        lockChannel = FileChannel.open(path.resolve(LOCK_FILE), options);
+        if (lockChannel.tryLock(LOCK_POSITION, 1, shared) == null) {
+            throw inUse(path, lockChannel);
         }
+        return lockChannel;
     }
 
     /** Read-only holders do not record their process id, so the id in the file may be stale. */
-    static DataDirectoryException inUse(Path path, FileChannel lockFile) throws IOException {
+    private static DataDirectoryException inUse(Path path, FileChannel lockFile) throws IOException {
         String pid = readPid(lockFile);
         boolean alive = !pid.isEmpty() && ProcessHandle.of(Long.parseLong(pid)).isPresent();
         return DataDirectoryException.inUse(
@@ -260,11 +279,14 @@ public final class DataDirectory implements AutoCloseable {
     /** Releases the lock. The file is truncated, not deleted, because the next owner may already have opened it. */
     @Override
     public void close() throws IOException {
-        if (!lockChannel.isOpen()) {
+        if (closed) {
             return;
         }
-        try (lockChannel) {
-            lockChannel.truncate(0);
+        closed = true;
+        try (FileChannel channel = lockChannel) {
+            if (channel != null && exclusive) {
+                channel.truncate(0);
+            }
         } finally {
             System.getProperties().remove(openKey);
         }

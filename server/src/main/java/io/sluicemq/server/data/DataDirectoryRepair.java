@@ -78,7 +78,7 @@ public final class DataDirectoryRepair {
             DataDirectory.writeFormat(data);
         }
         if (dryRun) {
-            try (var _ = DataDirectoryReadLock.open(data)) {
+            try (var _ = DataDirectory.openReadOnly(data)) {
                 return repair(true);
             }
         }

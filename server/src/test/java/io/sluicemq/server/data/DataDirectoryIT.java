@@ -176,7 +176,7 @@ class DataDirectoryIT {
         Files.writeString(temp.resolve("sluicemq.lock"), "999999999\n");
         Map<String, String> before = contents(temp);
 
-        try (DataDirectoryReadLock reading = DataDirectoryReadLock.open(temp)) {
+        try (DataDirectory reading = DataDirectory.openReadOnly(temp)) {
             assertThat(reading.path()).isEqualTo(temp);
             try (ChildJvm other = ChildJvm.start(temp, DataDirectoryLockProcess.class, temp.toString())) {
                 assertThat(other.exitCode()).isEqualTo(1);
