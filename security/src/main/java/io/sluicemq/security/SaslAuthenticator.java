@@ -388,6 +388,7 @@ public final class SaslAuthenticator implements Authenticator, AutoCloseable {
 
     /** Logs the actual reason and sends the peer a generic one. */
     private void refuse(AuthenticationException failure, String mechanism, Peer peer, Loop loop, Callback<?> callback) {
+        failures.increment();
         recordFailure(failure, mechanism, peer, loop.nanoTime());
         callback.onFailure(new BrokerError.LoginRefused("invalid user name or password"));
     }
@@ -400,7 +401,6 @@ public final class SaslAuthenticator implements Authenticator, AutoCloseable {
     }
 
     private void log(AuthenticationException failure, String mechanism, Peer peer, long nowNanos) {
-        failures.increment();
         LogEvent.LOGIN_REFUSED.log(AUDIT, refusalLimiter, nowNanos, "Login refused for user '{}' from {} using {}: {}",
                 LogSanitizer.sanitize(failure.user() == null ? "" : failure.user()), peer.address(),
                 LogSanitizer.sanitize(mechanism), failure.getMessage());

@@ -5,12 +5,10 @@ import io.sluicemq.api.admin.ClusterAdmin;
 import io.sluicemq.api.admin.ClusterUnavailableException;
 import io.sluicemq.api.admin.ServerAdmin.ListenerView;
 import io.sluicemq.api.admin.StorageWarning;
-import io.sluicemq.api.auth.Authenticator;
 import io.sluicemq.api.bridge.BridgeAdmin;
 import io.sluicemq.base.LogEvent;
 import io.sluicemq.base.TaskFailureHandler;
 import io.sluicemq.base.option.HostPort;
-import io.sluicemq.broker.engine.BrokerEngine;
 import io.sluicemq.broker.recovery.RecoveredBrokerState;
 import io.sluicemq.server.config.ClusterConfig;
 import io.sluicemq.server.config.LimitsConfig;
@@ -63,7 +61,6 @@ final class BrokerRuntime {
     private DataDirectory data;
 
     private UserRegistry users;
-    private FailureCountingAuthenticator authenticator;
     private SharedSettings settings;
     private ConfigReloader reloader;
     /** Null for a single broker. */
@@ -109,7 +106,6 @@ final class BrokerRuntime {
 
     private void openSettings(ServerConfig config) {
         users = new UserRegistry(config, started.stored(), started.users(), this::onUsersChanged);
-        authenticator = new FailureCountingAuthenticator(users.authenticator());
         settings = new SharedSettings(this, started);
         reloader = new ConfigReloader(this, started);
     }
@@ -135,7 +131,7 @@ final class BrokerRuntime {
     }
 
     void startEngine(EngineRuntime engine, ServerConfig config, Consumer<String> onJournalFailed) {
-        engine.start(config, authenticator, failures, onJournalFailed);
+        engine.start(config, users.authenticator(), failures, onJournalFailed);
     }
 
     /**
@@ -183,8 +179,7 @@ final class BrokerRuntime {
 
     /** @param loops event loops that run until the process stops */
     private void openManagement(BrokerAdmin operations, NettyLoopGroup loops) {
-        ServerMetricsCollector metrics = new ServerMetricsCollector(this, loops, authenticator);
-        LocalServerAdmin server = new LocalServerAdmin(this, authenticator, loops.get(0), operations, metrics);
+        LocalServerAdmin server = new LocalServerAdmin(this, loops, operations);
         management.openHttp(operations, server);
         management.openAdminSocket(operations, server);
     }
@@ -291,14 +286,6 @@ final class BrokerRuntime {
     /** Stops the broker in the background because its storage has failed. */
     void fail(String reason) {
         failure.complete(reason);
-    }
-
-    BrokerEngine engine() {
-        return requireServing().engine();
-    }
-
-    Authenticator authenticator() {
-        return authenticator;
     }
 
     UserRegistry users() {

@@ -49,7 +49,7 @@ final class ClientRouter {
             case FORWARD -> relay;
             case REDIRECT -> new Amqp10Redirect(
                     loops.get(0),
-                    runtime.authenticator(),
+                    runtime.users().authenticator(),
                     Amqp10Provider.options(ProtocolFactory.settingsOf(runtime.config(), Set.of())),
                     () -> Optional.ofNullable(leader).map(this.config.clientUris()::get));
         };

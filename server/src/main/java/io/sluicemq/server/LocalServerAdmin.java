@@ -32,6 +32,7 @@ import io.sluicemq.base.Loop;
 import io.sluicemq.base.option.ConfigProblem;
 import io.sluicemq.server.config.format.ConfigException;
 import io.sluicemq.server.config.format.ConfigTree;
+import io.sluicemq.transport.NettyLoopGroup;
 import java.net.InetAddress;
 import java.net.UnknownHostException;
 import java.nio.charset.StandardCharsets;
@@ -46,7 +47,6 @@ import java.util.stream.Collectors;
 final class LocalServerAdmin implements ServerAdmin {
 
     private final BrokerRuntime broker;
-    private final Authenticator authenticator;
     private final Loop loop;
     private final BrokerAdmin admin;
     private final ServerMetricsCollector metrics;
@@ -56,13 +56,11 @@ final class LocalServerAdmin implements ServerAdmin {
     private volatile String nodeName;
 
     /** @param loop the event loop that authenticates logins */
-    LocalServerAdmin(BrokerRuntime broker, Authenticator authenticator, Loop loop, BrokerAdmin admin,
-            ServerMetricsCollector metrics) {
+    LocalServerAdmin(BrokerRuntime broker, NettyLoopGroup loops, BrokerAdmin admin) {
         this.broker = broker;
-        this.authenticator = authenticator;
-        this.loop = loop;
+        this.loop = loops.get(0);
         this.admin = admin;
-        this.metrics = metrics;
+        this.metrics = new ServerMetricsCollector(broker, loops);
     }
 
     private static String hostName() {
@@ -132,6 +130,7 @@ final class LocalServerAdmin implements ServerAdmin {
     public CompletableFuture<AdminLogin> login(String name, String password, Peer peer) {
         CompletableFuture<AdminLogin> login = new CompletableFuture<>();
         byte[] response = ("\0" + name + "\0" + password).getBytes(StandardCharsets.UTF_8);
+        Authenticator authenticator = broker.users().authenticator();
         loop.execute(() -> authenticator.begin("PLAIN", peer, loop).respond(response, new Callback<>() {
             @Override
             public void onSuccess(SaslStep step) {

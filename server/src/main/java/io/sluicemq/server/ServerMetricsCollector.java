@@ -33,13 +33,11 @@ final class ServerMetricsCollector {
 
     private final BrokerRuntime runtime;
     private final NettyLoopGroup nodeLoops;
-    private final FailureCountingAuthenticator logins;
 
     /** @param nodeLoops the event loops to report while no engine runs */
-    ServerMetricsCollector(BrokerRuntime runtime, NettyLoopGroup nodeLoops, FailureCountingAuthenticator logins) {
+    ServerMetricsCollector(BrokerRuntime runtime, NettyLoopGroup nodeLoops) {
         this.runtime = runtime;
         this.nodeLoops = nodeLoops;
-        this.logins = logins;
     }
 
     CompletableFuture<ServerMetricsSnapshot> collect() {
@@ -58,7 +56,7 @@ final class ServerMetricsCollector {
                 .map(each -> new PolicyMetrics(each.size(), PolicyMapper.characters(each)))
                 .toList();
         return loops.readDelays().thenCombine(links, (delays, status) -> new ServerMetricsSnapshot(
-                counted, logins.failedLogins(), runtime.failedTasks(), loops.bufferBytes(),
+                counted, runtime.users().authenticator().failures(), runtime.failedTasks(), loops.bufferBytes(),
                 delays.stream().map(each -> new ReadDelayMetrics(each.count(), each.nanos())).toList(),
                 journal.map(each -> of(each)), status, policies));
     }
