@@ -97,10 +97,6 @@ public final class UserAccountsSnapshot {
         return decoys;
     }
 
-    public int size() {
-        return byName.size();
-    }
-
     /** Verifies credentials. A failure throws {@link AuthenticationException}, either now or from the deferred verification. */
     AuthenticationResult authenticate(Credentials credentials, Peer peer) {
         User user = find(credentials.name());

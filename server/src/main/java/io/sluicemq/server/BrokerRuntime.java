@@ -120,16 +120,6 @@ final class BrokerRuntime {
         return settings.effectiveConfig();
     }
 
-    /** The replicated documents of a new cluster. */
-    Map<String, byte[]> initialDocuments() {
-        return settings.initialDocuments();
-    }
-
-    /** Applies the replicated documents. Called only while no engine is attached. */
-    void loadDocuments(Map<String, byte[]> documents) {
-        settings.load(documents);
-    }
-
     void startEngine(EngineRuntime engine, ServerConfig config, Consumer<String> onJournalFailed) {
         engine.start(config, users.authenticator(), failures, onJournalFailed);
     }
@@ -293,9 +283,7 @@ final class BrokerRuntime {
     }
 
     BridgeAdmin links() {
-        return node == null
-                ? serving.links().engine()
-                : EngineProxy.of(BridgeAdmin.class, this, each -> each.links().engine());
+        return node == null ? requireServing().links() : EngineProxy.of(BridgeAdmin.class, this, EngineRuntime::links);
     }
 
     SharedSettings settings() {

@@ -89,7 +89,7 @@ final class ClientRouter {
     }
 
     synchronized void serve(EngineRuntime engine) {
-        engine.links().engine().protocol().setFailoverServers(() -> List.copyOf(config.clientUris().values()));
+        engine.links().protocol().setFailoverServers(() -> List.copyOf(config.clientUris().values()));
         listeners.forEach(each -> engineServices.put(each, each.newService(engine.loops(), engine.protocols(), false)));
         engineServices.put(forwardPort, forwardPort.newService(engine.loops(), engine.protocols(), true));
         route();

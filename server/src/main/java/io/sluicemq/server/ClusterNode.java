@@ -71,7 +71,7 @@ final class ClusterNode implements ClusterListener {
         lifecycle.execute(started::join); // events may arrive before the cluster is assigned
         try {
             cluster = RatisCluster.start(config.options(), this);
-            runtime.loadDocuments(cluster.documents());
+            runtime.settings().load(cluster.documents());
         } catch (IOException e) {
             throw new StartupException("cannot start cluster node " + config.options().node() + ": " + e.getMessage(),
                     e);
@@ -183,7 +183,7 @@ final class ClusterNode implements ClusterListener {
             submit(() -> {
                 documentsChanged.set(false);
                 if (!stopping) {
-                    runtime.loadDocuments(cluster.documents());
+                    runtime.settings().load(cluster.documents());
                 }
             });
         }
@@ -191,7 +191,7 @@ final class ClusterNode implements ClusterListener {
 
     @Override
     public Map<String, byte[]> initialDocuments() throws IOException {
-        return runtime.initialDocuments();
+        return runtime.settings().initialDocuments();
     }
 
     @Override

@@ -10,11 +10,10 @@ import io.sluicemq.server.config.format.YamlConfigReader;
 import java.io.PrintWriter;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.function.Consumer;
 
 /** Implements {@code sluicemq config}: inspects a configuration without starting a broker. */
 public final class ConfigInspector {
-
-    private static final int EXIT_USAGE = 2;
 
     private ConfigInspector() {}
 
@@ -52,7 +51,7 @@ public final class ConfigInspector {
             out.flush();
             return 0;
         } catch (ConfigException e) {
-            return printErrors(e, err);
+            return e.report(err);
         }
     }
 
@@ -63,22 +62,12 @@ public final class ConfigInspector {
         return 0;
     }
 
-    private interface ConfigAction {
-        void accept(ReloadableConfig.LoadedConfig loaded);
-    }
-
-    private static int read(ServeOptions options, PrintWriter err, ConfigAction action) {
+    private static int read(ServeOptions options, PrintWriter err, Consumer<ReloadableConfig.LoadedConfig> action) {
         try {
             action.accept(StandaloneServer.source(options).read());
             return 0;
         } catch (ConfigException e) {
-            return printErrors(e, err);
+            return e.report(err);
         }
-    }
-
-    private static int printErrors(ConfigException e, PrintWriter err) {
-        e.problems().stream().map(ConfigProblem::toString).forEach(err::println);
-        err.flush();
-        return EXIT_USAGE;
     }
 }

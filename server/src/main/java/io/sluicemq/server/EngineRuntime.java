@@ -7,9 +7,14 @@ import io.sluicemq.api.bridge.BridgeConfig;
 import io.sluicemq.api.transport.Protocol;
 import io.sluicemq.base.LogEvent;
 import io.sluicemq.base.TaskFailureHandler;
+import io.sluicemq.bridge.BridgeEngine;
+import io.sluicemq.bridge.BridgeEnvironment;
 import io.sluicemq.broker.config.BrokerConfig;
 import io.sluicemq.broker.engine.BrokerEngine;
 import io.sluicemq.broker.recovery.RecoveredBrokerState;
+import io.sluicemq.protocol.amqp091.Amqp091MessageFormat;
+import io.sluicemq.protocol.amqp10.Amqp10Provider;
+import io.sluicemq.security.SaslClients;
 import io.sluicemq.server.config.ServerConfig;
 import io.sluicemq.server.config.StorageConfigKeys;
 import io.sluicemq.server.config.declaration.DeclaredTopology;
@@ -19,6 +24,7 @@ import io.sluicemq.store.Journal;
 import io.sluicemq.store.JournalState;
 import io.sluicemq.transport.NettyLoopGroup;
 import io.sluicemq.transport.SocketIoBackend;
+import io.sluicemq.transport.TcpConnector;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -66,7 +72,9 @@ final class EngineRuntime {
     private NettyLoopGroup loops;
     private BrokerEngine engine;
     private BrokerAdmin operations;
-    private BridgeRuntime links;
+    private final SaslClients linkLogins = new SaslClients();
+    private TcpConnector linkConnector;
+    private BridgeEngine links;
     private List<Protocol> protocols;
 
     /** Takes ownership of the journal. The caller must call {@link #close} even if {@link #start} fails. */
@@ -83,7 +91,7 @@ final class EngineRuntime {
             Consumer<String> onJournalFailed) {
         loops = new NettyLoopGroup(config.ioThreads(), SocketIoBackend.preferred(), failures, config.maxReadDelay());
         virtualHosts.addAll(config.virtualHosts());
-        ProtocolFactory factory = new ProtocolFactory(config, virtualHosts, () -> links.engine());
+        ProtocolFactory factory = new ProtocolFactory(config, virtualHosts, () -> links);
         BrokerConfig brokerConfig = new BrokerConfig(config.virtualHosts(), config.limits().messageMemory())
                 .withFormats(factory.formats())
                 .withMaxTransactionBytes(maxTransactionBytes(config))
@@ -100,8 +108,11 @@ final class EngineRuntime {
         engine.hostLimits(config.hostLimits());
         engine.topologyMemory().limit(config.limits().topologyMemory());
         engine.connectionMemory().limit(config.limits().connectionMemory());
-        operations = engine.operations(ProtocolFactory::toMessage);
-        links = new BridgeRuntime(engine, operations, authenticator, loops, factory);
+        operations = engine.operations(Amqp091MessageFormat::message);
+        linkConnector = new TcpConnector(loops, factory.settings().handshakeTimeout());
+        links = new BridgeEngine(new BridgeEnvironment(
+                engine, operations, authenticator, Amqp10Provider.options(factory.settings()), loops.all(),
+                linkConnector, linkLogins, factory.formats(), System.nanoTime()));
         protocols = factory.create(engine, authenticator);
     }
 
@@ -125,7 +136,7 @@ final class EngineRuntime {
         return operations;
     }
 
-    BridgeRuntime links() {
+    BridgeEngine links() {
         return links;
     }
 
@@ -168,7 +179,7 @@ final class EngineRuntime {
 
     /** Waits until changed entries have drained and new ones have started, but not until they are connected. */
     void applyLinks(List<BridgeConfig> configs) {
-        await(_ -> links.engine().apply(configs), "applying bridges and federations");
+        await(_ -> links.apply(configs), "applying bridges and federations");
     }
 
     /** Adds missing virtual hosts and applies their limits. Returns the hosts whose size limits need a restart. */
@@ -207,7 +218,7 @@ final class EngineRuntime {
         if (links != null) {
             awaitOrLog(
                     CONNECTION_CLOSE_TIMEOUT,
-                    guard(links.engine().stop()),
+                    guard(links.stop()),
                     LogEvent.CONNECTIONS_ABORTED,
                     "Links to other brokers did not drain before the shutdown timeout");
         }
@@ -216,8 +227,9 @@ final class EngineRuntime {
     /** Closes the links, aborting them after the timeout, and waits for them and for the clients to be closed. */
     void closeConnections(String reason, Duration timeout, List<CompletableFuture<Void>> clientsClosed) {
         List<CompletableFuture<?>> closed = new ArrayList<>(clientsClosed);
-        if (links != null) {
-            closed.add(links.close(reason, timeout));
+        linkLogins.close();
+        if (linkConnector != null) {
+            closed.add(linkConnector.stop(reason, timeout));
         }
         awaitOrLog(
                 CONNECTION_CLOSE_TIMEOUT.plus(FORCE_CLOSE_TIMEOUT),
@@ -248,16 +260,8 @@ final class EngineRuntime {
 
     /** Closes the journal on a separate thread, because closing can block on the disk indefinitely. */
     private static CompletableFuture<?> closeAsync(RecoveredBrokerState store) {
-        CompletableFuture<Void> closed = new CompletableFuture<>();
-        Thread.ofPlatform().daemon().name("sluicemq-journal-close").start(() -> {
-            try {
-                store.close();
-                closed.complete(null);
-            } catch (RuntimeException | Error e) {
-                closed.completeExceptionally(e);
-            }
-        });
-        return closed;
+        return CompletableFuture.runAsync(
+                store::close, Thread.ofPlatform().daemon().name("sluicemq-journal-close")::start);
     }
 
     /** Returns whether the future completed normally within the timeout. */

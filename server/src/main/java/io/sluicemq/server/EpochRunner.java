@@ -83,7 +83,7 @@ final class EpochRunner {
 
     private void serve() throws DataDirectoryException {
         long startNanos = System.nanoTime();
-        runtime.loadDocuments(cluster.documents());
+        runtime.settings().load(cluster.documents());
         ServerConfig config = runtime.effectiveConfig();
         RecoveredBrokerState store = JournalLoader.open(runtime.data(), epoch.disk(), config);
         // Verification ends the epoch before a queue can discard a message that is intact on the other nodes.

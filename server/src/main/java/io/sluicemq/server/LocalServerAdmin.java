@@ -29,7 +29,6 @@ import io.sluicemq.api.users.UserView;
 import io.sluicemq.base.AuditLogger;
 import io.sluicemq.base.LogEvent;
 import io.sluicemq.base.Loop;
-import io.sluicemq.base.option.ConfigProblem;
 import io.sluicemq.server.config.format.ConfigException;
 import io.sluicemq.server.config.format.ConfigTree;
 import io.sluicemq.transport.NettyLoopGroup;
@@ -41,7 +40,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
-import java.util.stream.Collectors;
 
 /** Admin operations on the server process in this JVM. Immutable; must not be called on an event loop. */
 final class LocalServerAdmin implements ServerAdmin {
@@ -188,8 +186,7 @@ final class LocalServerAdmin implements ServerAdmin {
             }
             return new ReloadView(reload.file().toString(), reload.applied(), reload.needRestart());
         } catch (ConfigException e) {
-            throw new IllegalArgumentException(
-                    e.problems().stream().map(ConfigProblem::toString).collect(Collectors.joining("\n")), e);
+            throw new IllegalArgumentException(e.getMessage(), e);
         }
     }
 

@@ -1,14 +1,11 @@
 package io.sluicemq.server;
 
-import io.sluicemq.api.admin.AdminPublishRequest;
 import io.sluicemq.api.auth.Authenticator;
-import io.sluicemq.api.message.Message;
 import io.sluicemq.api.message.MessageFormat;
 import io.sluicemq.api.session.Broker;
 import io.sluicemq.api.transport.Protocol;
 import io.sluicemq.bridge.BridgeEngine;
 import io.sluicemq.protocol.amqp010.Amqp010Provider;
-import io.sluicemq.protocol.amqp091.Amqp091MessageFormat;
 import io.sluicemq.protocol.amqp091.Amqp091Provider;
 import io.sluicemq.protocol.amqp10.Amqp10Provider;
 import io.sluicemq.protocol.artemis.CoreProvider;
@@ -69,10 +66,5 @@ final class ProtocolFactory {
         return providers.stream()
                 .map(provider -> provider.create(new ProtocolContext(broker, authenticator, settings)))
                 .toList();
-    }
-
-    /** Converts a message published through the admin API to AMQP 0-9-1. */
-    static Message toMessage(AdminPublishRequest publication) {
-        return Amqp091MessageFormat.message(publication);
     }
 }

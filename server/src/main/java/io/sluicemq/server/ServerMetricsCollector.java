@@ -43,7 +43,7 @@ final class ServerMetricsCollector {
     CompletableFuture<ServerMetricsSnapshot> collect() {
         return runtime.serving()
                 .map(engine -> engine
-                        .guard(collect(engine.loops(), engine.journal(), engine.links().engine().status())))
+                        .guard(collect(engine.loops(), engine.journal(), engine.links().status())))
                 .orElseGet(() -> collect(nodeLoops, Optional.empty(), CompletableFuture.completedFuture(List.of())));
     }
 

@@ -98,9 +98,7 @@ public final class StandaloneServer {
             config = loaded.config();
             broker = SluiceMQ.start(loaded);
         } catch (ConfigException e) {
-            e.problems().forEach(err::println);
-            err.flush();
-            return EXIT_USAGE;
+            return e.report(err);
         } catch (StartupException e) {
             err.println("sluicemq: " + e.getMessage());
             err.flush();

@@ -34,7 +34,7 @@ public final class ConfigKeyExplainer {
         String[] words = key.isEmpty() ? new String[0] : key.replaceAll("\\[[^]]*]", "").split("\\.");
         for (int i = 0; i < words.length; i++) {
             Optional<ConfigEntry> found = section.find(words[i]);
-            if (found.isEmpty() && isName(entry) && i + 1 < words.length) {
+            if (found.isEmpty() && entry instanceof ConfigSectionMap && i + 1 < words.length) {
                 path += "." + words[i];
                 continue;
             }
@@ -65,10 +65,6 @@ public final class ConfigKeyExplainer {
                 collectBySuffix(inside(each), full, ending, found);
             }
         }
-    }
-
-    private static boolean isName(ConfigEntry entry) {
-        return entry instanceof ConfigSectionMap;
     }
 
     private static ConfigSection inside(ConfigEntry entry) {

@@ -73,7 +73,7 @@ public record ServerConfig(
     /** The default user: loopback only, and present only while no other user is defined. */
     public static final UserConfig GUEST =
             new UserConfig("guest", "guest", null, true, Optional.of(AdminRole.ADMINISTRATOR), null,
-                    UserLimits.NONE, true);
+                    UserLimits.NONE, true, null);
 
     public ServerConfig {
         listeners = List.copyOf(listeners);

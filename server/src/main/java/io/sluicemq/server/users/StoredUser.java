@@ -34,10 +34,6 @@ public record StoredUser(
         return new StoredUser(name, other, role, loopbackOnly, permissions, limits, link, tags);
     }
 
-    StoredUser withLimits(UserLimits others) {
-        return new StoredUser(name, password, role, loopbackOnly, permissions, others, link, tags);
-    }
-
     /** @param grant null revokes access to the virtual host */
     StoredUser withPermissions(String virtualHost, PermissionGrant grant) {
         Map<String, PermissionGrant> all = new LinkedHashMap<>(permissions);

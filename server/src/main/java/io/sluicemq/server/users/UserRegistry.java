@@ -240,7 +240,7 @@ public final class UserRegistry implements UserDirectory, AutoCloseable {
     }
 
     private static String describe(StoredUser user) {
-        StringBuilder text = new StringBuilder(", role ").append(roleName(user.role()))
+        StringBuilder text = new StringBuilder(", role ").append(user.role().map(AdminRole::label).orElse("none"))
                 .append(user.loopbackOnly() ? ", from loopback only" : "")
                 .append(user.link() ? ", may run links" : "")
                 .append(user.password() == null ? ", without a password" : "");
@@ -250,10 +250,6 @@ public final class UserRegistry implements UserDirectory, AutoCloseable {
                 .append("' configure ").append(patterns.configure()).append(" write ").append(patterns.write())
                 .append(" read ").append(patterns.read()));
         return text.toString();
-    }
-
-    private static String roleName(Optional<AdminRole> role) {
-        return role.map(AdminRole::label).orElse("none");
     }
 
     // ---- admin operations

@@ -80,8 +80,7 @@ public final class UsersFileEditor {
                 dir = dir == null ? read.data() : dir;
                 found = found == null && read.usersFileRequired() ? read.usersFile() : found;
             } catch (ConfigException e) {
-                e.problems().forEach(err::println);
-                err.flush();
+                e.report(err);
                 return null;
             }
         }
@@ -151,7 +150,7 @@ public final class UsersFileEditor {
             out.flush();
             return 0;
         } catch (ConfigException e) {
-            return invalid(e);
+            return e.report(err);
         }
     }
 
@@ -188,7 +187,7 @@ public final class UsersFileEditor {
         } catch (UserChangeException e) {
             return rejected(e);
         } catch (ConfigException e) {
-            return invalid(e);
+            return e.report(err);
         } catch (AccessDeniedException e) {
             return failed("cannot update " + file.path() + ": permission denied for " + e.getFile());
         } catch (IOException e) {
@@ -254,12 +253,6 @@ public final class UsersFileEditor {
     private int rejected(UserChangeException error) {
         failed(error.getMessage());
         return error.reason() == UserChangeException.Reason.INVALID ? EXIT_USAGE : EXIT_FAILED;
-    }
-
-    private int invalid(ConfigException error) {
-        error.problems().forEach(err::println);
-        err.flush();
-        return EXIT_USAGE;
     }
 
     private int failed(String reason) {

@@ -14,6 +14,7 @@ import static org.assertj.core.api.Assertions.within;
 
 import io.sluicemq.api.topology.DeadLetterSettings;
 import io.sluicemq.api.topology.RedeliveryBackoff;
+import io.sluicemq.api.users.UserLimits;
 import io.sluicemq.base.option.ConfigProblem;
 import io.sluicemq.base.option.ConfigValues;
 import io.sluicemq.base.option.HostPort;
@@ -37,6 +38,7 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Set;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
@@ -127,8 +129,8 @@ class ServerConfigTest {
         assertThat(config.virtualHosts()).containsExactly("/", "orders", "a b");
         assertThat(config.users())
                 .containsExactly(
-                        new UserConfig("ann", "007", null, false),
-                        new UserConfig("bob", "it's: #1", Set.of("orders"), true));
+                        user("ann", "007", null, false),
+                        user("bob", "it's: #1", Set.of("orders"), true));
         assertThat(config.usersFile()).isEqualTo(Path.of("/var/lib/sluicemq/users.yaml"));
         long memory = config.limits().messageMemory();
         assertThat(memory).isCloseTo(Runtime.getRuntime().maxMemory() / 4, within(100L));
@@ -308,6 +310,11 @@ class ServerConfigTest {
         ConfigValues denied = settings("{users: [{name: a, password: b, permissions: []}], topics: []}");
 
         assertThat(ConfigTree.diff(unrestricted, denied)).containsExactly("users");
+    }
+
+    private static UserConfig user(String name, String password, Set<String> virtualHosts, boolean loopbackOnly) {
+        return new UserConfig(
+                name, password, virtualHosts, loopbackOnly, Optional.empty(), null, UserLimits.NONE, false, null);
     }
 
     private static ConfigValues settings(String yaml) {

@@ -1,6 +1,7 @@
 package io.sluicemq.server.config.format;
 
 import io.sluicemq.base.option.ConfigProblem;
+import java.io.PrintWriter;
 import java.util.Comparator;
 import java.util.List;
 import java.util.stream.Collectors;
@@ -23,6 +24,13 @@ public final class ConfigException extends Exception {
         return problems.stream()
                 .sorted(byLine.thenComparingInt(problem -> problem.location().column()))
                 .toList();
+    }
+
+    /** Prints the problems, one per line, and returns the exit code for an invalid configuration. */
+    public int report(PrintWriter err) {
+        problems().forEach(err::println);
+        err.flush();
+        return 2;
     }
 
     /** The problems in file order. Empty after deserialization; the message still lists them. */

@@ -25,16 +25,6 @@ public record UserConfig(
         String name, @Nullable String password, @Nullable Set<String> virtualHosts, boolean loopbackOnly,
         Optional<AdminRole> role, @Nullable Map<String, PermissionGrant> permissions, UserLimits limits, boolean link,
         @Nullable HashedPassword hash) {
-    public UserConfig(String name, String password, @Nullable Set<String> virtualHosts, boolean loopbackOnly,
-            Optional<AdminRole> role, @Nullable Map<String, PermissionGrant> permissions, UserLimits limits,
-            boolean link) {
-        this(name, password, virtualHosts, loopbackOnly, role, permissions, limits, link, null);
-    }
-
-    /** Creates a user with all permissions. */
-    public UserConfig(String name, String password, @Nullable Set<String> virtualHosts, boolean loopbackOnly) {
-        this(name, password, virtualHosts, loopbackOnly, Optional.empty(), null, UserLimits.NONE, false);
-    }
 
     public UserConfig withPassword(@Nullable String text, @Nullable HashedPassword hashed) {
         return new UserConfig(name, text, virtualHosts, loopbackOnly, role, permissions, limits, link, hashed);
