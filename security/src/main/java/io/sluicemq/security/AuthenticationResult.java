@@ -17,10 +17,6 @@ sealed interface AuthenticationResult {
      */
     record Deferred(String user, Supplier<SaslStep> verification) implements AuthenticationResult {}
 
-    static AuthenticationResult immediate(SaslStep step) {
-        return new Immediate(step);
-    }
-
     static AuthenticationResult success(UserPrincipal principal) {
         return new Immediate(new SaslStep.Success(principal, null));
     }

@@ -17,7 +17,6 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.Executor;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.LongAdder;
@@ -178,21 +177,18 @@ public final class SaslAuthenticator implements Authenticator, AutoCloseable {
 
     /** Verifies a name and UTF-8 password. On failure, logs the reason and yields an empty result. Thread-safe. */
     public CompletableFuture<Optional<User>> check(String name, byte[] password, Peer peer, long nowNanos) {
-        switch (throttle.decide(peer, name, nowNanos)) {
-            case ALLOW -> {
-                return verify(name, password, peer, nowNanos);
-            }
-            case REJECT -> {
-                log(throttled(name), CHECK, peer, nowNanos);
-                return CompletableFuture.completedFuture(Optional.empty());
-            }
-            case DELAY -> {
-                Executor later = CompletableFuture.delayedExecutor(DELAY_NANOS, TimeUnit.NANOSECONDS);
-                return CompletableFuture.runAsync(() -> {}, later)
-                        .thenCompose(waited -> verify(name, password, peer, nowNanos));
-            }
-        }
-        throw new IllegalStateException("unhandled login throttle decision");
+        return switch (throttle.decide(peer, name, nowNanos)) {
+            case ALLOW -> verify(name, password, peer, nowNanos);
+            case REJECT -> rejected(throttled(name), peer, nowNanos);
+            case DELAY -> CompletableFuture
+                    .runAsync(() -> {}, CompletableFuture.delayedExecutor(DELAY_NANOS, TimeUnit.NANOSECONDS))
+                    .thenCompose(waited -> verify(name, password, peer, nowNanos));
+        };
+    }
+
+    private CompletableFuture<Optional<User>> rejected(AuthenticationException failure, Peer peer, long nowNanos) {
+        recordFailure(failure, CHECK, peer, nowNanos);
+        return CompletableFuture.completedFuture(Optional.empty());
     }
 
     private CompletableFuture<Optional<User>> verify(String name, byte[] password, Peer peer, long nowNanos) {
@@ -216,14 +212,9 @@ public final class SaslAuthenticator implements Authenticator, AutoCloseable {
                     future.completeExceptionally(e);
                 }
             });
-            if (!submitted) {
-                log(overloaded(name), CHECK, peer, nowNanos);
-                return CompletableFuture.completedFuture(Optional.empty());
-            }
-            return future;
+            return submitted ? future : rejected(overloaded(name), peer, nowNanos);
         } catch (AuthenticationException e) {
-            recordFailure(e, CHECK, peer, nowNanos);
-            return CompletableFuture.completedFuture(Optional.empty());
+            return rejected(e, peer, nowNanos);
         }
     }
 
@@ -397,10 +388,6 @@ public final class SaslAuthenticator implements Authenticator, AutoCloseable {
         if (failure.isClientFault()) {
             throttle.onFailure(peer, failure.user(), nowNanos);
         }
-        log(failure, mechanism, peer, nowNanos);
-    }
-
-    private void log(AuthenticationException failure, String mechanism, Peer peer, long nowNanos) {
         LogEvent.LOGIN_REFUSED.log(AUDIT, refusalLimiter, nowNanos, "Login refused for user '{}' from {} using {}: {}",
                 LogSanitizer.sanitize(failure.user() == null ? "" : failure.user()), peer.address(),
                 LogSanitizer.sanitize(mechanism), failure.getMessage());

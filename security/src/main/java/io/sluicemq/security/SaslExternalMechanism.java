@@ -15,16 +15,7 @@ import org.jspecify.annotations.Nullable;
  * SASL EXTERNAL (RFC 4422 appendix A). The user name is the common name (CN) of the verified TLS client certificate,
  * whose subject must have exactly one.
  */
-final class SaslExternalMechanism implements SaslMechanism {
-
-    private final SnapshotRef<UserAccountsSnapshot> users;
-    private final Peer peer;
-
-    /** The peer must have a certificate. */
-    SaslExternalMechanism(SnapshotRef<UserAccountsSnapshot> users, Peer peer) {
-        this.users = users;
-        this.peer = peer;
-    }
+record SaslExternalMechanism(SnapshotRef<UserAccountsSnapshot> users, Peer peer) implements SaslMechanism {
 
     @Override
     public AuthenticationResult evaluate(byte @Nullable [] response) {

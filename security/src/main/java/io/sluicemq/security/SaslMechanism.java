@@ -16,6 +16,6 @@ interface SaslMechanism {
 
     /** Prompts a peer that sent no initial response in a client-first mechanism (RFC 4422 §5). */
     static AuthenticationResult emptyChallenge() {
-        return AuthenticationResult.immediate(new SaslStep.Challenge(new byte[0]));
+        return new AuthenticationResult.Immediate(new SaslStep.Challenge(new byte[0]));
     }
 }

@@ -1,5 +1,6 @@
 package io.sluicemq.security;
 
+import static io.sluicemq.security.ScramMessageParser.base64;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import java.security.MessageDigest;
@@ -48,10 +49,6 @@ record ScramKeys(int iterations, byte[] salt, byte[] storedKey, byte[] serverKey
     /** Returns the file format, {@code iterations:salt:storedKey:serverKey}, with Base64-encoded bytes. */
     String text() {
         return String.join(SEPARATOR, Integer.toString(iterations), base64(salt), base64(storedKey), base64(serverKey));
-    }
-
-    private static String base64(byte[] bytes) {
-        return Base64.getEncoder().encodeToString(bytes);
     }
 
     /** Parses the output of {@link #text}, or throws {@link IllegalArgumentException} without quoting the input. */

@@ -64,7 +64,7 @@ final class ScramMechanism implements SaslMechanism {
         RANDOM.nextBytes(random);
         nonce = message.nonce() + ScramMessageParser.base64(random);
         serverFirst = "r=" + nonce + ",s=" + ScramMessageParser.base64(keys.salt()) + ",i=" + keys.iterations();
-        return AuthenticationResult.immediate(new SaslStep.Challenge(ScramMessageParser.bytes(serverFirst)));
+        return new AuthenticationResult.Immediate(new SaslStep.Challenge(ScramMessageParser.bytes(serverFirst)));
     }
 
     private AuthenticationResult finish(ScramMessageParser.ClientFirst first, ScramKeys keys,
@@ -85,8 +85,8 @@ final class ScramMechanism implements SaslMechanism {
             throw new AuthenticationException(first.name(), "wrong password");
         }
         String signature = "v=" + ScramMessageParser.base64(hash.hmac(keys.serverKey(), authMessage));
-        return AuthenticationResult
-                .immediate(new SaslStep.Success(user.admit(peer), ScramMessageParser.bytes(signature)));
+        return new AuthenticationResult.Immediate(
+                new SaslStep.Success(user.admit(peer), ScramMessageParser.bytes(signature)));
     }
 
     /** Recovers the client key from the proof and checks it against the stored key (RFC 5802 §3). */

@@ -26,6 +26,7 @@ import io.sluicemq.broker.config.BrokerConfig;
 import io.sluicemq.broker.engine.BrokerEngine;
 import io.sluicemq.management.http.HttpApi;
 import io.sluicemq.management.http.route.ApiResponse;
+import io.sluicemq.protocol.amqp091.Amqp091MessageFormat;
 import io.sluicemq.transport.NettyLoopGroup;
 import io.sluicemq.transport.SocketIoBackend;
 import java.lang.reflect.Proxy;
@@ -60,7 +61,7 @@ class LargeQueueListingIT {
     static void declare() throws Exception {
         loops = new NettyLoopGroup(2, SocketIoBackend.preferred(), new TaskFailureHandler(), Duration.ZERO);
         BrokerEngine engine = new BrokerEngine(new BrokerConfig(List.of("/"), 64L << 20), loops.all());
-        BrokerAdmin operations = engine.operations(ProtocolFactory::toMessage);
+        BrokerAdmin operations = engine.operations(Amqp091MessageFormat::message);
         CompletableFuture<Void> declared = new CompletableFuture<>();
         Loop loop = loops.all().getFirst();
         loop.execute(() -> engine.connect(

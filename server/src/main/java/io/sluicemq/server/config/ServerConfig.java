@@ -216,12 +216,7 @@ public record ServerConfig(
                     key + " has client-ca but requests no client certificates: set client-auth to optional or"
                             + " required"));
         }
-        Optional<Path> certificate = section.find(ListenerConfigKeys.TLS_CERTIFICATE);
-        Optional<Path> privateKey = section.find(ListenerConfigKeys.TLS_KEY);
-        return certificate.isPresent() && privateKey.isPresent()
-                ? new TlsConfig(
-                        certificate.get(), privateKey.get(), clientCa, clientAuth, TlsConfig.minVersion(section))
-                : null; // already reported by the YAML reader
+        return TlsConfig.of(section, clientCa, clientAuth);
     }
 
     private static List<UserConfig> users(ConfigValues settings, List<String> virtualHosts,

@@ -28,14 +28,9 @@ public record UsersFileContents(byte[] decoySecret, List<StoredUser> users) {
 
     /** Returns a copy with the user added or replaced. */
     UsersFileContents with(StoredUser user) {
-        List<StoredUser> all = new ArrayList<>();
-        boolean replaced = false;
-        for (StoredUser each : users) {
-            boolean same = each.name().equals(user.name());
-            replaced |= same;
-            all.add(same ? user : each);
-        }
-        if (!replaced) {
+        List<StoredUser> all = new ArrayList<>(users);
+        all.replaceAll(each -> each.name().equals(user.name()) ? user : each);
+        if (find(user.name()).isEmpty()) {
             all.add(user);
         }
         return new UsersFileContents(decoySecret, all);

@@ -7,9 +7,7 @@ import io.sluicemq.server.config.listener.HttpConfigKeys.MetricsAccess;
 import io.sluicemq.transport.TlsServerContext;
 import java.net.InetAddress;
 import java.net.UnknownHostException;
-import java.nio.file.Path;
 import java.time.Duration;
-import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 
 /** The values of {@link HttpConfigKeys#HTTP}. Sizes are in bytes; {@code tls} is null for plain HTTP. */
@@ -33,7 +31,7 @@ public record HttpConfig(
                         isOpen(http.get(HttpConfigKeys.HTTP_METRICS_ACCESS), address.host()),
                         http.get(HttpConfigKeys.HTTP_METRICS_MAX_QUEUES),
                         http.get(HttpConfigKeys.HTTP_METRICS_MAX_ADDRESSES)),
-                http.has(HttpConfigKeys.HTTP_TLS) ? tls(http.section(HttpConfigKeys.HTTP_TLS)) : null);
+                TlsConfig.of(http.section(HttpConfigKeys.HTTP_TLS), null, TlsServerContext.ClientAuth.NONE));
     }
 
     private static boolean isOpen(MetricsAccess access, String host) {
@@ -50,16 +48,5 @@ public record HttpConfig(
         } catch (UnknownHostException e) {
             return false; // binding will fail later
         }
-    }
-
-    /** Returns null if a required key is missing, which has already been reported. */
-    private static @Nullable TlsConfig tls(ConfigValues section) {
-        Optional<Path> certificate = section.find(ListenerConfigKeys.TLS_CERTIFICATE);
-        Optional<Path> key = section.find(ListenerConfigKeys.TLS_KEY);
-        return certificate.isPresent() && key.isPresent()
-                ? new TlsConfig(
-                        certificate.get(), key.get(), null, TlsServerContext.ClientAuth.NONE,
-                        TlsConfig.minVersion(section))
-                : null;
     }
 }
