@@ -14,6 +14,8 @@ import org.jspecify.annotations.Nullable;
 /**
  * SASL EXTERNAL (RFC 4422 appendix A). The user name is the common name (CN) of the verified TLS client certificate,
  * whose subject must have exactly one.
+ *
+ * @param peer must have a certificate
  */
 record SaslExternalMechanism(SnapshotRef<UserAccountsSnapshot> users, Peer peer) implements SaslMechanism {
 

@@ -68,7 +68,7 @@ public final class User {
 
     /** Creates a user with a hashed password, or with null for certificate login only. */
     public static User stored(
-            String name, HashedPassword password, boolean loopbackOnly, UserAccess access) {
+            String name, @Nullable HashedPassword password, boolean loopbackOnly, UserAccess access) {
         checkName(name);
         return new User(name, null, password, loopbackOnly, access, new SnapshotRef<>(access),
                 new ResourceQuotas(), UserLimits.NONE);

@@ -11,6 +11,7 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
+import org.jspecify.annotations.Nullable;
 
 /**
  * One {@code address-settings} entry: limits and dead-letter settings for the addresses that match a pattern.
@@ -25,9 +26,9 @@ public final class AddressOptions {
     private final String match;
     private final List<OptionValue<?>> values;
     /** Null if not set. */
-    private final SlowConsumerOptions slowConsumer;
+    private final @Nullable SlowConsumerOptions slowConsumer;
 
-    private AddressOptions(String match, List<OptionValue<?>> values, SlowConsumerOptions slowConsumer) {
+    private AddressOptions(String match, List<OptionValue<?>> values, @Nullable SlowConsumerOptions slowConsumer) {
         this.match = match;
         this.values = values;
         this.slowConsumer = slowConsumer;

@@ -36,12 +36,14 @@ import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -58,15 +60,15 @@ final class BrokerRuntime {
     private final Map<String, TcpListener> listeners = new LinkedHashMap<>();
     private final ManagementEndpoints management;
     /** Null for an in-memory broker. */
-    private DataDirectory data;
+    private @Nullable DataDirectory data;
 
-    private UserRegistry users;
-    private SharedSettings settings;
-    private ConfigReloader reloader;
+    private @Nullable UserRegistry users;
+    private @Nullable SharedSettings settings;
+    private @Nullable ConfigReloader reloader;
     /** Null for a single broker. */
-    private ClusterNode node;
+    private @Nullable ClusterNode node;
     /** Null on a cluster node that does not lead. */
-    private volatile EngineRuntime serving;
+    private volatile @Nullable EngineRuntime serving;
 
     private volatile boolean stopped;
 
@@ -117,11 +119,11 @@ final class BrokerRuntime {
 
     /** The configuration from which the next engine is built. */
     ServerConfig effectiveConfig() {
-        return settings.effectiveConfig();
+        return settings().effectiveConfig();
     }
 
     void startEngine(EngineRuntime engine, ServerConfig config, Consumer<String> onJournalFailed) {
-        engine.start(config, users.authenticator(), failures, onJournalFailed);
+        engine.start(config, users().authenticator(), failures, onJournalFailed);
     }
 
     /**
@@ -129,16 +131,16 @@ final class BrokerRuntime {
      *
      * @param epoch null for a single broker
      */
-    void attach(EngineRuntime next, Epoch epoch) {
+    void attach(EngineRuntime next, @Nullable Epoch epoch) {
         serving = next;
-        settings.setEpoch(epoch);
+        settings().setEpoch(epoch);
         next.declare(effectiveConfig());
-        reloader.startLinks(next); // the queues of static bridges must exist before clients publish
+        reloader().startLinks(next); // the queues of static bridges must exist before clients publish
     }
 
     /** Called after an epoch has ended and before its event loops stop, even if its engine was never attached. */
     void detach() {
-        settings.setEpoch(null);
+        settings().setEpoch(null);
         serving = null;
     }
 
@@ -159,12 +161,14 @@ final class BrokerRuntime {
         RecoveredBrokerState store = data == null
                 ? null
                 : JournalLoader.open(data, config);
-        serving = new EngineRuntime(store, store == null ? null : SegmentQuarantine.watch(data, store.journal()));
-        startEngine(serving, config, this::fail);
-        attach(serving, null);
-        bindListeners(serving.loops());
-        listeners.values().forEach(each -> each.route(each.newService(serving.loops(), serving.protocols(), false)));
-        openManagement(serving.operations(), serving.loops());
+        EngineRuntime engine =
+                new EngineRuntime(store, store == null ? null : SegmentQuarantine.watch(data(), store.journal()));
+        serving = engine;
+        startEngine(engine, config, this::fail);
+        attach(engine, null);
+        bindListeners(engine.loops());
+        listeners.values().forEach(each -> each.route(each.newService(engine.loops(), engine.protocols(), false)));
+        openManagement(engine.operations(), engine.loops());
     }
 
     /** @param loops event loops that run until the process stops */
@@ -184,7 +188,7 @@ final class BrokerRuntime {
     }
 
     /** @param key the setting to change if the port is in use */
-    private TcpListener bind(NettyLoopGroup loops, HostPort address, TlsServerContext tls, String key) {
+    private TcpListener bind(NettyLoopGroup loops, HostPort address, @Nullable TlsServerContext tls, String key) {
         LimitsConfig limits = config().limits();
         ListenerOptions defaults = ListenerOptions.of(address.host(), address.port());
         ListenerOptions options = defaults.withLimits(limits.maxConnections(), limits.maxUnauthenticatedConnections())
@@ -193,7 +197,7 @@ final class BrokerRuntime {
         try {
             return TcpListener.bind(loops, options);
         } catch (ListenException e) {
-            String hint = e.getMessage().endsWith("in use") ? " (change " + key + ")" : "";
+            String hint = Objects.requireNonNull(e.getMessage()).endsWith("in use") ? " (change " + key + ")" : "";
             throw new StartupException(e.getMessage() + hint, e);
         }
     }
@@ -214,7 +218,7 @@ final class BrokerRuntime {
     private void warnIfOnlyGuest() {
         boolean open = listeners.values().stream()
                 .anyMatch(listener -> !listener.address().getAddress().isLoopbackAddress());
-        if (open && users.hasOnlyGuest()) {
+        if (open && users().hasOnlyGuest()) {
             LogEvent.NO_REMOTE_USERS.log(LOG,
                     "Remote clients cannot log in: no users are configured and guest is restricted to loopback");
         }
@@ -257,7 +261,7 @@ final class BrokerRuntime {
     }
 
     EngineRuntime requireServing() {
-        return serving().orElseThrow(() -> node.unavailable());
+        return serving().orElseThrow(() -> Objects.requireNonNull(node).unavailable());
     }
 
     /** Empty for a single broker. */
@@ -270,7 +274,7 @@ final class BrokerRuntime {
     }
 
     DataDirectory data() {
-        return data;
+        return Objects.requireNonNull(data);
     }
 
     /** Stops the broker in the background because its storage has failed. */
@@ -279,7 +283,7 @@ final class BrokerRuntime {
     }
 
     UserRegistry users() {
-        return users;
+        return Objects.requireNonNull(users);
     }
 
     BridgeAdmin links() {
@@ -287,15 +291,21 @@ final class BrokerRuntime {
     }
 
     SharedSettings settings() {
-        return settings;
+        return Objects.requireNonNull(settings);
     }
 
     ConfigReloader reloader() {
-        return reloader;
+        return Objects.requireNonNull(reloader);
     }
 
     Map<String, TcpListener> listeners() {
         return listeners;
+    }
+
+    /** @throws IllegalArgumentException if no listener has this name */
+    TcpListener listener(String name) {
+        return Optional.ofNullable(listeners.get(name)).orElseThrow(() -> new IllegalArgumentException(
+                "unknown listener " + name + ": expected one of " + String.join(", ", listeners.keySet())));
     }
 
     CompletableFuture<String> failure() {
@@ -314,7 +324,7 @@ final class BrokerRuntime {
     List<ListenerView> listenerViews() {
         List<ListenerView> views = new ArrayList<>();
         config().listeners().forEach(each -> views.add(new ListenerView(
-                each.name(), each.scheme(), each.address().host(), listeners.get(each.name()).address().getPort())));
+                each.name(), each.scheme(), each.address().host(), listener(each.name()).address().getPort())));
         httpView().ifPresent(views::add);
         return views;
     }
@@ -331,7 +341,7 @@ final class BrokerRuntime {
             throw new IllegalStateException("interrupted while " + action, e);
         } catch (ExecutionException | TimeoutException e) {
             if (e.getCause() instanceof ClusterUnavailableException lost) {
-                throw new ClusterUnavailableException(lost.getMessage(), e);
+                throw new ClusterUnavailableException(Objects.requireNonNull(lost.getMessage()), e);
             }
             throw new IllegalStateException(action + " failed or timed out after " + QUERY_TIMEOUT, e);
         }
@@ -355,7 +365,7 @@ final class BrokerRuntime {
         if (node != null) {
             node.stop();
         } else if (serving != null) {
-            closeConnections();
+            closeConnections(serving);
         }
         if (users != null) {
             users.close();
@@ -364,7 +374,7 @@ final class BrokerRuntime {
         if (node != null) {
             node.close();
         } else if (checkpoint) {
-            serving.checkpoint();
+            requireServing().checkpoint();
         }
         boolean stored = serving().map(EngineRuntime::close).orElse(true);
         if (data != null && stored) {
@@ -377,12 +387,12 @@ final class BrokerRuntime {
         }
     }
 
-    private void closeConnections() {
+    private void closeConnections(EngineRuntime engine) {
         String reason = "the broker is stopping";
-        serving.drainLinks();
+        engine.drainLinks();
         List<CompletableFuture<Void>> closed = listeners.values().stream()
                 .map(listener -> listener.stop(reason, EngineRuntime.CONNECTION_CLOSE_TIMEOUT))
                 .toList();
-        serving.closeConnections(reason, EngineRuntime.FORCE_CLOSE_TIMEOUT, closed);
+        engine.closeConnections(reason, EngineRuntime.FORCE_CLOSE_TIMEOUT, closed);
     }
 }

@@ -18,6 +18,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Directs a cluster node's new connections to its engine or, on a follower, to the leader. They wait while neither is
@@ -36,7 +37,7 @@ final class ClientRouter {
 
     private final Map<TcpListener, ListenerService> engineServices = new HashMap<>();
     private volatile ClusterConfig config;
-    private volatile String leader;
+    private volatile @Nullable String leader;
     private boolean closed;
 
     ClientRouter(BrokerRuntime runtime, ClusterConfig config, NettyLoopGroup loops, TcpListener forwardPort) {
@@ -63,7 +64,7 @@ final class ClientRouter {
     }
 
     /** @param node null if no leader is known */
-    synchronized void setLeader(String node) {
+    synchronized void setLeader(@Nullable String node) {
         leader = node;
         if (!closed) {
             relay.setLeader(relayTarget());
@@ -71,7 +72,7 @@ final class ClientRouter {
         }
     }
 
-    private ClientRelay.Leader relayTarget() {
+    private ClientRelay.@Nullable Leader relayTarget() {
         ClusterOptions.NodeAddress address = leader == null ? null : config.options().nodes().get(leader);
         if (address == null) {
             return null;

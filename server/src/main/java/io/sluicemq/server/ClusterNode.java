@@ -19,12 +19,14 @@ import java.io.IOException;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -49,9 +51,9 @@ final class ClusterNode implements ClusterListener {
     private final LeaderForwarder forwarder = new LeaderForwarder(this::isFollower, this::callLeader);
     private final ClusterBlockRecorder blocks;
     private ClusterConfig config;
-    private ClientRouter router;
-    private volatile Cluster cluster;
-    private volatile EpochRunner current;
+    private @Nullable ClientRouter router;
+    private volatile @Nullable Cluster cluster;
+    private volatile @Nullable EpochRunner current;
     private volatile boolean stopping;
 
     /** The caller must call {@link #stop} and {@link #close} even if {@link #start} fails. */
@@ -71,7 +73,7 @@ final class ClusterNode implements ClusterListener {
         lifecycle.execute(started::join); // events may arrive before the cluster is assigned
         try {
             cluster = RatisCluster.start(config.options(), this);
-            runtime.settings().load(cluster.documents());
+            runtime.settings().load(cluster().documents());
         } catch (IOException e) {
             throw new StartupException("cannot start cluster node " + config.options().node() + ": " + e.getMessage(),
                     e);
@@ -98,7 +100,7 @@ final class ClusterNode implements ClusterListener {
         return loops;
     }
 
-    ClusterAdmin admin() {
+    @Nullable ClusterAdmin admin() {
         return cluster;
     }
 
@@ -110,17 +112,25 @@ final class ClusterNode implements ClusterListener {
         return forwarder;
     }
 
+    private Cluster cluster() {
+        return Objects.requireNonNull(cluster);
+    }
+
+    private ClientRouter router() {
+        return Objects.requireNonNull(router);
+    }
+
     private boolean isFollower() {
-        return router.isFollower();
+        return router().isFollower();
     }
 
     private byte[] callLeader(byte[] request, Duration timeout) throws IOException {
-        return cluster.callLeader(request, timeout);
+        return cluster().callLeader(request, timeout);
     }
 
     /** Explains why this node has no engine. */
     ClusterUnavailableException unavailable() {
-        ClusterStatus status = cluster.status();
+        ClusterStatus status = cluster().status();
         String role = isFollower()
                 ? "this node is a follower; the leader is " + status.leader()
                 : "this node is recovering the journal to become the leader";
@@ -128,14 +138,14 @@ final class ClusterNode implements ClusterListener {
     }
 
     /** Applies the reloadable settings and updates the two lists of keys. Must not be called concurrently. */
-    void reload(ClusterConfig next, List<String> applied, List<String> needRestart) {
-        if (!config.canReload(next)) {
+    void reload(@Nullable ClusterConfig next, List<String> applied, List<String> needRestart) {
+        if (next == null || !config.canReload(next)) {
             return;
         }
         ClusterConfig before = config;
         config = before.reload(next);
-        cluster.reload(config.options());
-        router.reload(config);
+        cluster().reload(config.options());
+        router().reload(config);
         needRestart.removeIf(ClusterConfigKeys::isReloadable);
         if (!before.options().nodes().equals(next.options().nodes())
                 || !before.clientUris().equals(next.clientUris())) {
@@ -143,7 +153,7 @@ final class ClusterNode implements ClusterListener {
         }
         if (!before.clientTls().equals(next.clientTls())) {
             applied.add("cluster.tls");
-            ConfigReloader.warnIfExpiring("cluster", next.serverTls());
+            ConfigReloader.warnIfExpiring("cluster", Objects.requireNonNull(next.serverTls()));
         }
         if (before.options().catchUpBytesPerSecond() != next.options().catchUpBytesPerSecond()) {
             applied.add("cluster.catch-up-rate");
@@ -158,7 +168,7 @@ final class ClusterNode implements ClusterListener {
     }
 
     private void lead(Epoch epoch) {
-        current = new EpochRunner(runtime, cluster, router, epoch);
+        current = new EpochRunner(runtime, cluster(), router(), epoch);
         if (stopping) {
             current.finish(STOPPING);
         }
@@ -167,8 +177,8 @@ final class ClusterNode implements ClusterListener {
     }
 
     @Override
-    public void onLeaderChanged(String leader) {
-        router.setLeader(leader);
+    public void onLeaderChanged(@Nullable String leader) {
+        router().setLeader(leader);
         blocks.setLeaderless(leader == null);
     }
 
@@ -183,7 +193,7 @@ final class ClusterNode implements ClusterListener {
             submit(() -> {
                 documentsChanged.set(false);
                 if (!stopping) {
-                    runtime.settings().load(cluster.documents());
+                    runtime.settings().load(cluster().documents());
                 }
             });
         }

@@ -10,11 +10,13 @@ import io.sluicemq.server.config.listener.HttpConfigKeys;
 import io.sluicemq.server.config.listener.ListenerConfig;
 import io.sluicemq.server.config.listener.ListenerConfigKeys;
 import io.sluicemq.transport.TlsServerContext;
+import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -30,7 +32,7 @@ final class ConfigReloader {
     /** The most recently loaded configuration. */
     private ReloadableConfig.LoadedConfig current;
     /** Null for plain HTTP. */
-    private TlsServerContext httpTls;
+    private @Nullable TlsServerContext httpTls;
 
     ConfigReloader(BrokerRuntime runtime, ReloadableConfig.LoadedConfig loaded) {
         this.runtime = runtime;
@@ -53,7 +55,8 @@ final class ConfigReloader {
     /** @param actor the actor recorded in the audit log */
     synchronized ReloadResult reload(String actor) throws ConfigException {
         runtime.requireRunning();
-        if (started.source().file() == null) {
+        Path file = started.source().file();
+        if (file == null) {
             throw new IllegalStateException("this broker was started without a configuration file");
         }
         ReloadableConfig.LoadedConfig next = started.source().read();
@@ -71,7 +74,7 @@ final class ConfigReloader {
         runtime.serving().ifPresent(engine -> applied.addAll(engine.declare(runtime.effectiveConfig())));
         reloadLinks(next, applied);
         current = next;
-        ReloadResult reload = new ReloadResult(next.source().file(), applied, needRestart.stream().distinct().toList());
+        ReloadResult reload = new ReloadResult(file, applied, needRestart.stream().distinct().toList());
         LogEvent.CONFIGURATION_RELOADED.log(LOG, "{}", reload);
         AuditLogger.logChange(LogEvent.RELOAD_AUDIT, actor, reload.toString());
         return reload;

@@ -28,6 +28,7 @@ import io.sluicemq.transport.TcpConnector;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
@@ -38,6 +39,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.function.Consumer;
 import java.util.function.Function;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -60,25 +62,25 @@ final class EngineRuntime {
     private static final Duration JOURNAL_CLOSE_TIMEOUT = Duration.ofSeconds(4);
 
     /** Null for an in-memory broker, as is the next field. */
-    private final RecoveredBrokerState store;
+    private final @Nullable RecoveredBrokerState store;
 
-    private final SegmentQuarantine quarantine;
+    private final @Nullable SegmentQuarantine quarantine;
     private final Set<CompletableFuture<?>> pendingOperations = ConcurrentHashMap.newKeySet();
-    private volatile RuntimeException operationFailure;
+    private volatile @Nullable RuntimeException operationFailure;
 
     /** The names that the protocols recognize. */
     private final Set<String> virtualHosts = ConcurrentHashMap.newKeySet();
 
-    private NettyLoopGroup loops;
-    private BrokerEngine engine;
-    private BrokerAdmin operations;
+    private @Nullable NettyLoopGroup loops;
+    private @Nullable BrokerEngine engine;
+    private @Nullable BrokerAdmin operations;
     private final SaslClients linkLogins = new SaslClients();
-    private TcpConnector linkConnector;
-    private BridgeEngine links;
-    private List<Protocol> protocols;
+    private @Nullable TcpConnector linkConnector;
+    private @Nullable BridgeEngine links;
+    private @Nullable List<Protocol> protocols;
 
     /** Takes ownership of the journal. The caller must call {@link #close} even if {@link #start} fails. */
-    EngineRuntime(RecoveredBrokerState store, SegmentQuarantine quarantine) {
+    EngineRuntime(@Nullable RecoveredBrokerState store, @Nullable SegmentQuarantine quarantine) {
         this.store = store;
         this.quarantine = quarantine;
     }
@@ -91,7 +93,7 @@ final class EngineRuntime {
             Consumer<String> onJournalFailed) {
         loops = new NettyLoopGroup(config.ioThreads(), SocketIoBackend.preferred(), failures, config.maxReadDelay());
         virtualHosts.addAll(config.virtualHosts());
-        ProtocolFactory factory = new ProtocolFactory(config, virtualHosts, () -> links);
+        ProtocolFactory factory = new ProtocolFactory(config, virtualHosts, this::links);
         BrokerConfig brokerConfig = new BrokerConfig(config.virtualHosts(), config.limits().messageMemory())
                 .withFormats(factory.formats())
                 .withMaxTransactionBytes(maxTransactionBytes(config))
@@ -125,23 +127,23 @@ final class EngineRuntime {
     }
 
     NettyLoopGroup loops() {
-        return loops;
+        return Objects.requireNonNull(loops);
     }
 
     BrokerEngine engine() {
-        return engine;
+        return Objects.requireNonNull(engine);
     }
 
     BrokerAdmin operations() {
-        return operations;
+        return Objects.requireNonNull(operations);
     }
 
     BridgeEngine links() {
-        return links;
+        return Objects.requireNonNull(links);
     }
 
     List<Protocol> protocols() {
-        return protocols;
+        return Objects.requireNonNull(protocols);
     }
 
     Optional<Journal> journal() {
@@ -171,7 +173,7 @@ final class EngineRuntime {
     /** Runs a {@linkplain #guard guarded} operation and waits for its result. */
     <T> T await(Function<BrokerEngine, CompletableFuture<T>> operation, String action) {
         try {
-            return BrokerRuntime.await(guard(operation.apply(engine)), action);
+            return BrokerRuntime.await(guard(operation.apply(engine())), action);
         } catch (RejectedExecutionException e) {
             throw operationFailure == null ? e : operationFailure;
         }
@@ -179,7 +181,7 @@ final class EngineRuntime {
 
     /** Waits until changed entries have drained and new ones have started, but not until they are connected. */
     void applyLinks(List<BridgeConfig> configs) {
-        await(_ -> links.apply(configs), "applying bridges and federations");
+        await(_ -> links().apply(configs), "applying bridges and federations");
     }
 
     /** Adds missing virtual hosts and applies their limits. Returns the hosts whose size limits need a restart. */
@@ -187,13 +189,13 @@ final class EngineRuntime {
         virtualHosts.addAll(config.virtualHosts());
         virtualHosts.retainAll(Set.copyOf(config.virtualHosts()));
         for (String name : config.virtualHosts()) {
-            if (!engine.virtualHosts().contains(name)) {
+            if (!engine().virtualHosts().contains(name)) {
                 await(each -> each.addVirtualHost(name, config.addressSettings(), config.virtualHostLimits()),
                         "creating a virtual host");
             }
         }
-        engine.hostLimits(config.hostLimits());
-        return engine.virtualHostLimits(config.virtualHostLimits());
+        engine().hostLimits(config.hostLimits());
+        return engine().virtualHostLimits(config.virtualHostLimits());
     }
 
     /**
@@ -204,7 +206,7 @@ final class EngineRuntime {
         List<String> failures = new ArrayList<>();
         for (DeclaredTopology declared : config.declarations()) {
             try {
-                await(_ -> operations.declare(declared.resources()), "creating resources")
+                await(_ -> operations().declare(declared.resources()), "creating resources")
                         .forEach(rejection -> failures.add(declared.problem(rejection).toString()));
             } catch (IllegalStateException e) {
                 failures.add("vhost '" + declared.resources().virtualHost() + "': " + e.getMessage());
@@ -241,7 +243,7 @@ final class EngineRuntime {
     void checkpoint() {
         awaitOrLog(
                 CHECKPOINT_TIMEOUT,
-                guard(engine.finalCheckpoint()),
+                guard(engine().finalCheckpoint()),
                 LogEvent.STOP_WITHOUT_CHECKPOINT,
                 "Shutdown checkpoint did not complete; the next recovery will take longer");
     }

@@ -11,9 +11,11 @@ import io.sluicemq.server.data.SegmentQuarantine;
 import io.sluicemq.store.CorruptJournalException;
 import io.sluicemq.store.replica.Epoch;
 import java.time.Duration;
+import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -39,9 +41,9 @@ final class EpochRunner {
     /** Cleared by whichever is first: the end of recovery or its cancellation. */
     private final AtomicBoolean recovering = new AtomicBoolean(true);
     /** Why this node is unable to lead, or null. */
-    private volatile String failure;
+    private volatile @Nullable String failure;
 
-    private EngineRuntime engine;
+    private @Nullable EngineRuntime engine;
 
     EpochRunner(BrokerRuntime runtime, Cluster cluster, ClientRouter router, Epoch epoch) {
         this.runtime = runtime;
@@ -69,7 +71,7 @@ final class EpochRunner {
             if (e.getCause() instanceof CorruptJournalException corrupt) {
                 cluster.verify(corrupt.file());
             }
-            fail(e.getMessage());
+            fail(Objects.requireNonNull(e.getMessage()));
         } catch (RuntimeException e) {
             LOG.debug("Promotion failed", e);
             fail(e.toString());
@@ -109,7 +111,7 @@ final class EpochRunner {
     }
 
     private void failOperations(String reason) {
-        engine.failOperations(new ClusterUnavailableException(
+        Objects.requireNonNull(engine).failOperations(new ClusterUnavailableException(
                 "this node lost leadership (" + reason + "); the outcome of the operation is unknown", null));
     }
 
@@ -135,6 +137,6 @@ final class EpochRunner {
     }
 
     private void closeConnections(String reason, Duration timeout) {
-        engine.closeConnections(reason, timeout, router.stopServing(reason, timeout));
+        Objects.requireNonNull(engine).closeConnections(reason, timeout, router.stopServing(reason, timeout));
     }
 }

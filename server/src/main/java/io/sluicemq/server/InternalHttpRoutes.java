@@ -14,6 +14,7 @@ import io.sluicemq.server.users.UserEdit;
 import io.sluicemq.server.users.UsersFileEditor;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Objects;
 import tools.jackson.databind.node.ObjectNode;
 
 /** The routes that only the admin socket serves. A follower forwards the changes to the leader. */
@@ -36,7 +37,7 @@ record InternalHttpRoutes(BrokerRuntime runtime) {
     }
 
     private ApiResponse editUser(ApiRequest call) {
-        boolean member = ClusterDirectory.isMember(runtime.config().data());
+        boolean member = ClusterDirectory.isMember(Objects.requireNonNull(runtime.config().data()));
         if (member) {
             runtime.requireServing();
         }

@@ -40,6 +40,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
+import org.jspecify.annotations.Nullable;
 
 /** Admin operations on the server process in this JVM. Immutable; must not be called on an event loop. */
 final class LocalServerAdmin implements ServerAdmin {
@@ -51,9 +52,9 @@ final class LocalServerAdmin implements ServerAdmin {
     private final long startedMillis = System.currentTimeMillis();
 
     /** Resolved on first use: the lookup may block, and only the HTTP API needs it. */
-    private volatile String nodeName;
+    private volatile @Nullable String nodeName;
 
-    /** @param loop the event loop that authenticates logins */
+    /** @param loops the event loops, of which the first authenticates logins */
     LocalServerAdmin(BrokerRuntime broker, NettyLoopGroup loops, BrokerAdmin admin) {
         this.broker = broker;
         this.loop = loops.get(0);

@@ -21,7 +21,9 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Objects;
 import java.util.Optional;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -36,15 +38,15 @@ final class ManagementEndpoints {
     private final BrokerRuntime runtime;
     private final ReloadableConfig.LoadedConfig started;
     /** Null without a data directory. */
-    private AdminSocket admin;
+    private @Nullable AdminSocket admin;
     /** Null if HTTP is disabled, as is the next field. */
-    private volatile HttpServer http;
+    private volatile @Nullable HttpServer http;
 
-    private MetricsHttpRoutes metrics;
+    private @Nullable MetricsHttpRoutes metrics;
     /** Null for a single broker. */
-    private LeaderForwarder forwarder;
+    private @Nullable LeaderForwarder forwarder;
     /** Created on first use. The admin socket and forwarded requests need it even if HTTP is disabled. */
-    private volatile HttpApi api;
+    private volatile @Nullable HttpApi api;
 
     ManagementEndpoints(BrokerRuntime runtime, ReloadableConfig.LoadedConfig started) {
         this.runtime = runtime;
@@ -94,7 +96,7 @@ final class ManagementEndpoints {
     }
 
     void replaceHttpTls(TlsServerContext tls) {
-        http.tls(toHttpTls(tls));
+        Objects.requireNonNull(http).tls(toHttpTls(tls));
     }
 
     private static HttpOptions.Tls toHttpTls(TlsServerContext tls) {

@@ -31,6 +31,8 @@ import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
+import org.jspecify.annotations.Nullable;
 
 /**
  * A reloadable configuration: a file plus overrides from a builder or the command line. Immutable.
@@ -38,7 +40,7 @@ import java.util.Map;
  * @param file the YAML file, or null
  * @param location the source that errors report for the overrides
  */
-record ReloadableConfig(Path file, ConfigLocation location, List<ConfigOverride> overrides) {
+record ReloadableConfig(@Nullable Path file, ConfigLocation location, List<ConfigOverride> overrides) {
 
     ReloadableConfig {
         overrides = List.copyOf(overrides);
@@ -63,11 +65,11 @@ record ReloadableConfig(Path file, ConfigLocation location, List<ConfigOverride>
      */
     record LoadedConfig(
             ReloadableConfig source, ConfigValues settings, ServerConfig config, Map<String, TlsServerContext> tls,
-            UsersFileContents stored,
-            UserAccountsSnapshot users, List<BridgeConfig> links, ClusterConfig cluster) {
+            @Nullable UsersFileContents stored,
+            UserAccountsSnapshot users, List<BridgeConfig> links, @Nullable ClusterConfig cluster) {
 
         /** Null for plain HTTP. */
-        TlsServerContext httpTls() {
+        @Nullable TlsServerContext httpTls() {
             return tls.get(HTTP);
         }
     }
@@ -98,7 +100,7 @@ record ReloadableConfig(Path file, ConfigLocation location, List<ConfigOverride>
     }
 
     /** Returns null if the users file is optional and absent. */
-    private static UsersFileContents stored(ServerConfig config) throws ConfigException {
+    private static @Nullable UsersFileContents stored(ServerConfig config) throws ConfigException {
         UsersFile file = config.usersFile() == null ? null : new UsersFile(config.usersFile());
         if (file == null || !(config.usersFileRequired() || file.exists())) {
             return null;
@@ -113,13 +115,14 @@ record ReloadableConfig(Path file, ConfigLocation location, List<ConfigOverride>
         }
     }
 
-    private static UserAccountsSnapshot users(ConfigValues settings, ServerConfig config, UsersFileContents stored)
-            throws ConfigException {
+    private static UserAccountsSnapshot users(ConfigValues settings, ServerConfig config,
+            @Nullable UsersFileContents stored) throws ConfigException {
         try {
             return UserRegistry.assemble(config.users(), stored);
         } catch (IllegalArgumentException e) {
             throw new ConfigException(List.of(ConfigProblem.of(
-                    settings.location(UserConfigKeys.USERS), UserConfigKeys.USERS.key(), e.getMessage())));
+                    settings.location(UserConfigKeys.USERS), UserConfigKeys.USERS.key(),
+                    Objects.requireNonNull(e.getMessage()))));
         }
     }
 
@@ -143,7 +146,7 @@ record ReloadableConfig(Path file, ConfigLocation location, List<ConfigOverride>
 
     /** @param tls null for plain TCP */
     private static void read(
-            String name, TlsConfig tls, ConfigValues parent, ConfigSection inner, String key,
+            String name, @Nullable TlsConfig tls, @Nullable ConfigValues parent, ConfigSection inner, String key,
             Map<String, TlsServerContext> read,
             List<ConfigProblem> problems) {
         if (tls == null) {
@@ -153,7 +156,7 @@ record ReloadableConfig(Path file, ConfigLocation location, List<ConfigOverride>
             read.put(name, TlsServerContext.read(tls.certificate(), tls.key(), tls.clientCa(), tls.clientAuth(),
                     tls.minVersion()));
         } catch (TlsFileException e) {
-            problems.add(problem(parent.section(inner), key, e));
+            problems.add(problem(Objects.requireNonNull(parent).section(inner), key, e));
         }
     }
 

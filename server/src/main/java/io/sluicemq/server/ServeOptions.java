@@ -3,6 +3,7 @@ package io.sluicemq.server;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Command-line options of a broker; null where not given. They override the environment, which overrides the file.
@@ -14,7 +15,8 @@ import java.util.Map;
  * @param environment the process environment (see {@link ConfigOverrideParser})
  */
 public record ServeOptions(
-        Path config, Path data, String host, Integer port, Integer ioThreads, List<String> set,
+        @Nullable Path config, @Nullable Path data, @Nullable String host, @Nullable Integer port,
+        @Nullable Integer ioThreads, List<String> set,
         Map<String, String> environment) {
 
     public ServeOptions {

@@ -14,7 +14,9 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Arrays;
+import java.util.Objects;
 import java.util.Optional;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -31,17 +33,17 @@ final class SettingsDocuments {
     private final BrokerRuntime runtime;
 
     /** Null for an in-memory broker. */
-    private final Path data;
+    private final @Nullable Path data;
 
     /** Null unless this node leads a cluster. */
-    private volatile Epoch epoch;
+    private volatile @Nullable Epoch epoch;
 
     SettingsDocuments(BrokerRuntime runtime) {
         this.runtime = runtime;
         this.data = runtime.config().data();
     }
 
-    void setEpoch(Epoch next) {
+    void setEpoch(@Nullable Epoch next) {
         epoch = next;
     }
 
@@ -65,7 +67,7 @@ final class SettingsDocuments {
         } catch (EpochEndedException e) {
             throw new ClusterUnavailableException("this node lost leadership; the outcome of the change is unknown", e);
         } catch (IOException e) {
-            throw new IllegalStateException("cannot update " + data.resolve(name) + ": " + e, e);
+            throw new IllegalStateException("cannot update " + Objects.requireNonNull(data).resolve(name) + ": " + e, e);
         }
     }
 
@@ -79,8 +81,8 @@ final class SettingsDocuments {
     }
 
     /** @param content null if the cluster has no such document */
-    synchronized void mirror(String name, byte[] content) {
-        Path file = data.resolve(name).toAbsolutePath();
+    synchronized void mirror(String name, byte @Nullable [] content) {
+        Path file = Objects.requireNonNull(data).resolve(name).toAbsolutePath();
         try {
             if (content == null) {
                 Files.deleteIfExists(file);

@@ -30,6 +30,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import tools.jackson.databind.node.ObjectNode;
@@ -79,7 +80,8 @@ final class SharedSettings {
             StoredSettings stored = found.copy();
             stored.rebase(SharedConfiguration.overridable(started.settings()))
                     .forEach(each -> LogEvent.CONFIGURATION_RELOADED.log(LOG, "The configuration changed {}", each));
-            setState(new State(started.config(), stored));
+            state = new State(started.config(), stored);
+            warnOfOverriddenPolicies(List.of());
             if (found.hasOverrides() && !stored.equals(found)) {
                 documents.put(SettingsDocuments.SETTINGS, stored.text());
             }
@@ -105,7 +107,7 @@ final class SharedSettings {
     // ---- cluster
 
     /** @param epoch null while this node does not lead */
-    void setEpoch(Epoch epoch) {
+    void setEpoch(@Nullable Epoch epoch) {
         documents.setEpoch(epoch);
     }
 
@@ -412,9 +414,13 @@ final class SharedSettings {
     }
 
     private void setState(State next) {
-        List<PolicyDefinition> reported = state == null ? List.of() : state.overriddenPolicies();
+        List<PolicyDefinition> reported = state.overriddenPolicies();
         state = next;
-        for (PolicyDefinition policy : next.overriddenPolicies()) {
+        warnOfOverriddenPolicies(reported);
+    }
+
+    private void warnOfOverriddenPolicies(List<PolicyDefinition> reported) {
+        for (PolicyDefinition policy : state.overriddenPolicies()) {
             if (!reported.contains(policy)) {
                 LogEvent.STORED_POLICY_OVERRIDDEN.log(LOG, "The configuration overrides the stored {}", policy);
             }

@@ -11,7 +11,6 @@ import io.sluicemq.broker.metrics.BrokerCounters;
 import io.sluicemq.server.config.format.ConfigException;
 import io.sluicemq.server.config.listener.ListenerConfigKeys;
 import io.sluicemq.transport.ListenerCounters;
-import io.sluicemq.transport.TcpListener;
 import java.net.URLEncoder;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
@@ -76,12 +75,7 @@ public final class SluiceMQ implements AutoCloseable {
 
     /** The bound port of a listener; throws {@link IllegalArgumentException} for an unknown name. */
     public int port(String listener) {
-        Map<String, TcpListener> listeners = runtime.listeners();
-        return Optional.ofNullable(listeners.get(listener))
-                .orElseThrow(() -> new IllegalArgumentException(
-                        "unknown listener " + listener + ": expected one of " + String.join(", ", listeners.keySet())))
-                .address()
-                .getPort();
+        return runtime.listener(listener).address().getPort();
     }
 
     /**
@@ -112,7 +106,7 @@ public final class SluiceMQ implements AutoCloseable {
         String name = amqpListener();
         ListenerView view = runtime.listenerViews().stream()
                 .filter(each -> each.name().equals(name)).findFirst().orElseThrow();
-        boolean wildcard = runtime.listeners().get(name).address().getAddress().isAnyLocalAddress();
+        boolean wildcard = runtime.listener(name).address().getAddress().isAnyLocalAddress();
         return view.protocol() + "://" + userInfo + new HostPort(wildcard ? LOOPBACK : view.host(), view.port());
     }
 

@@ -23,6 +23,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.Set;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Configures and starts a broker. Builder values override the {@link #config file}; defaults are listed in
@@ -35,7 +36,7 @@ public final class SluiceMQBuilder {
     private final ConfigLocation location;
     private final String prefix;
     private final List<ReloadableConfig.ConfigOverride> overrides = new ArrayList<>();
-    private Path file;
+    private @Nullable Path file;
 
     SluiceMQBuilder() {
         this(ConfigLocation.of("the builder"), "");
@@ -161,7 +162,8 @@ public final class SluiceMQBuilder {
     }
 
     /** Limits the total messages in a virtual host; producers are blocked at the limit. Null means unlimited. */
-    public SluiceMQBuilder virtualHostLimit(String virtualHost, Long maxSizeBytes, Long maxMessages) {
+    public SluiceMQBuilder virtualHostLimit(
+            String virtualHost, @Nullable Long maxSizeBytes, @Nullable Long maxMessages) {
         return override((settings, problems) -> {
             if (settings.list(VhostConfigKeys.VIRTUAL_HOST_LIMITS).stream().anyMatch(
                     other -> other.find(VhostConfigKeys.HOST_NAME).equals(Optional.ofNullable(virtualHost)))) {
@@ -242,7 +244,7 @@ public final class SluiceMQBuilder {
     }
 
     /** The listener that {@link #port} and {@link #host} apply to: {@code amqp}, or the only one configured. */
-    private ConfigValues listener(ConfigValues settings, List<ConfigProblem> problems) {
+    private @Nullable ConfigValues listener(ConfigValues settings, List<ConfigProblem> problems) {
         Set<String> names = settings.sections(ListenerConfigKeys.LISTENERS).keySet();
         if (names.isEmpty() || names.contains(ListenerConfigKeys.DEFAULT_LISTENER)) {
             return settings.getOrCreate(ListenerConfigKeys.LISTENERS, ListenerConfigKeys.DEFAULT_LISTENER, location);
@@ -259,6 +261,6 @@ public final class SluiceMQBuilder {
     /** Finds the section of an option; reports a problem and returns null if it is ambiguous. */
     @FunctionalInterface
     private interface SectionLocator {
-        ConfigValues find(ConfigValues settings, List<ConfigProblem> problems);
+        @Nullable ConfigValues find(ConfigValues settings, List<ConfigProblem> problems);
     }
 }

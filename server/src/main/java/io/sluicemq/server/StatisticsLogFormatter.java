@@ -6,6 +6,7 @@ import io.sluicemq.transport.ListenerCounters;
 import java.util.Collection;
 import java.util.List;
 import java.util.Map;
+import org.jspecify.annotations.Nullable;
 
 /** Formats the periodic statistics log line: current values, then changes since the last line. Not thread-safe. */
 final class StatisticsLogFormatter {
@@ -37,7 +38,7 @@ final class StatisticsLogFormatter {
     }
 
     /** Returns the next line, or null if nothing that it shows has changed. */
-    String next(BrokerCounters now, Collection<ListenerCounters> listeners) {
+    @Nullable String next(BrokerCounters now, Collection<ListenerCounters> listeners) {
         long refused = listeners.stream().mapToLong(ListenerCounters::refused).sum();
         long published = now.published() - last.published();
         long delivered = now.get(Counter.DELIVERED) - last.get(Counter.DELIVERED);

@@ -28,8 +28,7 @@ public record ClusterConfig(
 
     /** Whether a running node can apply {@code next}: it can neither rebind its ports nor switch TLS on or off. */
     public boolean canReload(ClusterConfig next) {
-        return next != null
-                && options.node().equals(next.options.node())
+        return options.node().equals(next.options.node())
                 && ownAddress().equals(next.ownAddress())
                 && (serverTls == null) == (next.serverTls == null);
     }

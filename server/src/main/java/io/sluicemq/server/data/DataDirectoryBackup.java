@@ -12,9 +12,11 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.util.List;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 
 /** Copies a data directory, whether or not a broker is using it, and verifies the copy. Never writes to the source. */
 public final class DataDirectoryBackup {
@@ -40,7 +42,7 @@ public final class DataDirectoryBackup {
      * @param err receives progress and errors
      * @return 0 if the backup is complete and intact, 1 if it failed, 2 if an argument is unusable
      */
-    public static int run(Path data, Path target, Path usersFile, PrintWriter out, PrintWriter err) {
+    public static int run(Path data, Path target, @Nullable Path usersFile, PrintWriter out, PrintWriter err) {
         DataDirectoryBackup backup = new DataDirectoryBackup(data, target, out, err);
         try {
             backup.checkArguments(usersFile);
@@ -57,7 +59,7 @@ public final class DataDirectoryBackup {
         }
     }
 
-    private void checkArguments(Path usersFile) throws IOException, DataDirectoryException {
+    private void checkArguments(@Nullable Path usersFile) throws IOException, DataDirectoryException {
         if (!Files.isDirectory(data) || !DataDirectory.checkFormat(data)) {
             throw new DataDirectoryException(data + " is not a data directory: missing " + DataDirectory.FORMAT_FILE);
         }
@@ -66,7 +68,7 @@ public final class DataDirectoryBackup {
         }
         Path existing = target.toAbsolutePath().normalize();
         while (!Files.exists(existing)) {
-            existing = existing.getParent();
+            existing = Objects.requireNonNull(existing.getParent());
         }
         if (existing.toRealPath().startsWith(data.toRealPath())) {
             throw new DataDirectoryException("backup target " + target + " is inside the data directory");
@@ -84,7 +86,7 @@ public final class DataDirectoryBackup {
         }
     }
 
-    private boolean copy(Path usersFile) throws IOException {
+    private boolean copy(@Nullable Path usersFile) throws IOException {
         Path journal = Files.createDirectories(target.resolve(DataDirectory.JOURNAL_DIRECTORY));
         if (journal.getFileSystem().supportedFileAttributeViews().contains("posix")) {
             // The source may rely on the permissions of a parent directory to keep its messages private.
@@ -102,7 +104,7 @@ public final class DataDirectoryBackup {
             return false;
         }
         DataDirectory.writeFormat(target); // last, so that no broker starts on an incomplete backup
-        DurableFiles.sync(target.toAbsolutePath().getParent());
+        DurableFiles.sync(Objects.requireNonNull(target.toAbsolutePath().getParent()));
         out.println("Backed up " + data + " to " + target + " and verified the copy"
                 + (hasUsers ? ", including users." : "; the data directory has no users file."));
         return true;

@@ -14,16 +14,18 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Objects;
+import org.jspecify.annotations.Nullable;
 
 /** Repairs a stopped broker's data directory and prints what was lost. */
 public final class DataDirectoryRepair {
 
     private final Path data;
     private final Path journal;
-    private final String virtualHost;
+    private final @Nullable String virtualHost;
     private final PrintWriter out;
 
-    private DataDirectoryRepair(Path data, String virtualHost, PrintWriter out) {
+    private DataDirectoryRepair(Path data, @Nullable String virtualHost, PrintWriter out) {
         this.data = data;
         this.journal = data.resolve(DataDirectory.JOURNAL_DIRECTORY);
         this.virtualHost = virtualHost;
@@ -36,7 +38,7 @@ public final class DataDirectoryRepair {
      * @return 0 if the journal is usable now or, in a dry run, can be repaired; 1 if it is not; 2 if it is missing,
      *     unreadable or in use
      */
-    public static int run(Path dir, boolean dryRun, String virtualHost, PrintWriter out, PrintWriter err) {
+    public static int run(Path dir, boolean dryRun, @Nullable String virtualHost, PrintWriter out, PrintWriter err) {
         try {
             DataDirectoryRepair repair = new DataDirectoryRepair(locate(dir), virtualHost, out);
             return repair.lockAndRepair(dryRun) ? 0 : 1;
@@ -57,7 +59,7 @@ public final class DataDirectoryRepair {
         }
         Path absolute = dir.toAbsolutePath().normalize();
         if (Files.isDirectory(absolute) && absolute.endsWith(DataDirectory.JOURNAL_DIRECTORY)) {
-            return absolute.getParent();
+            return Objects.requireNonNull(absolute.getParent());
         }
         throw new IOException("found no directory '" + DataDirectory.JOURNAL_DIRECTORY + "'");
     }

@@ -6,13 +6,16 @@ import io.sluicemq.server.config.ServerConfig;
 import io.sluicemq.server.config.user.UserConfig;
 import java.util.Collection;
 import java.util.List;
+import java.util.Objects;
 import java.util.function.Function;
 import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
 
 /** Turns the built-in guest into a stored user, so that a script that runs as guest can create other users. */
 final class DefaultGuest {
 
     private static final UserConfig GUEST = ServerConfig.GUEST;
+    private static final String PASSWORD = Objects.requireNonNull(GUEST.password());
     private static final PermissionGrant ALL = PermissionGrant.of(List.of("#"), List.of("#"), List.of("#"));
 
     /** Bound while guest is to be kept, to the virtual hosts that guest may then use. */
@@ -23,7 +26,7 @@ final class DefaultGuest {
     /** Adds guest to the empty contents of a new users file if {@link #KEPT_IN} is bound. */
     static UsersFileContents addIfKept(UsersFileContents users) {
         return KEPT_IN.isBound() && users.users().isEmpty()
-                ? users.with(stored(HashedPassword.ofConfigured(GUEST.password()), KEPT_IN.get()))
+                ? users.with(stored(HashedPassword.ofConfigured(PASSWORD), KEPT_IN.get()))
                 : users;
     }
 
@@ -31,11 +34,11 @@ final class DefaultGuest {
     static boolean isIn(UsersFileContents users) {
         return users.find(GUEST.name())
                 .filter(user -> user.equals(stored(user.password(), user.permissions().keySet())))
-                .filter(user -> user.password() != null && user.password().isHashOf(GUEST.password()))
+                .filter(user -> user.password() != null && user.password().isHashOf(PASSWORD))
                 .isPresent();
     }
 
-    private static StoredUser stored(HashedPassword password, Collection<String> virtualHosts) {
+    private static StoredUser stored(@Nullable HashedPassword password, Collection<String> virtualHosts) {
         return new StoredUser(GUEST.name(), password, GUEST.role(), GUEST.loopbackOnly(),
                 virtualHosts.stream().collect(Collectors.toMap(Function.identity(), _ -> ALL)), GUEST.limits(),
                 GUEST.link(), List.of());

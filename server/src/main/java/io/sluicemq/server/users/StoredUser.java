@@ -14,6 +14,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.TreeMap;
+import org.jspecify.annotations.Nullable;
 
 /**
  * An entry of the users file.
@@ -23,7 +24,7 @@ import java.util.TreeMap;
  * @param tags the labels last set over HTTP; they grant nothing
  */
 public record StoredUser(
-        String name, HashedPassword password, Optional<AdminRole> role, boolean loopbackOnly,
+        String name, @Nullable HashedPassword password, Optional<AdminRole> role, boolean loopbackOnly,
         Map<String, PermissionGrant> permissions, UserLimits limits, boolean link, List<String> tags) {
 
     public StoredUser {
@@ -35,7 +36,7 @@ public record StoredUser(
     }
 
     /** @param grant null revokes access to the virtual host */
-    StoredUser withPermissions(String virtualHost, PermissionGrant grant) {
+    StoredUser withPermissions(String virtualHost, @Nullable PermissionGrant grant) {
         Map<String, PermissionGrant> all = new LinkedHashMap<>(permissions);
         if (grant == null) {
             all.remove(virtualHost);

@@ -6,7 +6,9 @@ import io.sluicemq.api.users.UserChange;
 import io.sluicemq.api.users.UserChangeException;
 import io.sluicemq.security.PermissionGrant;
 import java.util.List;
+import java.util.Objects;
 import java.util.function.UnaryOperator;
+import org.jspecify.annotations.Nullable;
 import tools.jackson.databind.DeserializationFeature;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.json.JsonMapper;
@@ -20,7 +22,8 @@ import tools.jackson.databind.json.JsonMapper;
  * @param permissions null to revoke the access to {@code virtualHosts}
  */
 public record UserEdit(
-        Kind kind, String name, UserChange change, List<String> virtualHosts, PermissionPatterns permissions) {
+        Kind kind, String name, @Nullable UserChange change, List<String> virtualHosts,
+        @Nullable PermissionPatterns permissions) {
 
     /** Distinguishes an unchanged value, which is absent, from a removed one, which is null. */
     private static final class Json {
@@ -34,11 +37,11 @@ public record UserEdit(
         CREATE, CREATE_OR_UPDATE, UPDATE, REMOVE
     }
 
-    static UserEdit of(Kind kind, String name, UserChange change) {
+    static UserEdit of(Kind kind, String name, @Nullable UserChange change) {
         return new UserEdit(kind, name, change, List.of(), null);
     }
 
-    static UserEdit ofPermissions(String name, String virtualHost, PermissionPatterns permissions) {
+    static UserEdit ofPermissions(String name, String virtualHost, @Nullable PermissionPatterns permissions) {
         return new UserEdit(Kind.UPDATE, name, null, List.of(virtualHost), permissions);
     }
 
@@ -51,7 +54,7 @@ public record UserEdit(
         UserChange hashed = change == null || change.password() == null || change.password().isEmpty()
                 ? change
                 : new UserChange(null, change.role(), change.loopbackOnly(), change.limits(), change.link(),
-                        UserRegistry.passwordOf(change).exported(), change.tags());
+                        Objects.requireNonNull(UserRegistry.passwordOf(change)).exported(), change.tags());
         return Json.MAPPER.valueToTree(new UserEdit(kind, name, hashed, virtualHosts, permissions));
     }
 

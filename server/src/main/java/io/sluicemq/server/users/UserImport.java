@@ -9,7 +9,9 @@ import io.sluicemq.server.config.user.UserConfig;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.function.UnaryOperator;
+import org.jspecify.annotations.Nullable;
 
 /** Validates and applies many user definitions as one change to the users file. */
 final class UserImport {
@@ -22,7 +24,8 @@ final class UserImport {
      * @param stored null if no user has been stored
      */
     static List<String> check(
-            List<UserDefinition> definitions, List<UserConfig> configured, UsersFileContents stored, boolean storable) {
+            List<UserDefinition> definitions, List<UserConfig> configured,
+            @Nullable UsersFileContents stored, boolean storable) {
         if (!definitions.isEmpty() && !storable) {
             return List.of("cannot store users: the broker has neither a data directory nor a users-file");
         }
@@ -77,7 +80,7 @@ final class UserImport {
             UserRegistry.assemble(configured, users);
             return users;
         } catch (IllegalArgumentException e) {
-            throw new UserChangeException(UserChangeException.Reason.EXISTS, e.getMessage(), e);
+            throw new UserChangeException(UserChangeException.Reason.EXISTS, Objects.requireNonNull(e.getMessage()), e);
         }
     }
 }

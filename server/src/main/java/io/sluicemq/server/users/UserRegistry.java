@@ -40,6 +40,7 @@ import java.util.function.Consumer;
 import java.util.function.UnaryOperator;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -58,12 +59,13 @@ public final class UserRegistry implements UserDirectory, AutoCloseable {
     private volatile UserSources state;
 
     /** Commits the text of the users file to the cluster; null for a single broker. */
-    private Consumer<String> replicator;
+    private @Nullable Consumer<String> replicator;
 
     /** {@code stored} is null if the users file has never existed; {@code file} is null if users cannot be stored. */
-    private record UserSources(List<UserConfig> configured, UsersFileContents stored, UsersFile file) {
+    private record UserSources(
+            List<UserConfig> configured, @Nullable UsersFileContents stored, @Nullable UsersFile file) {
 
-        static UsersFile fileOf(ServerConfig config) {
+        static @Nullable UsersFile fileOf(ServerConfig config) {
             return config.usersFile() == null ? null : new UsersFile(config.usersFile());
         }
 
@@ -81,7 +83,7 @@ public final class UserRegistry implements UserDirectory, AutoCloseable {
      * @param users the result of {@link #assemble}
      * @param accessChanged applies changed permissions to open connections
      */
-    public UserRegistry(ServerConfig config, UsersFileContents stored, UserAccountsSnapshot users,
+    public UserRegistry(ServerConfig config, @Nullable UsersFileContents stored, UserAccountsSnapshot users,
             Runnable accessChanged) {
         this.state = new UserSources(config.users(), stored, UserSources.fileOf(config));
         this.accessChanged = accessChanged;
@@ -98,7 +100,7 @@ public final class UserRegistry implements UserDirectory, AutoCloseable {
     }
 
     /** Combines configured and stored users; throws {@link IllegalArgumentException} for a duplicate name. */
-    public static UserAccountsSnapshot assemble(List<UserConfig> configured, UsersFileContents stored) {
+    public static UserAccountsSnapshot assemble(List<UserConfig> configured, @Nullable UsersFileContents stored) {
         List<UserConfig> all = configured.isEmpty() && stored == null ? List.of(ServerConfig.GUEST) : configured;
         List<User> users = new ArrayList<>(all.stream().map(UserConfig::toUser).toList());
         if (stored != null) {
@@ -114,7 +116,7 @@ public final class UserRegistry implements UserDirectory, AutoCloseable {
 
     /** Requires a data directory or a configured users file. */
     public Path file() {
-        return state.file.path();
+        return Objects.requireNonNull(state.file).path();
     }
 
     public boolean hasOnlyGuest() {
@@ -123,13 +125,13 @@ public final class UserRegistry implements UserDirectory, AutoCloseable {
 
     private void warnIfFileExposed() {
         try {
-            if (state.stored != null && state.file.isAccessibleToOthers()) {
+            if (state.stored != null && state.file != null && state.file.isAccessibleToOthers()) {
                 LogEvent.USERS_FILE_INSECURE.log(LOG,
                         "Users file {} contains password hashes and is accessible to other users; set mode 600",
-                        state.file.path());
+                        file());
             }
         } catch (IOException e) {
-            LOG.debug("Cannot read the file permissions of {}: {}", state.file.path(), e.toString());
+            LOG.debug("Cannot read the file permissions of {}: {}", file(), e.toString());
         }
     }
 
@@ -168,9 +170,9 @@ public final class UserRegistry implements UserDirectory, AutoCloseable {
             assemble(state.configured, next); // every node must be able to load what is committed
             String text = UsersFile.text(next);
             UsersFile.parse(text);
-            replicator.accept(text);
+            Objects.requireNonNull(replicator).accept(text);
         } catch (IllegalArgumentException e) {
-            throw new UserChangeException(UserChangeException.Reason.INVALID, e.getMessage(), e);
+            throw invalid(e);
         }
         return next;
     }
@@ -183,7 +185,7 @@ public final class UserRegistry implements UserDirectory, AutoCloseable {
      * @param now the contents of the users file, or null
      * @param all the result of {@link #assemble}
      */
-    public synchronized void replace(ServerConfig config, UsersFileContents now, UserAccountsSnapshot all,
+    public synchronized void replace(ServerConfig config, @Nullable UsersFileContents now, UserAccountsSnapshot all,
             String actor) {
         // Losing the users file must not re-enable guest.
         boolean lost = now == null && state.stored != null;
@@ -204,7 +206,7 @@ public final class UserRegistry implements UserDirectory, AutoCloseable {
         try {
             users = assemble(state.configured, now);
         } catch (IllegalArgumentException e) {
-            throw new UserChangeException(UserChangeException.Reason.EXISTS, e.getMessage(), e);
+            throw new UserChangeException(UserChangeException.Reason.EXISTS, Objects.requireNonNull(e.getMessage()), e);
         }
         auditChanges(now, actor);
         state = new UserSources(state.configured, now, state.file);
@@ -219,7 +221,7 @@ public final class UserRegistry implements UserDirectory, AutoCloseable {
         accessChanged.run();
     }
 
-    private void auditChanges(UsersFileContents now, String actor) {
+    private void auditChanges(@Nullable UsersFileContents now, String actor) {
         List<StoredUser> before = state.stored == null ? List.of() : state.stored.users();
         List<StoredUser> after = now == null ? List.of() : now.users();
         for (StoredUser user : after) {
@@ -237,6 +239,10 @@ public final class UserRegistry implements UserDirectory, AutoCloseable {
         before.stream().filter(user -> after.stream().noneMatch(each -> each.name().equals(user.name())))
                 .forEach(user -> AuditLogger.logChange(LogEvent.USERS_CHANGED, actor,
                         "user '" + user.name() + "' removed"));
+    }
+
+    private static UserChangeException invalid(IllegalArgumentException e) {
+        return new UserChangeException(UserChangeException.Reason.INVALID, Objects.requireNonNull(e.getMessage()), e);
     }
 
     private static String describe(StoredUser user) {
@@ -342,7 +348,7 @@ public final class UserRegistry implements UserDirectory, AutoCloseable {
     @Override
     public Map<String, String> passwordHashes() {
         UsersFileContents stored = state.stored;
-        return Stream.ofNullable(stored).flatMap(each -> each.users().stream())
+        return Optional.ofNullable(stored).stream().flatMap(each -> each.users().stream())
                 .filter(user -> user.password() != null)
                 .collect(Collectors.toMap(StoredUser::name, user -> user.password().exported()));
     }
@@ -366,7 +372,7 @@ public final class UserRegistry implements UserDirectory, AutoCloseable {
         try {
             change(name, "rehash at first login", isReplicated(), users -> users.find(name)
                     .filter(user -> imported.equals(user.password()))
-                    .map(user -> users.with(user.withPassword(imported.rehashed())))
+                    .map(user -> users.with(user.withPassword(Objects.requireNonNull(imported.rehashed()))))
                     .orElse(users));
         } catch (UserChangeException | ClusterUnavailableException e) {
             // change() has logged any file error, and the login is valid regardless.
@@ -384,14 +390,14 @@ public final class UserRegistry implements UserDirectory, AutoCloseable {
         return new StoredUser(name, null, Optional.empty(), false, Map.of(), UserLimits.NONE, false, List.of());
     }
 
-    static HashedPassword passwordOf(UserChange change) {
+    static @Nullable HashedPassword passwordOf(UserChange change) {
         try {
             if (change.importedHash() != null) {
                 return HashedPassword.imported(change.importedHash());
             }
             return change.password() == null ? null : change.password().map(HashedPassword::of).orElse(null);
         } catch (IllegalArgumentException e) {
-            throw new UserChangeException(UserChangeException.Reason.INVALID, e.getMessage(), e);
+            throw invalid(e);
         }
     }
 
@@ -409,7 +415,7 @@ public final class UserRegistry implements UserDirectory, AutoCloseable {
         try {
             return PermissionGrant.of(patterns.configure(), patterns.write(), patterns.read());
         } catch (IllegalArgumentException e) {
-            throw new UserChangeException(UserChangeException.Reason.INVALID, e.getMessage(), e);
+            throw invalid(e);
         }
     }
 

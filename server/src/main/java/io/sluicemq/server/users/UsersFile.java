@@ -27,9 +27,11 @@ import java.util.ArrayList;
 import java.util.Base64;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
 import java.util.TreeMap;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The YAML file that stores users, readable only by its owner (mode 600).
@@ -142,7 +144,7 @@ public final class UsersFile {
     }
 
     /** Returns null if absent or invalid. */
-    private static HashedPassword password(ConfigValues user, String name, List<ConfigProblem> problems) {
+    private static @Nullable HashedPassword password(ConfigValues user, String name, List<ConfigProblem> problems) {
         Optional<String> sha256 = user.find(UserConfigKeys.STORED_SHA_256);
         Optional<String> sha512 = user.find(UserConfigKeys.STORED_SHA_512);
         if (sha256.isEmpty() && sha512.isEmpty()) {
@@ -165,11 +167,11 @@ public final class UsersFile {
         }
     }
 
-    private static HashedPassword importedPassword(ConfigValues user, List<ConfigProblem> problems) {
+    private static @Nullable HashedPassword importedPassword(ConfigValues user, List<ConfigProblem> problems) {
         try {
             return user.find(UserConfigKeys.STORED_IMPORTED).map(HashedPassword::imported).orElse(null);
         } catch (IllegalArgumentException e) {
-            problems.add(error(user, UserConfigKeys.STORED_IMPORTED, e.getMessage()));
+            problems.add(error(user, UserConfigKeys.STORED_IMPORTED, Objects.requireNonNull(e.getMessage())));
             return null;
         }
     }
@@ -186,7 +188,7 @@ public final class UsersFile {
      */
     public UsersFileContents change(UsersUpdate change) throws IOException, ConfigException {
         Path target = exists() ? path.toRealPath() : path.toAbsolutePath();
-        Path dir = target.getParent();
+        Path dir = Objects.requireNonNull(target.getParent());
         if (!Files.isDirectory(dir)) {
             Files.createDirectories(dir);
         }
@@ -248,7 +250,8 @@ public final class UsersFile {
             lines.add(quoted(UserConfigKeys.STORED_SHA_256, user.password().sha256()));
             lines.add(quoted(UserConfigKeys.STORED_SHA_512, user.password().sha512()));
         }
-        user.limits().limits().forEach((limit, max) -> lines.add(plain(UserConfigKeys.USER_LIMITS.get(limit), max)));
+        user.limits().limits().forEach((limit, max) ->
+                lines.add(plain(Objects.requireNonNull(UserConfigKeys.USER_LIMITS.get(limit)), max)));
         if (!user.permissions().isEmpty()) {
             lines.addAll(YamlFormatter.sections(UserConfigKeys.USER_PERMISSIONS,
                     new TreeMap<>(user.permissions()).entrySet().stream().map(UsersFile::grant).toList()));

@@ -31,6 +31,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Implements {@code sluicemq user}: sends a {@link UserEdit} to the running broker, or applies it to the
@@ -69,7 +70,8 @@ public final class UsersFileEditor {
      * Locates the users file. Each path may be null: explicit paths override {@code config}, which overrides the
      * default {@code data/users.yaml}. Returns null, after printing to {@code err}, if the configuration is invalid.
      */
-    public static UsersFileEditor of(Path usersFile, Path config, Path data, PrintWriter out, PrintWriter err) {
+    public static @Nullable UsersFileEditor of(@Nullable Path usersFile, @Nullable Path config, @Nullable Path data,
+            PrintWriter out, PrintWriter err) {
         Path dir = data;
         Path found = usersFile;
         if (config != null) {
@@ -112,7 +114,7 @@ public final class UsersFileEditor {
         if (text.equals("-1")) {
             return Quota.UNLIMITED;
         }
-        Option<Long> option = UserConfigKeys.USER_LIMITS.get(limit);
+        Option<Long> option = Objects.requireNonNull(UserConfigKeys.USER_LIMITS.get(limit));
         try {
             return option.parse(text);
         } catch (InvalidOptionValueException e) {
@@ -162,7 +164,8 @@ public final class UsersFileEditor {
                 + (user.link() ? ", may run links" : "")
                 + user.limits().limits().entrySet().stream()
                         .map(limit -> ", " + limit.getKey().key() + " "
-                                + UserConfigKeys.USER_LIMITS.get(limit.getKey()).type().format(limit.getValue()))
+                                + Objects.requireNonNull(UserConfigKeys.USER_LIMITS.get(limit.getKey())).type()
+                                        .format(limit.getValue()))
                         .collect(Collectors.joining()));
         Map<String, PermissionPatterns> permissions = StoredUser.patterns(user.permissions());
         if (permissions.isEmpty()) {
@@ -218,7 +221,7 @@ public final class UsersFileEditor {
     }
 
     /** Returns null if no broker responds. */
-    private Path usersFileOfBroker() throws IOException {
+    private @Nullable Path usersFileOfBroker() throws IOException {
         try {
             AdminSocketClient.Response response = AdminSocketClient.request(data, "GET", USERS_FILE_PATH, null);
             if (!response.isSuccess()) {
@@ -237,7 +240,8 @@ public final class UsersFileEditor {
     private static boolean isSameFile(Path a, Path b) throws IOException {
         return Files.exists(a) && Files.exists(b)
                 ? Files.isSameFile(a, b)
-                : Objects.equals(a.getFileName(), b.getFileName()) && isSameFile(a.getParent(), b.getParent());
+                : Objects.equals(a.getFileName(), b.getFileName())
+                        && isSameFile(Objects.requireNonNull(a.getParent()), Objects.requireNonNull(b.getParent()));
     }
 
     private int send(Path directory, UserEdit edit, String... success) throws AdminSocketUnreachableException {
@@ -251,7 +255,7 @@ public final class UsersFileEditor {
     }
 
     private int rejected(UserChangeException error) {
-        failed(error.getMessage());
+        failed(Objects.requireNonNull(error.getMessage()));
         return error.reason() == UserChangeException.Reason.INVALID ? EXIT_USAGE : EXIT_FAILED;
     }
 
