@@ -12,7 +12,7 @@
   <description>Checks the code against the table in docs/architecture.md.</description>
   <properties>
     <!-- All of Error Prone's error-level checks, and the warning-level checks that find defects or dead code. -->
-    <error-prone.options>-XepDisableAllWarnings -Xep:NullAway:ERROR -XepOpt:NullAway:OnlyNullMarked=true -XepOpt:NullAway:JSpecifyMode=true -Xep:DefaultCharset:ERROR -Xep:FallThrough:ERROR -Xep:IntLongMath:ERROR -Xep:MissingOverride:ERROR -Xep:RemoveUnusedImports:ERROR -Xep:StreamResourceLeak:ERROR -Xep:StringCaseLocaleUsage:ERROR -Xep:UnusedMethod:ERROR -Xep:UnusedNestedClass:ERROR -Xep:WaitNotInLoop:ERROR</error-prone.options>
+    <error-prone.options>-XepDisableAllWarnings -Xep:NullAway:ERROR -XepOpt:NullAway:OnlyNullMarked=true -XepOpt:NullAway:JSpecifyMode=true -XepOpt:NullAway:ExcludedFieldAnnotations=picocli.CommandLine.Spec,picocli.CommandLine.Mixin,picocli.CommandLine.Option,picocli.CommandLine.Parameters -Xep:DefaultCharset:ERROR -Xep:FallThrough:ERROR -Xep:IntLongMath:ERROR -Xep:MissingOverride:ERROR -Xep:RemoveUnusedImports:ERROR -Xep:StreamResourceLeak:ERROR -Xep:StringCaseLocaleUsage:ERROR -Xep:UnusedMethod:ERROR -Xep:UnusedNestedClass:ERROR -Xep:WaitNotInLoop:ERROR</error-prone.options>
   </properties>
 
   <dependencies>

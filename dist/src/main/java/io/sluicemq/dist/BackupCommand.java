@@ -3,6 +3,7 @@ package io.sluicemq.dist;
 import io.sluicemq.server.data.DataDirectoryBackup;
 import java.nio.file.Path;
 import java.util.concurrent.Callable;
+import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
@@ -34,7 +35,7 @@ final class BackupCommand implements Callable<Integer> {
 
     @Option(names = "--users-file", paramLabel = "FILE",
             description = "Users file, if it is outside the data directory.")
-    private Path usersFile;
+    private @Nullable Path usersFile;
 
     @Parameters(paramLabel = "TARGET", description = "New or empty directory.")
     private Path target;

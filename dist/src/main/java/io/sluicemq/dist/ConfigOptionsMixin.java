@@ -4,6 +4,7 @@ import io.sluicemq.server.ServeOptions;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.ParameterException;
@@ -14,26 +15,26 @@ import picocli.CommandLine.Spec;
 final class ConfigOptionsMixin {
 
     @Option(names = "--config", paramLabel = "FILE", description = "YAML configuration file (default: none).")
-    private Path config;
+    private @Nullable Path config;
 
     @Parameters(arity = "0..1", paramLabel = "FILE", description = "The same as --config FILE.")
-    private Path file;
+    private @Nullable Path file;
 
     @Spec(Spec.Target.MIXEE)
     private CommandSpec command;
 
     @Option(names = "--data", paramLabel = "DIR", description = "Data directory, created if missing (default: data).")
-    private Path data;
+    private @Nullable Path data;
 
     @Option(names = "--host", paramLabel = "HOST", description = "Address to listen on (default: 127.0.0.1).")
-    private String host;
+    private @Nullable String host;
 
     @Option(names = "--port", paramLabel = "PORT",
             description = "Port to listen on; 0 picks a free port (default: 5672).")
-    private Integer port;
+    private @Nullable Integer port;
 
     @Option(names = "--io-threads", paramLabel = "N", description = "Event loop threads (default: one per processor).")
-    private Integer ioThreads;
+    private @Nullable Integer ioThreads;
 
     @Option(names = "--set", paramLabel = "KEY=VALUE",
             description = "Override a configuration key, such as limits.heartbeat=30s; repeatable.")

@@ -4,6 +4,7 @@ import io.sluicemq.cli.CommandGroup;
 import io.sluicemq.server.DataDirectoryInspector;
 import io.sluicemq.server.data.DataDirectoryRepair;
 import java.nio.file.Path;
+import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.ITypeConverter;
 import picocli.CommandLine.Option;
@@ -91,7 +92,8 @@ final class JournalCommand extends CommandGroup {
             @Option(
                     names = "--vhost",
                     paramLabel = "NAME",
-                    description = "Virtual host for lost+found queues (default: the only one in use, or /).") String virtualHost) {
+                    description = "Virtual host for lost+found queues (default: the only one in use, or /).")
+            @Nullable String virtualHost) {
         return DataDirectoryRepair.run(
                 dir, dryRun, virtualHost, spec.commandLine().getOut(), spec.commandLine().getErr());
     }

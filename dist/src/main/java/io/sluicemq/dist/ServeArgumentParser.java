@@ -8,6 +8,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.function.Function;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Parses the usual forms of {@code sluicemq serve} without picocli, which the AOT cache cannot hold and which would take
@@ -44,7 +45,7 @@ final class ServeArgumentParser {
         }
     }
 
-    private static <T> T take(Map<String, String> values, String option, Function<String, T> parser) {
+    private static <T> @Nullable T take(Map<String, String> values, String option, Function<String, T> parser) {
         String value = values.remove(option);
         return value == null ? null : parser.apply(value);
     }

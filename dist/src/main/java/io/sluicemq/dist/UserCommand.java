@@ -24,6 +24,7 @@ import java.util.Objects;
 import java.util.Optional;
 import java.util.concurrent.Callable;
 import java.util.function.ToIntFunction;
+import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Model.CommandSpec;
@@ -79,15 +80,15 @@ final class UserCommand extends CommandGroup {
         private CommandSpec spec;
 
         @Option(names = "--data", paramLabel = "DIR", description = "The broker's data directory (default: data).")
-        private Path data;
+        private @Nullable Path data;
 
         @Option(names = "--config", paramLabel = "FILE",
                 description = "Configuration file to take data and users-file from.")
-        private Path config;
+        private @Nullable Path config;
 
         @Option(names = "--users-file", paramLabel = "FILE",
                 description = "Users file (default: users.yaml in the data directory).")
-        private Path usersFile;
+        private @Nullable Path usersFile;
 
         int edit(ToIntFunction<UsersFileEditor> edit) {
             UsersFileEditor editor = UsersFileEditor.of(
@@ -103,7 +104,7 @@ final class UserCommand extends CommandGroup {
 
         @Option(names = "--password-file", paramLabel = "FILE",
                 description = "Read the password from the first line of FILE; - for standard input (default: prompt).")
-        private Path file;
+        private @Nullable Path file;
 
         String read() {
             try {
@@ -153,11 +154,11 @@ final class UserCommand extends CommandGroup {
 
         @Option(names = "--role", paramLabel = "ROLE", completionCandidates = RoleCandidates.class,
                 description = "monitor, operator or administrator (default: none).")
-        private AdminRole role;
+        private @Nullable AdminRole role;
 
         @Option(names = "--all", arity = "0..1", fallbackValue = "/", paramLabel = "VHOST",
                 description = "Grant all permissions in a virtual host (${FALLBACK-VALUE} if none is named).")
-        private List<String> all;
+        private @Nullable List<String> all;
 
         @Option(names = "--loopback-only", description = "Allow logins only from the broker's machine.")
         private boolean loopbackOnly;
@@ -211,35 +212,35 @@ final class UserCommand extends CommandGroup {
 
         @Option(names = "--role", paramLabel = "ROLE", completionCandidates = RoleCandidates.class,
                 description = "monitor, operator or administrator.")
-        private AdminRole role;
+        private @Nullable AdminRole role;
 
         @Option(names = "--no-role", description = "Remove the role.")
         private boolean noRole;
 
         @Option(names = "--loopback-only", negatable = true,
                 description = "Allow logins only from the broker's machine, or from anywhere.")
-        private Boolean loopbackOnly;
+        private @Nullable Boolean loopbackOnly;
 
         @Option(names = "--link", negatable = true,
                 description = "Allow or forbid another broker to run bridges and federations as this user.")
-        private Boolean link;
+        private @Nullable Boolean link;
 
         @Option(names = "--max-connections", paramLabel = "N",
                 description = "Maximum connections. For every limit, -1 means unlimited.")
-        private String maxConnections;
+        private @Nullable String maxConnections;
 
         @Option(names = "--max-channels", paramLabel = "N", description = "Maximum channels across all connections.")
-        private String maxChannels;
+        private @Nullable String maxChannels;
 
         @Option(names = "--max-queues", paramLabel = "N", description = "Maximum queues declared by the user.")
-        private String maxQueues;
+        private @Nullable String maxQueues;
 
         @Option(names = "--max-message-size", paramLabel = "SIZE", description = "Maximum message size, such as 64KiB.")
-        private String maxMessageSize;
+        private @Nullable String maxMessageSize;
 
         @Option(names = "--max-suspended-links", paramLabel = "N",
                 description = "Maximum detached AMQP 1.0 links retained for resumption.")
-        private String maxSuspendedLinks;
+        private @Nullable String maxSuspendedLinks;
 
         @Mixin
         private UsersFileMixin location;

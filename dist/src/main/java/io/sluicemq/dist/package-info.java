@@ -1,2 +1,5 @@
 /** The {@code sluicemq} command started by {@code bin/sluicemq}. */
+@NullMarked
 package io.sluicemq.dist;
+
+import org.jspecify.annotations.NullMarked;
