@@ -67,7 +67,8 @@ final class SettingsDocuments {
         } catch (EpochEndedException e) {
             throw new ClusterUnavailableException("this node lost leadership; the outcome of the change is unknown", e);
         } catch (IOException e) {
-            throw new IllegalStateException("cannot update " + Objects.requireNonNull(data).resolve(name) + ": " + e, e);
+            throw new IllegalStateException("cannot update " + Objects.requireNonNull(data).resolve(name)
+                    + ": " + e, e);
         }
     }
 

@@ -111,6 +111,7 @@ final class SharedSettings {
         documents.setEpoch(epoch);
     }
 
+    /** The replicated documents of a new cluster. */
     Map<String, byte[]> initialDocuments() {
         StoredSettings stored = stored().copy();
         stored.rebase(localConfiguration());
