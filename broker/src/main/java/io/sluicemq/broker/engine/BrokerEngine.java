@@ -428,7 +428,8 @@ public final class BrokerEngine implements BridgeBroker {
      * @param name null for all addresses
      * @param blockedOnly whether to return only addresses with blocked producers
      */
-    public CompletableFuture<List<AddressState>> addressStates(String virtualHost, String name, boolean blockedOnly) {
+    public CompletableFuture<List<AddressState>> addressStates(
+            @Nullable String virtualHost, @Nullable String name, boolean blockedOnly) {
         return new AddressStateCollector(hosts.values(), contexts, sessions).collect(
                 new AddressStateCollector.AddressFilter(virtualHost, name, blockedOnly), Function.identity());
     }

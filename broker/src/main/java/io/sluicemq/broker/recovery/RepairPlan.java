@@ -48,7 +48,7 @@ public final class RepairPlan {
      * @param virtualHost for new queues; null for the journal's only virtual host, or else "/"
      * @throws IOException if the journal is unreadable or contains records unknown to this version
      */
-    public static RepairPlan of(JournalSalvage salvage, String virtualHost) throws IOException {
+    public static RepairPlan of(JournalSalvage salvage, @Nullable String virtualHost) throws IOException {
         RepairPlan plan = new RepairPlan(salvage);
         try {
             if (salvage.hasGapAfter(0)) {
@@ -61,7 +61,7 @@ public final class RepairPlan {
         return plan;
     }
 
-    private void adoptOrphans(String virtualHost) throws IOException {
+    private void adoptOrphans(@Nullable String virtualHost) throws IOException {
         JournalReplayer replayer = new JournalReplayer();
         OrphanCollector orphans = new OrphanCollector(salvage, replayer);
         salvage.forEachCoveredRecord(orphans::trackTransactions);
