@@ -581,24 +581,6 @@
         </executions>
       </plugin>
       <plugin>
-        <groupId>org.apache.maven.plugins</groupId>
-        <artifactId>maven-toolchains-plugin</artifactId>
-        <executions>
-          <!-- This goal is not marked thread-safe, but the root project runs it alone and fills the discovery cache
-               before any module starts. .mvn/jvm.config suppresses the warning. -->
-          <execution>
-            <!-- Maven prints this id when no JDK matches, so the id serves as the error message. -->
-            <id>needs a JDK 25: install one, for example Temurin 25, in a standard location, or set JAVA25_HOME to it</id>
-            <goals>
-              <goal>select-jdk-toolchain</goal>
-            </goals>
-            <configuration>
-              <version>[25,26)</version>
-            </configuration>
-          </execution>
-        </executions>
-      </plugin>
-      <plugin>
         <groupId>com.diffplug.spotless</groupId>
         <artifactId>spotless-maven-plugin</artifactId>
         <executions>
@@ -643,7 +625,7 @@
       </properties>
     </profile>
     <profile>
-      <!-- When Maven runs on another JDK, every compilation starts a new JVM. These options shorten its startup. -->
+      <!-- When Maven runs on another JDK, it selects a JDK 25, and every compilation starts a new JVM. -->
       <id>forked-compiler</id>
       <activation>
         <jdk>!25</jdk>
@@ -652,8 +634,27 @@
         <plugins>
           <plugin>
             <groupId>org.apache.maven.plugins</groupId>
+            <artifactId>maven-toolchains-plugin</artifactId>
+            <executions>
+              <!-- This goal is not marked thread-safe, but the root project runs it alone and fills the discovery cache
+                   before any module starts. .mvn/jvm.config suppresses the warning. -->
+              <execution>
+                <!-- Maven prints this id when no JDK matches, so the id serves as the error message. -->
+                <id>needs a JDK 25: install one, for example Temurin 25, in a standard location, or set JAVA25_HOME to it</id>
+                <goals>
+                  <goal>select-jdk-toolchain</goal>
+                </goals>
+                <configuration>
+                  <version>[25,26)</version>
+                </configuration>
+              </execution>
+            </executions>
+          </plugin>
+          <plugin>
+            <groupId>org.apache.maven.plugins</groupId>
             <artifactId>maven-compiler-plugin</artifactId>
             <configuration>
+              <!-- These options shorten the compiler's startup. -->
               <compilerArgs combine.children="append">
                 <arg>-J-XX:TieredStopAtLevel=1</arg>
                 <arg>-J-XX:+UseSerialGC</arg>
