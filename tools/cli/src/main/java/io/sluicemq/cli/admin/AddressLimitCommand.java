@@ -1,21 +1,16 @@
 package io.sluicemq.cli.admin;
 
-import io.sluicemq.cli.http.BrokerConnectionOptions;
 import io.sluicemq.cli.http.HttpApiClient;
 import io.sluicemq.cli.text.JsonYamlCodec;
 import java.util.Map;
-import java.util.concurrent.Callable;
 import java.util.stream.Collectors;
 import picocli.CommandLine.Command;
-import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Parameters;
 import tools.jackson.databind.node.ObjectNode;
 
 /** {@code sluicemq limit}: overrides address limits at run time. */
 @Command(
         name = "limit",
-        mixinStandardHelpOptions = true,
-        sortOptions = false,
         description = "Override address limits at run time.",
         footer = {
             "",
@@ -25,16 +20,13 @@ import tools.jackson.databind.node.ObjectNode;
             "  sluicemq limit orders max-size-bytes=20MiB address-full-policy=block",
             "  sluicemq limit 'orders.#' max-size-messages=100000"
         })
-public final class AddressLimitCommand implements Callable<Integer> {
+public final class AddressLimitCommand extends BrokerCommand {
 
     @Parameters(index = "0", paramLabel = "PATTERN", description = "Address name or pattern.")
     private String match;
 
     @Parameters(index = "1..*", arity = "1..*", paramLabel = "NAME=VALUE", description = "A limit and its value.")
     private Map<String, String> limits;
-
-    @Mixin
-    private BrokerConnectionOptions broker;
 
     @Override
     public Integer call() {

@@ -1,14 +1,12 @@
 package io.sluicemq.cli.admin;
 
 import io.sluicemq.cli.CommandGroup;
-import io.sluicemq.cli.http.BrokerConnectionOptions;
 import io.sluicemq.cli.http.HttpApiClient;
 import io.sluicemq.cli.http.RequestFailedException;
 import io.sluicemq.cli.text.JsonYamlCodec;
 import io.sluicemq.cli.text.UnitFormat;
 import java.util.List;
 import java.util.Map;
-import java.util.concurrent.Callable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Parameters;
@@ -17,17 +15,13 @@ import tools.jackson.databind.JsonNode;
 /** {@code sluicemq link}: acts on a bridge or federation. */
 @Command(
         name = "link",
-        mixinStandardHelpOptions = true,
         description = "Act on a bridge or federation.",
-        synopsisSubcommandLabel = "COMMAND",
         subcommands = BridgeCommand.Release.class,
         footer = {"", "'sluicemq get links' shows the state of each link.", "", "  sluicemq link release to-b"})
 public final class BridgeCommand extends CommandGroup {
 
     @Command(
             name = "release",
-            mixinStandardHelpOptions = true,
-            sortOptions = false,
             description = "Make the in-doubt messages of a link ready again.",
             footer = {
                 "",
@@ -36,16 +30,13 @@ public final class BridgeCommand extends CommandGroup {
                 "",
                 "  sluicemq link release to-b"
             })
-    static final class Release implements Callable<Integer> {
+    static final class Release extends BrokerCommand {
 
         @Parameters(paramLabel = "NAME", description = "Name of the bridge or federation.")
         private String name;
 
         @Mixin
         private AdminSocketOptions socket;
-
-        @Mixin
-        private BrokerConnectionOptions broker;
 
         @Mixin
         private OutputFormatOption output;

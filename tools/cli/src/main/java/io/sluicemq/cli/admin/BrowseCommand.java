@@ -1,6 +1,5 @@
 package io.sluicemq.cli.admin;
 
-import io.sluicemq.cli.http.BrokerConnectionOptions;
 import io.sluicemq.cli.http.HttpApiClient;
 import io.sluicemq.cli.text.JsonYamlCodec;
 import io.sluicemq.cli.text.TextTable;
@@ -8,21 +7,15 @@ import io.sluicemq.cli.text.TextTable.Column;
 import io.sluicemq.cli.text.UnitFormat;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.concurrent.Callable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
-import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
-import picocli.CommandLine.ParameterException;
 import picocli.CommandLine.Parameters;
-import picocli.CommandLine.Spec;
 import tools.jackson.databind.JsonNode;
 
 /** {@code sluicemq browse}: shows messages without consuming them. */
 @Command(
         name = "browse",
-        mixinStandardHelpOptions = true,
-        sortOptions = false,
         description = "Show the first messages of a queue without consuming them.",
         footer = {
             "",
@@ -31,12 +24,9 @@ import tools.jackson.databind.JsonNode;
             "  sluicemq browse orders --count 3",
             "  sluicemq browse orders.dead -o yaml"
         })
-public final class BrowseCommand implements Callable<Integer> {
+public final class BrowseCommand extends BrokerCommand {
 
     private static final int MAX_BODY_CHARS = 60;
-
-    @Spec
-    private CommandSpec spec;
 
     @Parameters(paramLabel = "QUEUE", description = "Queue name.")
     private String queue;
@@ -52,16 +42,13 @@ public final class BrowseCommand implements Callable<Integer> {
     @Mixin
     private OutputFormatOption output;
 
-    @Mixin
-    private BrokerConnectionOptions broker;
-
     @Override
     public Integer call() {
         if (count < 1 || count > 1000) {
-            throw new ParameterException(spec.commandLine(), "--count is " + count + ": expected 1 to 1000");
+            throw usageError("--count is " + count + ": expected 1 to 1000");
         }
         if (bodySize < 0 || bodySize > 1 << 20) {
-            throw new ParameterException(spec.commandLine(), "--body-size is " + bodySize + ": expected 0 to 1048576");
+            throw usageError("--body-size is " + bodySize + ": expected 0 to 1048576");
         }
         return broker.run(api -> {
             JsonNode messages = api.post(
@@ -69,7 +56,7 @@ public final class BrowseCommand implements Callable<Integer> {
                     JsonYamlCodec.object().put("count", count).put("truncate", bodySize));
             output.print(messages, table(messages));
             if (messages.isEmpty() && !output.isStructured()) {
-                spec.commandLine().getErr().println("No ready messages.");
+                err().println("No ready messages.");
             }
             return 0;
         });

@@ -13,15 +13,12 @@ import picocli.CommandLine.Parameters;
 /** {@code sluicemq close connection}: disconnects a client. */
 @Command(
         name = "close",
-        mixinStandardHelpOptions = true,
-        description = "Close a connection.",
-        synopsisSubcommandLabel = "COMMAND")
+        description = "Close a connection.")
 public final class CloseConnectionCommand extends CommandGroup {
 
     @Command(
             name = "connection",
             mixinStandardHelpOptions = true,
-            sortOptions = false,
             description = "Close a client connection. The client may reconnect.",
             footer = {
                 "",

@@ -11,20 +11,15 @@ import io.sluicemq.cli.text.UnitFormat;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
-import java.util.concurrent.Callable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
-import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Parameters;
-import picocli.CommandLine.Spec;
 import tools.jackson.databind.JsonNode;
 
 /** {@code sluicemq cluster}: shows and changes the membership of a running cluster. */
 @Command(
         name = "cluster",
-        mixinStandardHelpOptions = true,
         description = "Create, inspect or change a cluster.",
-        synopsisSubcommandLabel = "COMMAND",
         subcommands = {
             ClusterCommand.Init.class,
             ClusterCommand.Status.class,
@@ -43,21 +38,15 @@ import tools.jackson.databind.JsonNode;
         })
 public final class ClusterCommand extends CommandGroup {
     /** Requests the action that has the subcommand's name, and prints the resulting status. */
-    abstract static class Action implements Callable<Integer> {
+    abstract static class Action extends BrokerCommand {
         /** Null if the command line names no node. */
         String node;
 
         @Mixin
         OutputFormatOption output;
 
-        @Spec
-        private CommandSpec spec;
-
         @Mixin
         private AdminSocketOptions socket;
-
-        @Mixin
-        private BrokerConnectionOptions broker;
 
         @Override
         public Integer call() {
@@ -72,7 +61,7 @@ public final class ClusterCommand extends CommandGroup {
                 default -> api.post(path, JsonYamlCodec.object().put("node", node));
             };
             while (response.has("operation")) {
-                spec.commandLine().getErr().println("The change is in progress; it continues if this command stops.");
+                err().println("The change is in progress; it continues if this command stops.");
                 response = api.get(HttpApiClient.path("cluster", "operation"),
                         Map.of("id", response.path("operation").asString()));
             }
@@ -123,8 +112,6 @@ public final class ClusterCommand extends CommandGroup {
 
     @Command(
             name = "init",
-            mixinStandardHelpOptions = true,
-            sortOptions = false,
             description = "Create the cluster from this node's data.",
             footer = {
                 "",
@@ -136,8 +123,6 @@ public final class ClusterCommand extends CommandGroup {
 
     @Command(
             name = "status",
-            mixinStandardHelpOptions = true,
-            sortOptions = false,
             description = "Show the leader and the state of each node.",
             footer = {
                 "",
@@ -149,8 +134,6 @@ public final class ClusterCommand extends CommandGroup {
 
     @Command(
             name = "add",
-            mixinStandardHelpOptions = true,
-            sortOptions = false,
             description = "Copy the data to a node and make it a member.",
             footer = {
                 "",
@@ -162,8 +145,6 @@ public final class ClusterCommand extends CommandGroup {
 
     @Command(
             name = "remove",
-            mixinStandardHelpOptions = true,
-            sortOptions = false,
             description = "Remove a member.",
             footer = {
                 "",
@@ -175,8 +156,6 @@ public final class ClusterCommand extends CommandGroup {
 
     @Command(
             name = "replace",
-            mixinStandardHelpOptions = true,
-            sortOptions = false,
             description = "Replace a member whose data is lost.",
             footer = {
                 "",
@@ -188,8 +167,6 @@ public final class ClusterCommand extends CommandGroup {
 
     @Command(
             name = "transfer",
-            mixinStandardHelpOptions = true,
-            sortOptions = false,
             description = "Transfer leadership to another member.",
             footer = {
                 "",
@@ -207,8 +184,6 @@ public final class ClusterCommand extends CommandGroup {
 
     @Command(
             name = "can-stop",
-            mixinStandardHelpOptions = true,
-            sortOptions = false,
             description = "Check that a majority remains if a node stops.",
             footer = {
                 "",

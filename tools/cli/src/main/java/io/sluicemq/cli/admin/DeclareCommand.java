@@ -17,9 +17,7 @@ import tools.jackson.databind.node.ObjectNode;
 /** {@code sluicemq declare}: creates queues, exchanges and bindings. */
 @Command(
         name = "declare",
-        mixinStandardHelpOptions = true,
         description = "Create a queue, exchange, binding or virtual host.",
-        synopsisSubcommandLabel = "COMMAND",
         footer = {
             "",
             "Succeeds if an identical resource exists; fails if it exists with different properties.",
@@ -33,7 +31,7 @@ public final class DeclareCommand extends CommandGroup {
     private static final List<String> TYPES = List.of("direct", "fanout", "topic", "headers");
     private static final String ARGUMENT = "Optional argument; numeric values are sent as numbers. Repeatable.";
 
-    @Command(name = "queue", mixinStandardHelpOptions = true, sortOptions = false,
+    @Command(name = "queue", mixinStandardHelpOptions = true,
             description = "Create a queue (durable by default).",
             footer = {
                 "",
@@ -55,7 +53,7 @@ public final class DeclareCommand extends CommandGroup {
         });
     }
 
-    @Command(name = "exchange", mixinStandardHelpOptions = true, sortOptions = false,
+    @Command(name = "exchange", mixinStandardHelpOptions = true,
             description = "Create an exchange (durable by default).",
             footer = {"", "  sluicemq declare exchange events --type topic"})
     int exchange(
@@ -91,7 +89,7 @@ public final class DeclareCommand extends CommandGroup {
         });
     }
 
-    @Command(name = "binding", mixinStandardHelpOptions = true, sortOptions = false,
+    @Command(name = "binding", mixinStandardHelpOptions = true,
             description = "Bind a queue or an exchange to an exchange.",
             footer = {
                 "",
@@ -115,7 +113,7 @@ public final class DeclareCommand extends CommandGroup {
         });
     }
 
-    @Command(name = "vhost", mixinStandardHelpOptions = true, sortOptions = false,
+    @Command(name = "vhost", mixinStandardHelpOptions = true,
             description = "Create a virtual host.",
             footer = {"", "  sluicemq declare vhost shop"})
     int vhost(

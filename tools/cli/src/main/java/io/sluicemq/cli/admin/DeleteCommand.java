@@ -16,9 +16,7 @@ import tools.jackson.databind.JsonNode;
 /** {@code sluicemq delete}: deletes queues, exchanges and bindings. */
 @Command(
         name = "delete",
-        mixinStandardHelpOptions = true,
         description = "Delete a queue, exchange, binding, virtual host or limit.",
-        synopsisSubcommandLabel = "COMMAND",
         footer = {
             "",
             "Does not ask for confirmation. Deleting a queue also deletes its messages.",
@@ -29,7 +27,7 @@ import tools.jackson.databind.JsonNode;
         })
 public final class DeleteCommand extends CommandGroup {
 
-    @Command(name = "queue", mixinStandardHelpOptions = true, sortOptions = false,
+    @Command(name = "queue", mixinStandardHelpOptions = true,
             description = "Delete a queue and its messages.",
             footer = {"", "  sluicemq delete queue orders --if-empty --if-unused"})
     int queue(
@@ -50,7 +48,7 @@ public final class DeleteCommand extends CommandGroup {
         });
     }
 
-    @Command(name = "exchange", mixinStandardHelpOptions = true, sortOptions = false,
+    @Command(name = "exchange", mixinStandardHelpOptions = true,
             description = "Delete an exchange and its bindings.",
             footer = {"", "  sluicemq delete exchange events --if-unused"})
     int exchange(
@@ -65,7 +63,7 @@ public final class DeleteCommand extends CommandGroup {
         });
     }
 
-    @Command(name = "binding", mixinStandardHelpOptions = true, sortOptions = false,
+    @Command(name = "binding", mixinStandardHelpOptions = true,
             description = "Delete a binding.",
             footer = {"", "  sluicemq delete binding events orders --key 'orders.#'"})
     int binding(
@@ -97,7 +95,7 @@ public final class DeleteCommand extends CommandGroup {
         });
     }
 
-    @Command(name = "vhost", mixinStandardHelpOptions = true, sortOptions = false,
+    @Command(name = "vhost", mixinStandardHelpOptions = true,
             description = "Delete a virtual host, its messages and its permissions.",
             footer = {"", "  sluicemq delete vhost shop"})
     int vhost(
@@ -109,7 +107,7 @@ public final class DeleteCommand extends CommandGroup {
         });
     }
 
-    @Command(name = "limit", mixinStandardHelpOptions = true, sortOptions = false,
+    @Command(name = "limit", mixinStandardHelpOptions = true,
             description = "Remove the run-time settings of an address pattern.",
             footer = {"", "  sluicemq delete limit 'orders.#'"})
     int limit(

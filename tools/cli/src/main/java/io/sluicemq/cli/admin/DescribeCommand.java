@@ -1,11 +1,9 @@
 package io.sluicemq.cli.admin;
 
 import io.sluicemq.base.option.SpellingSuggester;
-import io.sluicemq.cli.http.BrokerConnectionOptions;
 import java.util.Iterator;
 import java.util.List;
 import java.util.Optional;
-import java.util.concurrent.Callable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.ITypeConverter;
 import picocli.CommandLine.Mixin;
@@ -15,8 +13,6 @@ import picocli.CommandLine.TypeConversionException;
 /** {@code sluicemq describe}: shows the details of one resource. */
 @Command(
         name = "describe",
-        mixinStandardHelpOptions = true,
-        sortOptions = false,
         description = "Show the details of a queue, an exchange, a connection or an address.",
         footer = {
             "",
@@ -26,7 +22,7 @@ import picocli.CommandLine.TypeConversionException;
             "  sluicemq describe connection 10.1.2.3:59118     a unique part of the name",
             "  sluicemq describe address orders -o json"
         })
-public final class DescribeCommand implements Callable<Integer> {
+public final class DescribeCommand extends BrokerCommand {
 
     /** Parses and completes the resource kinds that this command supports. */
     static final class KindConverter implements ITypeConverter<ResourceKind>, Iterable<String> {
@@ -69,9 +65,6 @@ public final class DescribeCommand implements Callable<Integer> {
 
     @Mixin
     private OutputFormatOption output;
-
-    @Mixin
-    private BrokerConnectionOptions broker;
 
     @Override
     public Integer call() {

@@ -2,7 +2,6 @@ package io.sluicemq.cli.admin;
 
 import io.sluicemq.api.admin.BrokerEvent;
 import io.sluicemq.base.option.SpellingSuggester;
-import io.sluicemq.cli.http.BrokerConnectionOptions;
 import io.sluicemq.cli.http.HttpApiClient;
 import io.sluicemq.cli.http.RequestFailedException;
 import io.sluicemq.cli.text.JsonYamlCodec;
@@ -14,24 +13,18 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
-import java.util.concurrent.Callable;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
-import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
-import picocli.CommandLine.ParameterException;
 import picocli.CommandLine.Parameters;
-import picocli.CommandLine.Spec;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.node.ArrayNode;
 
 /** {@code sluicemq get}: lists resources. */
 @Command(
         name = "get",
-        mixinStandardHelpOptions = true,
-        sortOptions = false,
         description = "List queues, exchanges, bindings, connections and more.",
         footer = {
             "",
@@ -43,7 +36,7 @@ import tools.jackson.databind.node.ArrayNode;
             "  sluicemq get links                       bridges and federations",
             "  sluicemq get events slow_consumer"
         })
-public final class ListResourcesCommand implements Callable<Integer> {
+public final class ListResourcesCommand extends BrokerCommand {
 
     private static final List<String> EVENTS =
             Stream.of(BrokerEvent.Kind.values()).map(kind -> kind.name().toLowerCase(Locale.ROOT)).toList();
@@ -65,9 +58,6 @@ public final class ListResourcesCommand implements Callable<Integer> {
             return Stream.concat(Stream.of("name"), SORT_ALIASES.keySet().stream().sorted()).iterator();
         }
     }
-
-    @Spec
-    private CommandSpec spec;
 
     @Parameters(index = "0", paramLabel = "KIND", converter = ResourceKindConverter.class,
             completionCandidates = ResourceKindConverter.class,
@@ -103,26 +93,20 @@ public final class ListResourcesCommand implements Callable<Integer> {
     @Mixin
     private AdminSocketOptions socket;
 
-    @Mixin
-    private BrokerConnectionOptions broker;
-
     @Override
     public Integer call() {
-        if (limit != null && limit < 1) {
-            throw new ParameterException(spec.commandLine(), "--limit is " + limit + ": expected at least 1");
-        }
+        requirePositive("--limit", limit);
         if (regex && filter == null) {
-            throw new ParameterException(spec.commandLine(), "--regex requires --filter");
+            throw usageError("--regex requires --filter");
         }
         if (reverse && sort == null && kind.isPaged()) {
-            throw new ParameterException(spec.commandLine(), "--reverse requires --sort");
+            throw usageError("--reverse requires --sort");
         }
         if (!socket.isSelected(broker)) {
             return broker.run(this::get);
         }
         if ((kind != ResourceKind.ADDRESSES && kind != ResourceKind.LINKS) || name != null) {
-            throw new ParameterException(spec.commandLine(),
-                    "--data is supported only for listing addresses and links");
+            throw usageError("--data is supported only for listing addresses and links");
         }
         allHosts = true;
         return socket.run(this::get);
@@ -151,11 +135,10 @@ public final class ListResourcesCommand implements Callable<Integer> {
     private int print(HttpApiClient.ListResult found, String scope) {
         output.print(array(found.items()), table(found.items()));
         if (found.total() > found.items().size()) {
-            spec.commandLine().getErr().println(
+            err().println(
                     "Showing " + found.items().size() + " of " + found.total() + " " + kind.plural() + ".");
         } else if (found.items().isEmpty() && !output.isStructured()) {
-            spec.commandLine().getErr()
-                    .println("No " + kind.plural() + (filter == null ? " found" : " match the filter") + scope + ".");
+            err().println("No " + kind.plural() + (filter == null ? " found" : " match the filter") + scope + ".");
         }
         return 0;
     }
@@ -213,7 +196,7 @@ public final class ListResourcesCommand implements Callable<Integer> {
     /** Filters and sorts locally, for kinds that the API does not paginate. */
     private HttpApiClient.ListResult unpaged(HttpApiClient api, long max) {
         if (regex) {
-            throw new ParameterException(spec.commandLine(), "--regex is not supported for " + kind.plural());
+            throw usageError("--regex is not supported for " + kind.plural());
         }
         Map<String, String> query = kind == ResourceKind.EVENTS ? Map.of("count", "10000") : Map.of();
         List<JsonNode> found = new ArrayList<>(ResourceKind.list(api.get(kind.listPath(), query)));
@@ -225,7 +208,7 @@ public final class ListResourcesCommand implements Callable<Integer> {
         if (sort != null) {
             String column = SORT_ALIASES.getOrDefault(sort, sort);
             if (!found.isEmpty() && found.stream().allMatch(each -> CellFormat.at(each, column).isMissingNode())) {
-                throw new ParameterException(spec.commandLine(), kind.plural() + " have no column '" + sort + "'");
+                throw usageError(kind.plural() + " have no column '" + sort + "'");
             }
             found.sort(Comparator.comparing(each -> CellFormat.at(each, column), ListResourcesCommand::compare));
         }

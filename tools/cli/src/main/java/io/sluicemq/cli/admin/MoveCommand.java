@@ -1,25 +1,17 @@
 package io.sluicemq.cli.admin;
 
-import io.sluicemq.cli.http.BrokerConnectionOptions;
 import io.sluicemq.cli.http.HttpApiClient;
 import io.sluicemq.cli.http.RequestFailedException;
 import io.sluicemq.cli.text.JsonYamlCodec;
-import java.io.PrintWriter;
-import java.util.concurrent.Callable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
-import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
-import picocli.CommandLine.ParameterException;
 import picocli.CommandLine.Parameters;
-import picocli.CommandLine.Spec;
 import tools.jackson.databind.node.ObjectNode;
 
 /** {@code sluicemq move}: moves messages to another queue or an exchange. */
 @Command(
         name = "move",
-        mixinStandardHelpOptions = true,
-        sortOptions = false,
         description = "Move a queue's ready messages to another queue or an exchange.",
         footer = {
             "",
@@ -29,12 +21,9 @@ import tools.jackson.databind.node.ObjectNode;
             "  sluicemq move orders --to orders.old",
             "  sluicemq move orders --exchange events --key orders.again --count 100"
         })
-public final class MoveCommand implements Callable<Integer> {
+public final class MoveCommand extends BrokerCommand {
 
     private static final int TIMEOUT = 503;
-
-    @Spec
-    private CommandSpec spec;
 
     @Parameters(paramLabel = "QUEUE", description = "Source queue.")
     private String queue;
@@ -54,20 +43,14 @@ public final class MoveCommand implements Callable<Integer> {
     @Mixin
     private OutputFormatOption output;
 
-    @Mixin
-    private BrokerConnectionOptions broker;
-
     @Override
     public Integer call() {
         if ((to == null) == (exchange == null) || key != null && exchange == null) {
-            throw new ParameterException(
-                    spec.commandLine(), "expected either --to QUEUE, or --exchange EXCHANGE and --key KEY");
+            throw usageError("expected either --to QUEUE, or --exchange EXCHANGE and --key KEY");
         }
-        if (count != null && count < 1) {
-            throw new ParameterException(spec.commandLine(), "--count is " + count + ": expected at least 1");
-        }
+        requirePositive("--count", count);
         if (queue.equals(to)) {
-            throw new ParameterException(spec.commandLine(), "source and destination are the same queue: " + to);
+            throw usageError("source and destination are the same queue: " + to);
         }
         return broker.run(api -> {
             ObjectNode body = JsonYamlCodec.object();
@@ -77,13 +60,12 @@ public final class MoveCommand implements Callable<Integer> {
             } else {
                 body.put("exchange", exchange).put("routing_key", key == null ? "" : key);
             }
-            PrintWriter err = spec.commandLine().getErr();
             try (BlockedRequestMonitor monitor =
-                    new BlockedRequestMonitor(api.config(), to, "", err, BlockedRequestMonitor.NOTICE_DELAY)) {
+                    new BlockedRequestMonitor(api.config(), to, "", err(), BlockedRequestMonitor.NOTICE_DELAY)) {
                 monitor.begin();
                 BatchedMessageMover.Result moved = BatchedMessageMover.run(
                         api, queue, HttpApiClient.path("queues", api.virtualHost(), queue, "move"), body,
-                        count == null ? Long.MAX_VALUE : count, new ProgressReporter(err));
+                        count == null ? Long.MAX_VALUE : count, new ProgressReporter(err()));
                 monitor.end();
                 return moved.finish(spec, output, "moved");
             } catch (RequestFailedException e) {

@@ -1,23 +1,17 @@
 package io.sluicemq.cli.admin;
 
-import io.sluicemq.cli.http.BrokerConnectionOptions;
 import io.sluicemq.cli.http.HttpApiClient;
 import io.sluicemq.cli.text.JsonYamlCodec;
 import io.sluicemq.cli.text.UnitFormat;
 import java.util.Map;
-import java.util.concurrent.Callable;
 import picocli.CommandLine.Command;
-import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Parameters;
 
 /** The commands that perform one action on a queue and report it in one line. */
-public abstract class QueueActionCommand implements Callable<Integer> {
+public abstract class QueueActionCommand extends BrokerCommand {
 
     @Parameters(paramLabel = "QUEUE", description = "Queue name.")
     private String queue;
-
-    @Mixin
-    private BrokerConnectionOptions broker;
 
     QueueActionCommand() {}
 
@@ -37,8 +31,6 @@ public abstract class QueueActionCommand implements Callable<Integer> {
     /** {@code sluicemq pause}: suspends delivery from a queue. */
     @Command(
             name = "pause",
-            mixinStandardHelpOptions = true,
-            sortOptions = false,
             description = "Pause delivery from a queue.",
             footer = {
                 "",
@@ -58,8 +50,6 @@ public abstract class QueueActionCommand implements Callable<Integer> {
     /** {@code sluicemq resume}: resumes delivery from a paused queue. */
     @Command(
             name = "resume",
-            mixinStandardHelpOptions = true,
-            sortOptions = false,
             description = "Resume delivery from a paused queue.",
             footer = {"", "Reverses 'sluicemq pause'.", "", "  sluicemq resume orders"})
     public static final class Resume extends QueueActionCommand {
@@ -74,8 +64,6 @@ public abstract class QueueActionCommand implements Callable<Integer> {
     /** {@code sluicemq purge}: deletes a queue's ready messages. */
     @Command(
             name = "purge",
-            mixinStandardHelpOptions = true,
-            sortOptions = false,
             description = "Delete the ready messages of a queue.",
             footer = {
                 "",

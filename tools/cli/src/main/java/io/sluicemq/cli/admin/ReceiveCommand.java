@@ -7,7 +7,6 @@ import com.rabbitmq.client.Envelope;
 import com.rabbitmq.client.GetResponse;
 import com.rabbitmq.client.ShutdownSignalException;
 import io.sluicemq.base.option.InvalidOptionValueException;
-import io.sluicemq.cli.http.BrokerConnectionOptions;
 import io.sluicemq.cli.http.BrokerUnreachableException;
 import io.sluicemq.cli.http.HttpApiClient;
 import io.sluicemq.cli.http.RequestFailedException;
@@ -18,17 +17,12 @@ import java.io.IOException;
 import java.io.OutputStream;
 import java.nio.charset.StandardCharsets;
 import java.util.concurrent.BlockingQueue;
-import java.util.concurrent.Callable;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.TimeUnit;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.ITypeConverter;
-import picocli.CommandLine.Mixin;
-import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
-import picocli.CommandLine.ParameterException;
 import picocli.CommandLine.Parameters;
-import picocli.CommandLine.Spec;
 import picocli.CommandLine.TypeConversionException;
 
 /**
@@ -37,8 +31,6 @@ import picocli.CommandLine.TypeConversionException;
  */
 @Command(
         name = "receive",
-        mixinStandardHelpOptions = true,
-        sortOptions = false,
         description = "Consume and print messages from a queue.",
         footer = {
             "",
@@ -51,7 +43,7 @@ import picocli.CommandLine.TypeConversionException;
             "  sluicemq receive orders --follow",
             "  sluicemq receive orders.dead --outcome reject"
         })
-public final class ReceiveCommand implements Callable<Integer> {
+public final class ReceiveCommand extends BrokerCommand {
 
     private static final int PREFETCH = 100;
     private static final int EXIT_NO_MESSAGES = 1;
@@ -88,9 +80,6 @@ public final class ReceiveCommand implements Callable<Integer> {
         }
     }
 
-    @Spec
-    private CommandSpec spec;
-
     @Parameters(paramLabel = "QUEUE", description = "Queue name.")
     private String queue;
 
@@ -113,9 +102,6 @@ public final class ReceiveCommand implements Callable<Integer> {
             description = "AMQP endpoint; amqps://HOST:PORT for TLS (default: discovered over HTTP).")
     private AmqpEndpoint amqp;
 
-    @Mixin
-    private BrokerConnectionOptions broker;
-
     private final OutputStream out;
 
     public ReceiveCommand() {
@@ -128,12 +114,9 @@ public final class ReceiveCommand implements Callable<Integer> {
 
     @Override
     public Integer call() {
-        if (count != null && count < 1) {
-            throw new ParameterException(spec.commandLine(), "--count is " + count + ": expected at least 1");
-        }
+        requirePositive("--count", count);
         if (follow && outcome == Outcome.REQUEUE) {
-            throw new ParameterException(
-                    spec.commandLine(), "--follow with --outcome requeue would redeliver forever;"
+            throw usageError("--follow with --outcome requeue would redeliver forever;"
                             + " use 'sluicemq browse' to view messages without consuming them");
         }
         return broker.run(this::receive);
@@ -149,7 +132,7 @@ public final class ReceiveCommand implements Callable<Integer> {
                 return EXIT_NO_MESSAGES;
             }
             if (format == Format.BODY && System.console() != null) {
-                spec.commandLine().getErr().println(UnitFormat.count(received, "message") + " received");
+                err().println(UnitFormat.count(received, "message") + " received");
             }
             return 0;
         } catch (IOException | ShutdownSignalException e) {
@@ -161,7 +144,7 @@ public final class ReceiveCommand implements Callable<Integer> {
     }
 
     private void reportEmpty(HttpApiClient api) {
-        spec.commandLine().getErr().println(TerminalEscaper.escape(isPaused(api)
+        err().println(TerminalEscaper.escape(isPaused(api)
                 ? queue + " is paused; run 'sluicemq resume " + queue + "' to resume delivery"
                 : "No messages available in " + queue + "."));
     }

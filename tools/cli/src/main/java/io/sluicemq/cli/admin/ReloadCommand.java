@@ -21,7 +21,6 @@ import tools.jackson.databind.node.ObjectNode;
 @Command(
         name = "reload",
         mixinStandardHelpOptions = true,
-        sortOptions = false,
         description = "Reload the configuration file of a running broker.",
         footer = {
             "",

@@ -1,22 +1,15 @@
 package io.sluicemq.cli.admin;
 
-import io.sluicemq.cli.http.BrokerConnectionOptions;
 import io.sluicemq.cli.http.HttpApiClient;
 import io.sluicemq.cli.text.JsonYamlCodec;
-import java.util.concurrent.Callable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
-import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
-import picocli.CommandLine.ParameterException;
 import picocli.CommandLine.Parameters;
-import picocli.CommandLine.Spec;
 
 /** {@code sluicemq retry}: returns dead-lettered messages to their original queues. */
 @Command(
         name = "retry",
-        mixinStandardHelpOptions = true,
-        sortOptions = false,
         description = "Return dead-lettered messages to their original queues.",
         footer = {
             "",
@@ -24,10 +17,7 @@ import picocli.CommandLine.Spec;
             "",
             "  sluicemq retry orders.dead --count 10"
         })
-public final class RetryDeadLettersCommand implements Callable<Integer> {
-
-    @Spec
-    private CommandSpec spec;
+public final class RetryDeadLettersCommand extends BrokerCommand {
 
     @Parameters(paramLabel = "QUEUE", description = "Dead-letter queue.")
     private String queue;
@@ -38,17 +28,12 @@ public final class RetryDeadLettersCommand implements Callable<Integer> {
     @Mixin
     private OutputFormatOption output;
 
-    @Mixin
-    private BrokerConnectionOptions broker;
-
     @Override
     public Integer call() {
-        if (count != null && count < 1) {
-            throw new ParameterException(spec.commandLine(), "--count is " + count + ": expected at least 1");
-        }
+        requirePositive("--count", count);
         return broker.run(api -> BatchedMessageMover.run(
                 api, queue, HttpApiClient.path("queues", api.virtualHost(), queue, "retry"), JsonYamlCodec.object(),
-                count == null ? Long.MAX_VALUE : count, new ProgressReporter(spec.commandLine().getErr()))
+                count == null ? Long.MAX_VALUE : count, new ProgressReporter(err()))
                 .finish(spec, output, "retried"));
     }
 }

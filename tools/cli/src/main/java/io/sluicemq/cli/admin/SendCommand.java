@@ -10,7 +10,6 @@ import io.sluicemq.cli.text.TerminalEscaper;
 import io.sluicemq.cli.text.UnitFormat;
 import java.io.IOException;
 import java.io.InputStream;
-import java.io.PrintWriter;
 import java.nio.ByteBuffer;
 import java.nio.charset.CharacterCodingException;
 import java.nio.charset.StandardCharsets;
@@ -21,21 +20,14 @@ import java.util.ArrayList;
 import java.util.Base64;
 import java.util.List;
 import java.util.Map;
-import java.util.concurrent.Callable;
 import picocli.CommandLine.Command;
-import picocli.CommandLine.Mixin;
-import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
-import picocli.CommandLine.ParameterException;
 import picocli.CommandLine.Parameters;
-import picocli.CommandLine.Spec;
 import tools.jackson.databind.node.ObjectNode;
 
 /** {@code sluicemq send}: publishes messages over HTTP, waiting for each to be stored. */
 @Command(
         name = "send",
-        mixinStandardHelpOptions = true,
-        sortOptions = false,
         description = "Send messages to a queue or an exchange.",
         footer = {
             "",
@@ -48,16 +40,13 @@ import tools.jackson.databind.node.ObjectNode;
             "  sluicemq send orders --lines < orders.txt",
             "  sluicemq send orders again -H attempt=2 --persistent --count 10"
         })
-public final class SendCommand implements Callable<Integer> {
+public final class SendCommand extends BrokerCommand {
 
     private static final List<String> PROPERTIES = List.of(
             "content_type", "content_encoding", "correlation_id", "reply_to", "message_id", "type", "app_id", "user_id",
             "priority", "expiration", "timestamp", "delivery_mode");
     private static final int NOT_FOUND = 404;
     private static final int TIMEOUT = 503;
-
-    @Spec
-    private CommandSpec spec;
 
     @Parameters(index = "0", paramLabel = "KEY", description = "Queue name, or routing key with --exchange.")
     private String key;
@@ -89,9 +78,6 @@ public final class SendCommand implements Callable<Integer> {
     @Option(names = "--count", paramLabel = "N", defaultValue = "1", description = "Copies to send (default: 1).")
     private long count;
 
-    @Mixin
-    private BrokerConnectionOptions broker;
-
     private final InputStream in;
     private final boolean interactive;
     private final Duration noticeDelay;
@@ -110,14 +96,12 @@ public final class SendCommand implements Callable<Integer> {
     @Override
     public Integer call() throws IOException {
         if (text != null && (file != null || lines)) {
-            throw new ParameterException(spec.commandLine(), "BODY cannot be combined with --file or --lines");
+            throw usageError("BODY cannot be combined with --file or --lines");
         }
-        if (count < 1) {
-            throw new ParameterException(spec.commandLine(), "--count is " + count + ": expected at least 1");
-        }
+        requirePositive("--count", count);
         for (String name : properties.keySet()) {
             if (!PROPERTIES.contains(name)) {
-                throw new ParameterException(spec.commandLine(), "unknown message property " + name
+                throw usageError("unknown message property " + name
                         + SpellingSuggester.suggest(name, PROPERTIES)
                                 .map(nearest -> ", did you mean " + nearest + "?")
                                 .orElse(": expected one of " + String.join(", ", PROPERTIES)));
@@ -127,7 +111,7 @@ public final class SendCommand implements Callable<Integer> {
         try {
             bodies = bodies();
         } catch (IOException e) {
-            spec.commandLine().getErr().println(spec.qualifiedName() + ": cannot read the message body: "
+            err().println(spec.qualifiedName() + ": cannot read the message body: "
                     + TerminalEscaper.escape(FileErrorFormatter.describe(e)));
             return BrokerConnectionOptions.EXIT_FAILED;
         }
@@ -136,7 +120,7 @@ public final class SendCommand implements Callable<Integer> {
 
     private List<byte[]> bodies() throws IOException {
         if (interactive && text == null && file == null) {
-            spec.commandLine().getErr().println(lines
+            err().println(lines
                     ? "Enter one message per line; press Ctrl-D to finish."
                     : "Enter the message body; press Ctrl-D to finish.");
         }
@@ -168,10 +152,9 @@ public final class SendCommand implements Callable<Integer> {
         if (headers != null) {
             props.set("headers", ArgumentValueParser.object(headers));
         }
-        PrintWriter err = spec.commandLine().getErr();
-        ProgressReporter progress = new ProgressReporter(err);
+        ProgressReporter progress = new ProgressReporter(err());
         BlockedRequestMonitor monitor = new BlockedRequestMonitor(
-                api.config(), usesDefaultExchange() ? key : null, "the broker has not accepted the message yet", err,
+                api.config(), usesDefaultExchange() ? key : null, "the broker has not accepted the message yet", err(),
                 noticeDelay);
         long total = count * bodies.size();
         long sent = 0;
@@ -197,7 +180,7 @@ public final class SendCommand implements Callable<Integer> {
         } finally {
             progress.clear();
         }
-        err.println(TerminalEscaper.escape(unrouted == 0
+        err().println(TerminalEscaper.escape(unrouted == 0
                 ? UnitFormat.count(sent, "message") + " stored"
                 : unrouted + " of " + UnitFormat.count(sent, "message") + " unroutable"
                         + (usesDefaultExchange() && isMissing(api)

@@ -1,14 +1,12 @@
 package io.sluicemq.cli.admin;
 
 import io.sluicemq.api.admin.ResourceAlarmView;
-import io.sluicemq.cli.http.BrokerConnectionOptions;
 import io.sluicemq.cli.http.HttpApiClient;
 import io.sluicemq.cli.text.JsonYamlCodec;
 import io.sluicemq.cli.text.TerminalEscaper;
 import io.sluicemq.cli.text.UnitFormat;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.concurrent.Callable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
@@ -18,8 +16,6 @@ import tools.jackson.databind.node.ObjectNode;
 /** {@code sluicemq status}: reports broker health and load. */
 @Command(
         name = "status",
-        mixinStandardHelpOptions = true,
-        sortOptions = false,
         description = "Show broker health, resource alarms and load.",
         footer = {
             "",
@@ -28,7 +24,7 @@ import tools.jackson.databind.node.ObjectNode;
             "  sluicemq status",
             "  sluicemq status --quiet && echo healthy"
         })
-public final class StatusCommand implements Callable<Integer> {
+public final class StatusCommand extends BrokerCommand {
 
     private static final String DEFAULT_VHOST = "/";
     private static final int EXIT_UNHEALTHY = 1;
@@ -41,9 +37,6 @@ public final class StatusCommand implements Callable<Integer> {
 
     @Mixin
     private OutputFormatOption output;
-
-    @Mixin
-    private BrokerConnectionOptions broker;
 
     @Override
     public Integer call() {

@@ -6,21 +6,14 @@ import io.sluicemq.cli.http.HttpApiClient;
 import java.io.IOException;
 import java.io.PrintWriter;
 import java.util.List;
-import java.util.concurrent.Callable;
 import java.util.concurrent.TimeUnit;
 import picocli.CommandLine.Command;
-import picocli.CommandLine.Mixin;
-import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
-import picocli.CommandLine.ParameterException;
 import picocli.CommandLine.Parameters;
-import picocli.CommandLine.Spec;
 
 /** {@code sluicemq top}: a periodically refreshed view of the busiest queues or connections. */
 @Command(
         name = "top",
-        mixinStandardHelpOptions = true,
-        sortOptions = false,
         description = "Show the busiest queues or connections, live.",
         footer = {
             "",
@@ -30,14 +23,11 @@ import picocli.CommandLine.Spec;
             "  sluicemq top queues --by depth",
             "  sluicemq top connections --once"
         })
-public final class TopCommand implements Callable<Integer> {
+public final class TopCommand extends BrokerCommand {
 
     private static final String HOME = "\u001b[H";
     private static final String REST_OF_LINE = "\u001b[K";
     private static final String REST_OF_SCREEN = "\u001b[J";
-
-    @Spec
-    private CommandSpec spec;
 
     @Parameters(index = "0", arity = "0..1", paramLabel = "KIND", defaultValue = "queues",
             description = "queues or connections (default: ${DEFAULT-VALUE}).")
@@ -57,9 +47,6 @@ public final class TopCommand implements Callable<Integer> {
     @Option(names = "--once", description = "Print one table and exit.")
     private boolean once;
 
-    @Mixin
-    private BrokerConnectionOptions broker;
-
     @Override
     public Integer call() {
         TopCommandView view = switch (kind) {
@@ -77,10 +64,6 @@ public final class TopCommand implements Callable<Integer> {
             throw usageError("--limit is " + limit + ": expected 1 to 500");
         }
         return broker.run(api -> once || !InteractiveTerminal.isAttached() ? plain(api, view) : live(api, view));
-    }
-
-    private ParameterException usageError(String message) {
-        return new ParameterException(spec.commandLine(), message);
     }
 
     private int plain(HttpApiClient api, TopCommandView view) {
@@ -129,7 +112,7 @@ public final class TopCommand implements Callable<Integer> {
             } while (!terminal.awaitQuit(millis()));
             return 0;
         } catch (IOException e) {
-            spec.commandLine().getErr().println(spec.qualifiedName() + ": terminal I/O failed: " + e.getMessage());
+            err().println(spec.qualifiedName() + ": terminal I/O failed: " + e.getMessage());
             return BrokerConnectionOptions.EXIT_FAILED;
         }
     }

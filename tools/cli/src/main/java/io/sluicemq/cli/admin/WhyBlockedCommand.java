@@ -2,7 +2,6 @@ package io.sluicemq.cli.admin;
 
 import io.sluicemq.base.option.InvalidOptionValueException;
 import io.sluicemq.base.option.OptionType;
-import io.sluicemq.cli.http.BrokerConnectionOptions;
 import io.sluicemq.cli.http.HttpApiClient;
 import io.sluicemq.cli.text.TerminalEscaper;
 import io.sluicemq.management.http.flow.AddressReport;
@@ -11,14 +10,11 @@ import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.concurrent.Callable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
-import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.ParameterException;
 import picocli.CommandLine.Parameters;
-import picocli.CommandLine.Spec;
 import tools.jackson.databind.JsonNode;
 
 /**
@@ -28,8 +24,6 @@ import tools.jackson.databind.JsonNode;
  */
 @Command(
         name = "why",
-        mixinStandardHelpOptions = true,
-        sortOptions = false,
         description = "Explain which producers are blocked and why.",
         footer = {
             "",
@@ -42,7 +36,7 @@ import tools.jackson.databind.JsonNode;
             "  sluicemq why 10.1.2.3:59118 -o json   connections whose name contains this",
             "  sluicemq why --url http://10.1.2.3:15672"
         })
-public final class WhyBlockedCommand implements Callable<Integer> {
+public final class WhyBlockedCommand extends BrokerCommand {
 
     @Parameters(arity = "0..1", paramLabel = "ADDRESS|CONNECTION",
             description = "An address, a bridge or federation, or part of a connection name.")
@@ -52,14 +46,8 @@ public final class WhyBlockedCommand implements Callable<Integer> {
             description = "List the blocking episodes of this period instead, such as 30m, 8h or 2d.")
     private String since;
 
-    @Spec
-    private CommandSpec spec;
-
     @Mixin
     private AdminSocketOptions socket;
-
-    @Mixin
-    private BrokerConnectionOptions broker;
 
     @Mixin
     private OutputFormatOption output;

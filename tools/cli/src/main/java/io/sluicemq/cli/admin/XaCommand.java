@@ -1,14 +1,12 @@
 package io.sluicemq.cli.admin;
 
 import io.sluicemq.cli.CommandGroup;
-import io.sluicemq.cli.http.BrokerConnectionOptions;
 import io.sluicemq.cli.http.HttpApiClient;
 import io.sluicemq.cli.text.JsonYamlCodec;
 import io.sluicemq.cli.text.TextTable;
 import io.sluicemq.cli.text.TextTable.Column;
 import io.sluicemq.cli.text.UnitFormat;
 import java.util.List;
-import java.util.concurrent.Callable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Parameters;
@@ -17,9 +15,7 @@ import tools.jackson.databind.JsonNode;
 /** {@code sluicemq xa}: lists XA branches and completes them without their transaction manager. */
 @Command(
         name = "xa",
-        mixinStandardHelpOptions = true,
         description = "List, commit or roll back XA transaction branches.",
-        synopsisSubcommandLabel = "COMMAND",
         subcommands = {
             XaCommand.ListBranches.class, XaCommand.Commit.class, XaCommand.Rollback.class, XaCommand.Forget.class
         },
@@ -34,14 +30,9 @@ public final class XaCommand extends CommandGroup {
 
     @Command(
             name = "list",
-            mixinStandardHelpOptions = true,
-            sortOptions = false,
             description = "List the branches of a virtual host, oldest first.",
             footer = {"", "  sluicemq xa list"})
-    static final class ListBranches implements Callable<Integer> {
-
-        @Mixin
-        private BrokerConnectionOptions broker;
+    static final class ListBranches extends BrokerCommand {
 
         @Mixin
         private OutputFormatOption output;
@@ -70,16 +61,13 @@ public final class XaCommand extends CommandGroup {
         }
     }
 
-    abstract static class Resolve implements Callable<Integer> {
+    abstract static class Resolve extends BrokerCommand {
 
         private final String action;
         private final String verb;
 
         @Parameters(paramLabel = "XID", description = "The branch, as 'sluicemq xa list' shows it.")
         private String xid;
-
-        @Mixin
-        private BrokerConnectionOptions broker;
 
         @Mixin
         private OutputFormatOption output;
@@ -101,8 +89,6 @@ public final class XaCommand extends CommandGroup {
 
     @Command(
             name = "commit",
-            mixinStandardHelpOptions = true,
-            sortOptions = false,
             description = "Commit a prepared branch.",
             footer = {"", "  sluicemq xa commit 20005-0a1b-01"})
     static final class Commit extends Resolve {
@@ -113,8 +99,6 @@ public final class XaCommand extends CommandGroup {
 
     @Command(
             name = "rollback",
-            mixinStandardHelpOptions = true,
-            sortOptions = false,
             description = "Roll back a branch.",
             footer = {"", "  sluicemq xa rollback 20005-0a1b-01"})
     static final class Rollback extends Resolve {
@@ -125,8 +109,6 @@ public final class XaCommand extends CommandGroup {
 
     @Command(
             name = "forget",
-            mixinStandardHelpOptions = true,
-            sortOptions = false,
             description = "Discard the outcome of a branch that an operator completed.",
             footer = {"", "  sluicemq xa forget 20005-0a1b-01"})
     static final class Forget extends Resolve {
