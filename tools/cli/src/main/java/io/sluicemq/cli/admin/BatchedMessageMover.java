@@ -5,7 +5,9 @@ import io.sluicemq.cli.http.HttpApiClient;
 import io.sluicemq.cli.text.JsonYamlCodec;
 import io.sluicemq.cli.text.TerminalEscaper;
 import io.sluicemq.cli.text.UnitFormat;
+import java.io.PrintWriter;
 import java.util.List;
+import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Model.CommandSpec;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.node.ObjectNode;
@@ -41,11 +43,17 @@ final class BatchedMessageMover {
         }
     }
 
-    /** Posts {@code body} to {@code path} once per batch, adding the batch's {@code count}. */
-    static Result run(HttpApiClient api, String queue, String path, ObjectNode body, long max,
-            ProgressReporter progress) {
-        long ready = api.get(HttpApiClient.path("queues", api.virtualHost(), queue)).path("messages_ready").asLong();
-        long wanted = Math.min(ready, max);
+    /**
+     * Posts {@code body} to the queue's {@code action} once per batch, adding the batch's {@code count}.
+     *
+     * @param max null for all messages
+     */
+    static Result run(
+            HttpApiClient api, String queue, String action, ObjectNode body, @Nullable Long max, PrintWriter err) {
+        ProgressReporter progress = new ProgressReporter(err);
+        String path = api.pathInHost("queues", queue, action);
+        long ready = api.get(api.pathInHost("queues", queue)).path("messages_ready").asLong();
+        long wanted = max == null ? ready : Math.min(ready, max);
         long moved = 0;
         Result result = new Result(0, ready, "");
         while (moved < wanted) {

@@ -1,12 +1,12 @@
 package io.sluicemq.cli.admin;
 
-import io.sluicemq.cli.http.HttpApiClient;
+import static io.sluicemq.cli.admin.JsonColumn.number;
+import static io.sluicemq.cli.admin.JsonColumn.text;
+
 import io.sluicemq.cli.text.JsonYamlCodec;
 import io.sluicemq.cli.text.TextTable;
-import io.sluicemq.cli.text.TextTable.Column;
-import io.sluicemq.cli.text.UnitFormat;
-import java.util.ArrayList;
 import java.util.List;
+import java.util.concurrent.atomic.AtomicInteger;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
@@ -52,7 +52,7 @@ public final class BrowseCommand extends BrokerCommand {
         }
         return broker.run(api -> {
             JsonNode messages = api.post(
-                    HttpApiClient.path("queues", api.virtualHost(), queue, "browse"),
+                    api.pathInHost("queues", queue, "browse"),
                     JsonYamlCodec.object().put("count", count).put("truncate", bodySize));
             output.print(messages, table(messages));
             if (messages.isEmpty() && !output.isStructured()) {
@@ -63,29 +63,17 @@ public final class BrowseCommand extends BrokerCommand {
     }
 
     private TextTable table(JsonNode messages) {
-        List<Column> columns = new ArrayList<>(List.of(
-                Column.number("#"), Column.text("PUBLISHED"), Column.text("EXCHANGE"), Column.text("KEY"),
-                Column.number("BYTES")));
-        if (output.isWide()) {
-            columns.addAll(List.of(Column.number("DELIVERED"), Column.text("FORMAT"), Column.text("PROPERTIES")));
-        }
-        columns.add(Column.text("BODY"));
-        TextTable table = new TextTable(columns);
-        int number = 0;
-        for (JsonNode message : messages) {
-            List<String> row = new ArrayList<>(List.of(
-                    Integer.toString(++number), CellFormat.time("published").apply(message),
-                    CellFormat.text("exchange").apply(message), CellFormat.text("routing_key").apply(message),
-                    UnitFormat.bytes(message.path("payload_bytes").asLong())));
-            if (output.isWide()) {
-                row.add(CellFormat.text("delivery_count").apply(message));
-                row.add(CellFormat.text("format").apply(message));
-                row.add(CellFormat.text("properties").apply(message));
-            }
-            row.add(body(message));
-            table.add(row);
-        }
-        return table;
+        AtomicInteger row = new AtomicInteger();
+        return JsonColumn.table(messages, output.isWide(), List.of(
+                number("#", _ -> Integer.toString(row.incrementAndGet())),
+                text("PUBLISHED", CellFormat.time("published")),
+                text("EXCHANGE", CellFormat.text("exchange")),
+                text("KEY", CellFormat.text("routing_key")),
+                number("BYTES", CellFormat.bytes("payload_bytes")),
+                number("DELIVERED", CellFormat.text("delivery_count")).onlyWide(),
+                text("FORMAT", CellFormat.text("format")).onlyWide(),
+                text("PROPERTIES", CellFormat.text("properties")).onlyWide(),
+                text("BODY", BrowseCommand::body)));
     }
 
     private static String body(JsonNode message) {

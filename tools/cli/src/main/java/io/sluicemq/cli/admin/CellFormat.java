@@ -32,20 +32,16 @@ final class CellFormat {
     }
 
     static String text(JsonNode value) {
-        if (value.isMissingNode() || value.isNull()) {
+        if (value.isMissingNode() || value.isNull() || value.isContainer() && value.isEmpty()) {
             return EMPTY;
         }
         if (value.isArray()) {
-            return value.isEmpty()
-                    ? EMPTY
-                    : value.valueStream().map(CellFormat::text).collect(Collectors.joining(","));
+            return value.valueStream().map(CellFormat::text).collect(Collectors.joining(","));
         }
         if (value.isObject()) {
-            return value.isEmpty()
-                    ? EMPTY
-                    : value.propertyStream()
-                            .map(each -> each.getKey() + "=" + nested(each.getValue()))
-                            .collect(Collectors.joining(","));
+            return value.propertyStream()
+                    .map(each -> each.getKey() + "=" + nested(each.getValue()))
+                    .collect(Collectors.joining(","));
         }
         String text = value.asString();
         return text.isEmpty() ? EMPTY : text;
@@ -68,11 +64,7 @@ final class CellFormat {
     }
 
     static Function<JsonNode, String> time(String path) {
-        return json -> isNumber(json, path) ? time(at(json, path).asLong()) : EMPTY;
-    }
-
-    static String time(long millis) {
-        return TIME.format(Instant.ofEpochMilli(millis));
+        return json -> isNumber(json, path) ? TIME.format(Instant.ofEpochMilli(at(json, path).asLong())) : EMPTY;
     }
 
     static Function<JsonNode, String> flag(String path) {

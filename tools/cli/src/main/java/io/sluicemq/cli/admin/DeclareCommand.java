@@ -1,6 +1,5 @@
 package io.sluicemq.cli.admin;
 
-import io.sluicemq.base.option.SpellingSuggester;
 import io.sluicemq.cli.CommandGroup;
 import io.sluicemq.cli.http.BrokerConnectionOptions;
 import io.sluicemq.cli.http.HttpApiClient;
@@ -48,7 +47,7 @@ public final class DeclareCommand extends CommandGroup {
         return broker.report(api -> {
             ObjectNode body = JsonYamlCodec.object().put("durable", !nonDurable).put("auto_delete", autoDelete);
             body.set("arguments", ArgumentValueParser.object(arguments));
-            boolean created = api.create(HttpApiClient.path("queues", api.virtualHost(), name), body);
+            boolean created = api.create(api.pathInHost("queues", name), body);
             return "queue " + name + (created ? " created" : " already exists");
         });
     }
@@ -74,18 +73,12 @@ public final class DeclareCommand extends CommandGroup {
                     .put("auto_delete", autoDelete)
                     .put("internal", internal);
             body.set("arguments", ArgumentValueParser.object(arguments));
-            boolean created;
             try {
-                created = api.create(HttpApiClient.path("exchanges", api.virtualHost(), name), body);
+                boolean created = api.create(api.pathInHost("exchanges", name), body);
+                return "exchange " + name + (created ? " created" : " already exists");
             } catch (RequestFailedException e) {
-                throw e.getMessage().startsWith("unknown exchange type")
-                        ? new RequestFailedException(e.status(),
-                                e.getMessage() + ": expected one of " + String.join(", ", TYPES)
-                                        + SpellingSuggester.suggest(type, TYPES)
-                                                .map(nearest -> ", did you mean " + nearest + "?").orElse(""))
-                        : e;
+                throw e.getMessage().startsWith("unknown exchange type") ? e.withChoices(type, TYPES) : e;
             }
-            return "exchange " + name + (created ? " created" : " already exists");
         });
     }
 
@@ -108,7 +101,7 @@ public final class DeclareCommand extends CommandGroup {
         return broker.report(api -> {
             ObjectNode body = JsonYamlCodec.object().put("routing_key", key);
             body.set("arguments", ArgumentValueParser.object(arguments));
-            api.post(BindingApiPath.path(api, source, destination, toExchange), body);
+            api.post(ApiPaths.bindings(api, source, destination, toExchange), body);
             return "binding from " + source + " to " + destination + " declared";
         });
     }

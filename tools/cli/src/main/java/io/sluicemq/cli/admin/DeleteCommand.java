@@ -43,7 +43,7 @@ public final class DeleteCommand extends CommandGroup {
             if (ifUnused) {
                 query.put("if-unused", "true");
             }
-            api.delete(HttpApiClient.path("queues", api.virtualHost(), name), query, Map.of());
+            api.delete(api.pathInHost("queues", name), query, Map.of());
             return "queue " + name + " deleted";
         });
     }
@@ -57,7 +57,7 @@ public final class DeleteCommand extends CommandGroup {
             @Mixin BrokerConnectionOptions broker) {
         return broker.report(api -> {
             api.delete(
-                    HttpApiClient.path("exchanges", api.virtualHost(), name),
+                    api.pathInHost("exchanges", name),
                     ifUnused ? Map.of("if-unused", "true") : Map.of(), Map.of());
             return "exchange " + name + " deleted";
         });
@@ -77,7 +77,7 @@ public final class DeleteCommand extends CommandGroup {
                             String> arguments,
             @Mixin BrokerConnectionOptions broker) {
         return broker.report(api -> {
-            String path = BindingApiPath.path(api, source, destination, toExchange);
+            String path = ApiPaths.bindings(api, source, destination, toExchange);
             List<JsonNode> found = api.get(path).valueStream()
                     .filter(each -> each.path("routing_key").asString().equals(key))
                     .filter(each -> arguments == null

@@ -11,7 +11,6 @@ import java.util.Collection;
 import java.util.Date;
 import java.util.Map;
 import tools.jackson.databind.JsonNode;
-import tools.jackson.databind.node.ArrayNode;
 import tools.jackson.databind.node.ObjectNode;
 
 /** Converts an AMQP 0-9-1 delivery to the HTTP API's JSON message format. */
@@ -39,9 +38,8 @@ final class DeliveryToJsonConverter {
         put(all, "user_id", properties.getUserId());
         put(all, "app_id", properties.getAppId());
         put(all, "headers", properties.getHeaders());
-        String text = text(body);
-        return json.put("payload", text != null ? text : Base64.getEncoder().encodeToString(body))
-                .put("payload_encoding", text != null ? "string" : "base64");
+        putPayload(json, body);
+        return json;
     }
 
     private static void put(ObjectNode json, String name, Object value) {
@@ -52,28 +50,13 @@ final class DeliveryToJsonConverter {
 
     private static JsonNode of(Object value) {
         return switch (value) {
+            case null -> JsonYamlCodec.object().nullNode();
             case Map<?, ?> map -> {
                 ObjectNode object = JsonYamlCodec.object();
-                map.forEach((name, each) -> {
-                    if (each == null) {
-                        object.putNull(name.toString());
-                    } else {
-                        object.set(name.toString(), of(each));
-                    }
-                });
+                map.forEach((name, each) -> object.set(name.toString(), of(each)));
                 yield object;
             }
-            case Collection<?> list -> {
-                ArrayNode array = JsonYamlCodec.array();
-                list.forEach(each -> {
-                    if (each == null) {
-                        array.addNull();
-                    } else {
-                        array.add(of(each));
-                    }
-                });
-                yield array;
-            }
+            case Collection<?> list -> JsonYamlCodec.array().addAll(list.stream().map(each -> of(each)).toList());
             case Boolean bool -> JsonYamlCodec.object().booleanNode(bool);
             case Date time -> JsonYamlCodec.object().numberNode(time.getTime() / 1000);
             case Float number -> JsonYamlCodec.object().numberNode(number);
@@ -84,11 +67,13 @@ final class DeliveryToJsonConverter {
         };
     }
 
-    private static String text(byte[] bytes) {
+    /** Adds the body as text if it is valid UTF-8, otherwise in Base64. */
+    static void putPayload(ObjectNode message, byte[] body) {
         try {
-            return StandardCharsets.UTF_8.newDecoder().decode(ByteBuffer.wrap(bytes)).toString();
+            message.put("payload", StandardCharsets.UTF_8.newDecoder().decode(ByteBuffer.wrap(body)).toString())
+                    .put("payload_encoding", "string");
         } catch (CharacterCodingException e) {
-            return null;
+            message.put("payload", Base64.getEncoder().encodeToString(body)).put("payload_encoding", "base64");
         }
     }
 }

@@ -186,10 +186,7 @@ public final class ListResourcesCommand extends BrokerCommand {
             if (kind != ResourceKind.EVENTS || e.status() != 400) {
                 throw e;
             }
-            throw new RequestFailedException(e.status(),
-                    e.getMessage() + ": expected one of " + String.join(", ", EVENTS)
-                            + SpellingSuggester.suggest(name, EVENTS).map(nearest -> ", did you mean " + nearest + "?")
-                                    .orElse(""));
+            throw e.withChoices(name, EVENTS);
         }
     }
 
@@ -226,20 +223,15 @@ public final class ListResourcesCommand extends BrokerCommand {
     }
 
     private static ArrayNode array(List<JsonNode> items) {
-        ArrayNode array = JsonYamlCodec.array();
-        items.forEach(array::add);
-        return array;
+        return JsonYamlCodec.array().addAll(items);
     }
 
     private TextTable table(List<JsonNode> items) {
-        List<ResourceKind.ColumnSpec> columns = new ArrayList<>();
+        List<JsonColumn> columns = new ArrayList<>(kind.columns());
         if (allHosts && kind.isPaged()) {
             String host = kind == ResourceKind.CONSUMERS ? "queue.vhost" : "vhost";
-            columns.add(new ResourceKind.ColumnSpec(TextTable.Column.text("VHOST"), false, CellFormat.text(host)));
+            columns.addFirst(JsonColumn.text("VHOST", CellFormat.text(host)));
         }
-        columns.addAll(kind.columnSpecs(output.isWide()));
-        TextTable table = new TextTable(columns.stream().map(ResourceKind.ColumnSpec::column).toList());
-        items.forEach(each -> table.add(columns.stream().map(column -> column.value().apply(each)).toList()));
-        return table;
+        return JsonColumn.table(items, output.isWide(), columns);
     }
 }

@@ -1,6 +1,5 @@
 package io.sluicemq.cli.admin;
 
-import io.sluicemq.cli.http.HttpApiClient;
 import io.sluicemq.cli.http.RequestFailedException;
 import io.sluicemq.cli.text.JsonYamlCodec;
 import picocli.CommandLine.Command;
@@ -55,7 +54,7 @@ public final class MoveCommand extends BrokerCommand {
         return broker.run(api -> {
             ObjectNode body = JsonYamlCodec.object();
             if (to != null) {
-                api.get(HttpApiClient.path("queues", api.virtualHost(), to)); // fails if the destination does not exist
+                api.get(api.pathInHost("queues", to)); // fails if the destination does not exist
                 body.put("queue", to);
             } else {
                 body.put("exchange", exchange).put("routing_key", key == null ? "" : key);
@@ -63,9 +62,7 @@ public final class MoveCommand extends BrokerCommand {
             try (BlockedRequestMonitor monitor =
                     new BlockedRequestMonitor(api.config(), to, "", err(), BlockedRequestMonitor.NOTICE_DELAY)) {
                 monitor.begin();
-                BatchedMessageMover.Result moved = BatchedMessageMover.run(
-                        api, queue, HttpApiClient.path("queues", api.virtualHost(), queue, "move"), body,
-                        count == null ? Long.MAX_VALUE : count, new ProgressReporter(err()));
+                BatchedMessageMover.Result moved = BatchedMessageMover.run(api, queue, "move", body, count, err());
                 monitor.end();
                 return moved.finish(spec, output, "moved");
             } catch (RequestFailedException e) {

@@ -25,7 +25,7 @@ public abstract class QueueActionCommand extends BrokerCommand {
     @Override
     public Integer call() {
         return broker.report(
-                api -> "queue " + queue + " " + perform(api, HttpApiClient.path("queues", api.virtualHost(), queue)));
+                api -> "queue " + queue + " " + perform(api, api.pathInHost("queues", queue)));
     }
 
     /** {@code sluicemq pause}: suspends delivery from a queue. */

@@ -151,7 +151,7 @@ public final class ReceiveCommand extends BrokerCommand {
 
     private boolean isPaused(HttpApiClient api) {
         try {
-            return api.get(HttpApiClient.path("queues", api.virtualHost(), queue)).path("paused").asBoolean(false);
+            return api.get(api.pathInHost("queues", queue)).path("paused").asBoolean(false);
         } catch (RequestFailedException | BrokerUnreachableException e) {
             return false; // with --amqp, neither HTTP nor a role is required
         }

@@ -4,7 +4,6 @@ import io.sluicemq.cli.http.HttpApiClient;
 import io.sluicemq.cli.http.RequestFailedException;
 import io.sluicemq.cli.text.JsonYamlCodec;
 import io.sluicemq.cli.text.TerminalEscaper;
-import io.sluicemq.cli.text.TextTable;
 import io.sluicemq.management.http.flow.AddressReport;
 import java.util.ArrayList;
 import java.util.List;
@@ -17,6 +16,11 @@ import tools.jackson.databind.node.ObjectNode;
 final class ResourceDescription {
 
     private static final int KEY_WIDTH = 20;
+    private static final List<JsonColumn> LINK_COLUMNS = List.of(
+            JsonColumn.text("NAME", CellFormat.text("name")),
+            JsonColumn.text("ROLE", CellFormat.text("role")),
+            JsonColumn.text("ADDRESS", CellFormat.text("address")),
+            JsonColumn.number("CREDIT", CellFormat.text("credit")));
 
     private final ObjectNode json = JsonYamlCodec.object();
     private final List<String> lines = new ArrayList<>();
@@ -35,9 +39,8 @@ final class ResourceDescription {
 
     static ResourceDescription queue(HttpApiClient api, String name) {
         ResourceDescription out = new ResourceDescription();
-        JsonNode queue = out.fetch(api, "queue", HttpApiClient.path("queues", api.virtualHost(), name));
-        JsonNode bindings =
-                out.fetch(api, "bindings", HttpApiClient.path("queues", api.virtualHost(), name, "bindings"));
+        JsonNode queue = out.include("queue", api.get(api.pathInHost("queues", name)));
+        JsonNode bindings = out.include("bindings", api.get(api.pathInHost("queues", name, "bindings")));
         out.field("Queue", CellFormat.text("name"), queue);
         out.field("Virtual host", CellFormat.text("vhost"), queue);
         out.field("State", CellFormat.text("state"), queue);
@@ -63,20 +66,18 @@ final class ResourceDescription {
         out.field("Dropped", CellFormat.text("dropped_messages"), queue);
         out.field("Rejected", CellFormat.text("refused_messages"), queue);
         out.rates(queue);
-        out.consumers(queue.path("consumer_details"));
-        out.bindings("Incoming bindings", bindings);
+        out.table("Consumers", ResourceKind.CONSUMERS.columns(), queue.path("consumer_details"));
+        out.table("Incoming bindings", ResourceKind.BINDINGS.columns(), bindings);
         out.address(api, name, "queue");
         return out;
     }
 
     static ResourceDescription exchange(HttpApiClient api, String name) {
         ResourceDescription out = new ResourceDescription();
-        String pathName = name.isEmpty() ? "amq.default" : name;
-        JsonNode exchange = out.fetch(api, "exchange", HttpApiClient.path("exchanges", api.virtualHost(), pathName));
-        JsonNode from = out.fetch(api, "bindings_from",
-                HttpApiClient.path("exchanges", api.virtualHost(), pathName, "bindings", "source"));
-        JsonNode to = out.fetch(api, "bindings_to",
-                HttpApiClient.path("exchanges", api.virtualHost(), pathName, "bindings", "destination"));
+        String pathName = ApiPaths.exchangeName(name);
+        JsonNode exchange = out.include("exchange", api.get(api.pathInHost("exchanges", pathName)));
+        JsonNode from = out.include("bindings_from", api.get(api.pathInHost("exchanges", pathName, "bindings", "source")));
+        JsonNode to = out.include("bindings_to", api.get(api.pathInHost("exchanges", pathName, "bindings", "destination")));
         out.field("Exchange", json -> pathName, exchange);
         out.field("Virtual host", CellFormat.text("vhost"), exchange);
         out.field("Type", CellFormat.text("type"), exchange);
@@ -84,16 +85,15 @@ final class ResourceDescription {
         out.field("Auto-delete", CellFormat.flag("auto_delete"), exchange);
         out.field("Internal", CellFormat.flag("internal"), exchange);
         out.field("Arguments", CellFormat.text("arguments"), exchange);
-        out.bindings("Outgoing bindings", from);
-        out.bindings("Incoming bindings", to);
+        out.table("Outgoing bindings", ResourceKind.BINDINGS.columns(), from);
+        out.table("Incoming bindings", ResourceKind.BINDINGS.columns(), to);
         out.address(api, pathName, "exchange");
         return out;
     }
 
     static ResourceDescription connection(HttpApiClient api, String name) {
         ResourceDescription out = new ResourceDescription();
-        JsonNode connection = ConnectionLookup.find(api, name);
-        out.json.set("connection", connection);
+        JsonNode connection = out.include("connection", ConnectionLookup.find(api, name));
         out.field("Connection", CellFormat.text("name"), connection);
         out.field("Virtual host", CellFormat.text("vhost"), connection);
         out.field("User", CellFormat.text("user"), connection);
@@ -108,8 +108,7 @@ final class ResourceDescription {
         out.field("Heartbeat", json -> json.path("timeout").asLong() + " s", connection);
         out.field("Max frame size", CellFormat.bytes("frame_max"), connection);
         out.field("Client properties", CellFormat.text("client_properties"), connection);
-        out.section("Channels");
-        out.table(ResourceKind.CHANNELS, connection.path("channel_details").valueStream().toList());
+        out.table("Channels", ResourceKind.CHANNELS.columns(), connection.path("channel_details"));
         out.links(connection.path("channel_details"));
         String full = connection.path("name").asString();
         String host = connection.path("vhost").asString();
@@ -118,33 +117,27 @@ final class ResourceDescription {
                         .filter(each -> each.path("channel_details").path("connection_name").asString().equals(full))
                         .toList();
         consumers.forEach(out.json.putArray("consumers")::add);
-        out.section("Consumers");
-        out.table(ResourceKind.CONSUMERS, consumers);
-        JsonNode why = out.fetch(api, "why", HttpApiClient.path("why"), Map.of("subject", full));
+        out.table("Consumers", ResourceKind.CONSUMERS.columns(), consumers);
+        JsonNode why = out.include("why", api.get(HttpApiClient.path("why"), Map.of("subject", full)));
         out.section("Flow control");
         if (why.path("addresses").isEmpty() && why.path("resource_alarm").isNull()) {
             out.lines.add("  not blocked");
         } else {
-            BlockedProducerReport.lines(AddressReport.fromJson(why), full).forEach(line -> out.lines.add("  " + line));
+            out.indent(BlockedProducerReport.lines(AddressReport.fromJson(why), full));
         }
         return out;
     }
 
     static ResourceDescription address(HttpApiClient api, String name) {
         ResourceDescription out = new ResourceDescription();
-        JsonNode found = out.fetch(api, "addresses", HttpApiClient.path("addresses", api.virtualHost(), name));
+        JsonNode found = out.include("addresses", api.get(api.pathInHost("addresses", name)));
         out.lines.addAll(BlockedProducerReport.lines(AddressReport.fromJson(found.valueStream().toList()), name));
         return out;
     }
 
     // ---- sections
 
-    private JsonNode fetch(HttpApiClient api, String key, String path) {
-        return fetch(api, key, path, Map.of());
-    }
-
-    private JsonNode fetch(HttpApiClient api, String key, String path, Map<String, String> query) {
-        JsonNode response = api.get(path, query);
+    private JsonNode include(String key, JsonNode response) {
         json.set(key, response);
         return response;
     }
@@ -172,48 +165,27 @@ final class ResourceDescription {
                 + CellFormat.text("message_stats." + name).apply(json) + " total";
     }
 
-    private void consumers(JsonNode consumers) {
-        section("Consumers");
-        table(ResourceKind.CONSUMERS, consumers.valueStream().toList());
-    }
-
-    private void bindings(String title, JsonNode bindings) {
+    private void table(String title, List<JsonColumn> columns, Iterable<JsonNode> items) {
         section(title);
-        table(ResourceKind.BINDINGS, bindings.valueStream().toList());
+        indent(items.iterator().hasNext() ? JsonColumn.table(items, true, columns).lines() : List.of("none"));
     }
 
-    private void table(ResourceKind kind, List<JsonNode> items) {
-        if (items.isEmpty()) {
-            lines.add("  none");
-            return;
-        }
-        List<ResourceKind.ColumnSpec> columns = kind.columnSpecs(true);
-        TextTable table = new TextTable(columns.stream().map(ResourceKind.ColumnSpec::column).toList());
-        items.forEach(each -> table.add(columns.stream().map(column -> column.value().apply(each)).toList()));
-        table.lines().forEach(line -> lines.add("  " + line));
+    private void indent(List<String> text) {
+        text.forEach(line -> lines.add("  " + line));
     }
 
     private void links(JsonNode channels) {
         List<JsonNode> links = channels.valueStream().flatMap(each -> each.path("links").valueStream()).toList();
-        if (links.isEmpty()) {
-            return;
+        if (!links.isEmpty()) {
+            table("Links", LINK_COLUMNS, links);
         }
-        section("Links");
-        TextTable table = new TextTable(List.of(
-                TextTable.Column.text("NAME"), TextTable.Column.text("ROLE"), TextTable.Column.text("ADDRESS"),
-                TextTable.Column.number("CREDIT")));
-        links.forEach(each -> table.add(List.of(
-                CellFormat.text(each.path("name")), CellFormat.text(each.path("role")),
-                CellFormat.text(each.path("address")),
-                CellFormat.text(each.path("credit")))));
-        table.lines().forEach(line -> lines.add("  " + line));
     }
 
     /** Adds the limits, blocked producers and slow-consumer thresholds of the resource's address. */
     private void address(HttpApiClient api, String name, String kind) {
         List<JsonNode> found;
         try {
-            found = api.get(HttpApiClient.path("addresses", api.virtualHost(), name)).valueStream()
+            found = api.get(api.pathInHost("addresses", name)).valueStream()
                     .filter(each -> each.path("kind").asString().equals(kind))
                     .toList();
         } catch (RequestFailedException e) {
@@ -225,7 +197,7 @@ final class ResourceDescription {
         found.forEach(json.putArray("address")::add);
         if (!found.isEmpty()) {
             section("Flow control");
-            BlockedProducerReport.lines(AddressReport.fromJson(found), name).forEach(line -> lines.add("  " + line));
+            indent(BlockedProducerReport.lines(AddressReport.fromJson(found), name));
         }
     }
 }

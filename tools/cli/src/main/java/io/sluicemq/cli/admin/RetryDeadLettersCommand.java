@@ -1,6 +1,5 @@
 package io.sluicemq.cli.admin;
 
-import io.sluicemq.cli.http.HttpApiClient;
 import io.sluicemq.cli.text.JsonYamlCodec;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
@@ -31,9 +30,7 @@ public final class RetryDeadLettersCommand extends BrokerCommand {
     @Override
     public Integer call() {
         requirePositive("--count", count);
-        return broker.run(api -> BatchedMessageMover.run(
-                api, queue, HttpApiClient.path("queues", api.virtualHost(), queue, "retry"), JsonYamlCodec.object(),
-                count == null ? Long.MAX_VALUE : count, new ProgressReporter(err()))
+        return broker.run(api -> BatchedMessageMover.run(api, queue, "retry", JsonYamlCodec.object(), count, err())
                 .finish(spec, output, "retried"));
     }
 }

@@ -10,14 +10,11 @@ import io.sluicemq.cli.text.TerminalEscaper;
 import io.sluicemq.cli.text.UnitFormat;
 import java.io.IOException;
 import java.io.InputStream;
-import java.nio.ByteBuffer;
-import java.nio.charset.CharacterCodingException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
-import java.util.Base64;
 import java.util.List;
 import java.util.Map;
 import picocli.CommandLine.Command;
@@ -143,9 +140,7 @@ public final class SendCommand extends BrokerCommand {
     }
 
     private int send(HttpApiClient api, List<byte[]> bodies) {
-        String path =
-                HttpApiClient.path("exchanges", api.virtualHost(), exchange.isEmpty() ? "amq.default" : exchange,
-                        "publish");
+        String path = api.pathInHost("exchanges", ApiPaths.exchangeName(exchange), "publish");
         ObjectNode message = JsonYamlCodec.object().put("routing_key", key);
         ObjectNode props = message.putObject("properties").put("delivery_mode", persistent ? 2 : 1);
         properties.forEach(props::put);
@@ -161,7 +156,7 @@ public final class SendCommand extends BrokerCommand {
         long unrouted = 0;
         try (monitor) {
             for (byte[] body : bodies) {
-                payload(message, body);
+                DeliveryToJsonConverter.putPayload(message, body);
                 for (long i = 0; i < count; i++) {
                     monitor.begin();
                     if (!api.post(path, message).path("routed").asBoolean()) {
@@ -196,19 +191,10 @@ public final class SendCommand extends BrokerCommand {
 
     private boolean isMissing(HttpApiClient api) {
         try {
-            api.get(HttpApiClient.path("queues", api.virtualHost(), key));
+            api.get(api.pathInHost("queues", key));
             return false;
         } catch (RequestFailedException e) {
             return e.status() == NOT_FOUND; // the user may be allowed to publish but not to inspect
-        }
-    }
-
-    private static void payload(ObjectNode message, byte[] body) {
-        try {
-            message.put("payload", StandardCharsets.UTF_8.newDecoder().decode(ByteBuffer.wrap(body)).toString())
-                    .put("payload_encoding", "string");
-        } catch (CharacterCodingException e) {
-            message.put("payload", Base64.getEncoder().encodeToString(body)).put("payload_encoding", "base64");
         }
     }
 }

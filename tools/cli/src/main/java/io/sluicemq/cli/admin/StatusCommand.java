@@ -50,7 +50,7 @@ public final class StatusCommand extends BrokerCommand {
                     .anyMatch(reason -> reason.path("reason").asString().equals("loops-stuck"));
             JsonNode overview = stuck ? JsonYamlCodec.object() : api.get(HttpApiClient.path("overview"));
             if (!stuck && !api.virtualHost().equals(DEFAULT_VHOST)) {
-                api.get(HttpApiClient.path("vhosts", api.virtualHost())); // fails if the virtual host does not exist
+                api.get(api.pathInHost("vhosts")); // fails if the virtual host does not exist
             }
             addProblems(overview, problems);
             if (!quiet) {

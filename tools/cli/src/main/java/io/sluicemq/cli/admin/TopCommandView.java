@@ -1,10 +1,12 @@
 package io.sluicemq.cli.admin;
 
+import static io.sluicemq.cli.admin.JsonColumn.number;
+import static io.sluicemq.cli.admin.JsonColumn.text;
+
 import io.sluicemq.cli.http.HttpApiClient;
 import io.sluicemq.cli.http.RequestFailedException;
 import io.sluicemq.cli.text.TerminalEscaper;
 import io.sluicemq.cli.text.TextTable;
-import io.sluicemq.cli.text.TextTable.Column;
 import io.sluicemq.cli.text.UnitFormat;
 import java.time.LocalTime;
 import java.time.temporal.ChronoUnit;
@@ -82,19 +84,19 @@ final class TopCommandView {
     private TextTable queues(HttpApiClient api, int rows) {
         List<JsonNode> found = api.list(
                 HttpApiClient.path("queues"), Map.of("sort", column, "sort_reverse", "true"), rows).items();
-        return table(found, List.of(
-                cell(Column.text("QUEUE"), CellFormat.text("name")),
-                cell(Column.text("VHOST"), CellFormat.text("vhost")),
-                cell(Column.number("IN/S"), CellFormat.rate("message_stats.publish_details.rate")),
-                cell(Column.number("OUT/S"), CellFormat.rate("message_stats.deliver_get_details.rate")),
-                cell(Column.number("ACK/S"), CellFormat.rate("message_stats.ack_details.rate")),
-                cell(Column.number("READY"), CellFormat.text("messages_ready")),
-                cell(Column.number("UNACKED"), CellFormat.text("messages_unacknowledged")),
-                cell(Column.number("BYTES"), CellFormat.bytes("message_bytes")),
-                cell(Column.number("CONSUMERS"), CellFormat.text("consumers")),
-                cell(Column.number("BLOCKED"), CellFormat.text("waiting_producers")),
-                cell(Column.number("OLDEST"), CellFormat.millis("oldest_message_age_ms")),
-                cell(Column.text("STATE"), CellFormat.text("state"))));
+        return JsonColumn.table(found, false, List.of(
+                text("QUEUE", CellFormat.text("name")),
+                text("VHOST", CellFormat.text("vhost")),
+                number("IN/S", CellFormat.rate("message_stats.publish_details.rate")),
+                number("OUT/S", CellFormat.rate("message_stats.deliver_get_details.rate")),
+                number("ACK/S", CellFormat.rate("message_stats.ack_details.rate")),
+                number("READY", CellFormat.text("messages_ready")),
+                number("UNACKED", CellFormat.text("messages_unacknowledged")),
+                number("BYTES", CellFormat.bytes("message_bytes")),
+                number("CONSUMERS", CellFormat.text("consumers")),
+                number("BLOCKED", CellFormat.text("waiting_producers")),
+                number("OLDEST", CellFormat.millis("oldest_message_age_ms")),
+                text("STATE", CellFormat.text("state"))));
     }
 
     private TextTable connections(HttpApiClient api, int rows) {
@@ -120,16 +122,16 @@ final class TopCommandView {
         previous = seen;
         all.sort(Comparator.comparing((ObjectNode each) -> -each.path(column).asDouble(0))
                 .thenComparing(each -> each.path("name").asString()));
-        return table(all.stream().limit(rows).map(each -> (JsonNode) each).toList(), List.of(
-                cell(Column.text("CONNECTION"), CellFormat.text("name")),
-                cell(Column.text("USER"), CellFormat.text("user")),
-                cell(Column.text("PROTOCOL"), CellFormat.text("protocol")),
-                cell(Column.number("IN/S"), bytesRate(IN_RATE)),
-                cell(Column.number("OUT/S"), bytesRate(OUT_RATE)),
-                cell(Column.number("CHANNELS"), CellFormat.text("channels")),
-                cell(Column.number("CONSUMERS"), CellFormat.text("consumers")),
-                cell(Column.text("STATE"), CellFormat.text("state")),
-                cell(Column.text("BLOCKED BY"), CellFormat.text("blocked_by"))));
+        return JsonColumn.table(all.stream().limit(rows).toList(), false, List.of(
+                text("CONNECTION", CellFormat.text("name")),
+                text("USER", CellFormat.text("user")),
+                text("PROTOCOL", CellFormat.text("protocol")),
+                number("IN/S", bytesRate(IN_RATE)),
+                number("OUT/S", bytesRate(OUT_RATE)),
+                number("CHANNELS", CellFormat.text("channels")),
+                number("CONSUMERS", CellFormat.text("consumers")),
+                text("STATE", CellFormat.text("state")),
+                text("BLOCKED BY", CellFormat.text("blocked_by"))));
     }
 
     /** Fetches all connections, or the top 500 by received bytes if there are too many for one response. */
@@ -149,15 +151,5 @@ final class TopCommandView {
 
     private static Function<JsonNode, String> bytesRate(String name) {
         return json -> json.path(name).isNumber() ? UnitFormat.bytes(Math.round(json.path(name).asDouble())) : "-";
-    }
-
-    private static ResourceKind.ColumnSpec cell(Column column, Function<JsonNode, String> value) {
-        return new ResourceKind.ColumnSpec(column, false, value);
-    }
-
-    private static TextTable table(List<JsonNode> items, List<ResourceKind.ColumnSpec> columns) {
-        TextTable table = new TextTable(columns.stream().map(ResourceKind.ColumnSpec::column).toList());
-        items.forEach(each -> table.add(columns.stream().map(column -> column.value().apply(each)).toList()));
-        return table;
     }
 }

@@ -1,7 +1,6 @@
 package io.sluicemq.cli.admin;
 
 import io.sluicemq.cli.CommandGroup;
-import io.sluicemq.cli.http.HttpApiClient;
 import io.sluicemq.cli.text.JsonYamlCodec;
 import io.sluicemq.cli.text.TextTable;
 import io.sluicemq.cli.text.TextTable.Column;
@@ -39,7 +38,7 @@ public final class XaCommand extends CommandGroup {
 
         @Override
         public Integer call() {
-            return broker.run(api -> print(api.get(HttpApiClient.path("xa", api.virtualHost()))));
+            return broker.run(api -> print(api.get(api.pathInHost("xa"))));
         }
 
         private int print(JsonNode branches) {
@@ -80,7 +79,7 @@ public final class XaCommand extends CommandGroup {
         @Override
         public Integer call() {
             return broker.run(api -> {
-                String path = HttpApiClient.path("xa", api.virtualHost(), xid, action);
+                String path = api.pathInHost("xa", xid, action);
                 output.print(api.post(path, JsonYamlCodec.object()), () -> List.of(verb + " branch " + xid + "."));
                 return 0;
             });

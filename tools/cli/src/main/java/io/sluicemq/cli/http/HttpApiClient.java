@@ -27,6 +27,7 @@ import java.util.Base64;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.stream.Stream;
 import javax.net.ssl.SSLException;
 import tools.jackson.core.JacksonException;
 import tools.jackson.databind.JsonNode;
@@ -88,6 +89,11 @@ public final class HttpApiClient implements AutoCloseable {
         return path.toString();
     }
 
+    /** Like {@link #path}, for a resource of a kind such as {@code queues} in the default virtual host. */
+    public String pathInHost(String kind, String... names) {
+        return path(Stream.concat(Stream.of(kind, virtualHost()), Stream.of(names)).toArray(String[]::new));
+    }
+
     private static String encoded(String text) {
         return URLEncoder.encode(text, StandardCharsets.UTF_8).replace("+", "%20");
     }
@@ -97,7 +103,7 @@ public final class HttpApiClient implements AutoCloseable {
     }
 
     public JsonNode get(String path, Map<String, String> query) {
-        return send("GET", path + query(query), null, Map.of());
+        return call("GET", path + query(query), null, Map.of()).json();
     }
 
     /** Returns the JSON body of a health check with status 200 or 503; otherwise empty. */
@@ -113,7 +119,7 @@ public final class HttpApiClient implements AutoCloseable {
     }
 
     public JsonNode put(String path, JsonNode body) {
-        return send("PUT", path, body, Map.of());
+        return call("PUT", path, body, Map.of()).json();
     }
 
     /** Sends a PUT and returns whether it created the resource. */
@@ -122,11 +128,11 @@ public final class HttpApiClient implements AutoCloseable {
     }
 
     public JsonNode post(String path, JsonNode body) {
-        return send("POST", path, body, Map.of());
+        return call("POST", path, body, Map.of()).json();
     }
 
     public JsonNode delete(String path, Map<String, String> query, Map<String, String> headers) {
-        return send("DELETE", path + query(query), null, headers);
+        return call("DELETE", path + query(query), null, headers).json();
     }
 
     private static String query(Map<String, String> query) {
@@ -157,21 +163,13 @@ public final class HttpApiClient implements AutoCloseable {
             }
             pages = response.path("page_count").asLong(1);
             filtered = response.path("filtered_count").asLong(0);
-            response.path("items").forEach(each -> {
-                if (found.size() < max) {
-                    found.add(each);
-                }
-            });
+            response.path("items").valueStream().limit(max - found.size()).forEach(found::add);
         }
         return new ListResult(found, Math.max(filtered, found.size()));
     }
 
     /** @param total the number of matching items, including those not fetched */
     public record ListResult(List<JsonNode> items, long total) {}
-
-    private JsonNode send(String method, String path, JsonNode body, Map<String, String> headers) {
-        return call(method, path, body, headers).json();
-    }
 
     private Response call(String method, String path, JsonNode body, Map<String, String> headers) {
         Response response = data == null

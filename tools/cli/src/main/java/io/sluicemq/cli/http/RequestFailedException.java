@@ -1,5 +1,9 @@
 package io.sluicemq.cli.http;
 
+import io.sluicemq.base.option.SpellingSuggester;
+import java.util.List;
+import java.util.Objects;
+
 /** Thrown when the broker rejects a request. The message is shown to the user. */
 public final class RequestFailedException extends RuntimeException {
 
@@ -15,5 +19,16 @@ public final class RequestFailedException extends RuntimeException {
     /** Returns the HTTP status code. */
     public int status() {
         return status;
+    }
+
+    /** Returns a copy that also lists the valid words and suggests the one nearest to {@code word}. */
+    public RequestFailedException withChoices(String word, List<String> valid) {
+        return new RequestFailedException(status, getMessage() + ": expected one of " + String.join(", ", valid)
+                + SpellingSuggester.suggest(word, valid).map(nearest -> ", did you mean " + nearest + "?").orElse(""));
+    }
+
+    @Override
+    public String getMessage() {
+        return Objects.requireNonNull(super.getMessage());
     }
 }
