@@ -2,12 +2,12 @@ package io.sluicemq.bench;
 
 import com.rabbitmq.client.AMQP.BasicProperties;
 import com.rabbitmq.client.Channel;
-import com.rabbitmq.client.ConfirmListener;
 import com.rabbitmq.client.Connection;
 import com.rabbitmq.client.DefaultConsumer;
 import com.rabbitmq.client.Envelope;
 import com.rabbitmq.client.ShutdownSignalException;
 import java.io.IOException;
+import java.util.stream.IntStream;
 
 /** Generates load with the RabbitMQ Java client. Callbacks run on library threads, serialized per channel. */
 public final class Amqp091LoadClient implements LoadGeneratorClient {
@@ -52,28 +52,17 @@ public final class Amqp091LoadClient implements LoadGeneratorClient {
             forProducers = connector.connect(plan.sharedConnections() ? "producers" : "producer " + producer);
         }
         String exchange = topology.exchange();
-        int[] targets = plan.targetsOf(producer);
-        String[] routingKeys = new String[targets.length];
-        for (int i = 0; i < targets.length; i++) {
-            routingKeys[i] = topology.routingKey(targets[i]);
-        }
+        String[] routingKeys =
+                IntStream.of(plan.targetsOf(producer)).mapToObj(topology::routingKey).toArray(String[]::new);
         BasicProperties properties = plan.persistent() ? PERSISTENT : TRANSIENT;
         boolean mandatory = plan.mandatory();
         try {
             Channel channel = channel(forProducers, "producer " + producer);
             if (confirms != null) {
                 channel.confirmSelect();
-                channel.addConfirmListener(new ConfirmListener() {
-                    @Override
-                    public void handleAck(long tag, boolean multiple) {
-                        confirms.ack(tag, multiple, System.nanoTime());
-                    }
-
-                    @Override
-                    public void handleNack(long tag, boolean multiple) {
-                        confirms.nack(tag, multiple, System.nanoTime());
-                    }
-                });
+                channel.addConfirmListener(
+                        (tag, multiple) -> confirms.ack(tag, multiple, System.nanoTime()),
+                        (tag, multiple) -> confirms.nack(tag, multiple, System.nanoTime()));
             }
             if (mandatory) {
                 channel.addReturnListener(message -> returned.run());

@@ -98,9 +98,8 @@ public final class BenchCommand implements Callable<Integer> {
     @Option(
             names = "--producers",
             paramLabel = "N",
-            description = "Number of producer threads (default: ${DEFAULT-VALUE}).",
-            defaultValue = "1")
-    private int producers;
+            description = "Number of producer threads (default: ${DEFAULT-VALUE}).")
+    private int producers = 1;
 
     @Option(names = "--consumers", paramLabel = "N", description = "Number of consumers (default: 1 per queue).")
     private Integer consumers;
@@ -114,9 +113,8 @@ public final class BenchCommand implements Callable<Integer> {
     @Option(
             names = "--size",
             paramLabel = "BYTES",
-            description = "Message body size, at least 16 (default: ${DEFAULT-VALUE}).",
-            defaultValue = "1024")
-    private int size;
+            description = "Message body size, at least 16 (default: ${DEFAULT-VALUE}).")
+    private int size = 1024;
 
     @Option(names = "--persistent", description = "Publish with delivery mode 2.")
     private boolean persistent;
@@ -134,9 +132,8 @@ public final class BenchCommand implements Callable<Integer> {
     @Option(
             names = "--confirm",
             paramLabel = "N",
-            description = "Maximum unconfirmed messages per producer; 0 disables confirms (default: ${DEFAULT-VALUE}).",
-            defaultValue = "0")
-    private int confirm;
+            description = "Maximum unconfirmed messages per producer; 0 disables confirms (default: ${DEFAULT-VALUE}).")
+    private int confirm = 0;
 
     @Option(
             names = "--request-reply",
@@ -149,9 +146,8 @@ public final class BenchCommand implements Callable<Integer> {
     @Option(
             names = "--prefetch",
             paramLabel = "N",
-            description = "Maximum unacknowledged messages per consumer; 0 = unlimited (default: ${DEFAULT-VALUE}).",
-            defaultValue = "500")
-    private int prefetch;
+            description = "Maximum unacknowledged messages per consumer; 0 = unlimited (default: ${DEFAULT-VALUE}).")
+    private int prefetch = 500;
 
     @Option(
             names = "--ack-every",
@@ -163,30 +159,26 @@ public final class BenchCommand implements Callable<Integer> {
             names = "--rate",
             paramLabel = "N",
             description = "Total messages per second; latency is then measured from the scheduled send time."
-                    + " 0 = unlimited (default: ${DEFAULT-VALUE}).",
-            defaultValue = "0")
-    private long rate;
+                    + " 0 = unlimited (default: ${DEFAULT-VALUE}).")
+    private long rate = 0;
 
     @Option(
             names = "--seconds",
             paramLabel = "N",
-            description = "Measurement duration (default: ${DEFAULT-VALUE}).",
-            defaultValue = "10")
-    private int seconds;
+            description = "Measurement duration (default: ${DEFAULT-VALUE}).")
+    private int seconds = 10;
 
     @Option(
             names = "--warmup",
             paramLabel = "SECONDS",
-            description = "Warm-up duration, excluded from the results (default: ${DEFAULT-VALUE}).",
-            defaultValue = "3")
-    private int warmup;
+            description = "Warm-up duration, excluded from the results (default: ${DEFAULT-VALUE}).")
+    private int warmup = 3;
 
     @Option(
             names = "--drain",
             paramLabel = "SECONDS",
-            description = "Timeout for draining the queues after the run (default: ${DEFAULT-VALUE}).",
-            defaultValue = "10")
-    private int drain;
+            description = "Timeout for draining the queues after the run (default: ${DEFAULT-VALUE}).")
+    private int drain = 10;
 
     @Option(
             names = "--pid",
@@ -272,16 +264,12 @@ public final class BenchCommand implements Callable<Integer> {
             BenchmarkResult result = bench.run(sample -> show(sample, progress));
             if (json) {
                 out.println(toJson(result));
-                out.flush();
             } else {
                 out.println();
                 BenchmarkFormatter.summary(result).forEach(out::println);
-                out.flush();
             }
-            if (result.problem() != null) {
-                return fail(err, result.problem());
-            }
-            return CommandLine.ExitCode.OK;
+            out.flush();
+            return result.problem() == null ? CommandLine.ExitCode.OK : fail(err, result.problem());
         } catch (BenchmarkException e) {
             int code = fail(err, e.getMessage());
             for (Throwable suppressed : e.getSuppressed()) {

@@ -4,6 +4,7 @@ import java.net.URI;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
+import java.util.stream.IntStream;
 import javax.net.ssl.SSLContext;
 
 /**
@@ -109,12 +110,7 @@ public record BenchmarkConfig(
         if (endpoints >= queues) {
             return new int[] {endpoint % queues};
         }
-        int count = (queues - endpoint + endpoints - 1) / endpoints;
-        int[] assigned = new int[count];
-        for (int i = 0; i < count; i++) {
-            assigned[i] = endpoint + i * endpoints;
-        }
-        return assigned;
+        return IntStream.iterate(endpoint, queue -> queue < queues, queue -> queue + endpoints).toArray();
     }
 
     /** Returns a producer's targets, each with its own sequence. A fanout or topic exchange is a single target. */

@@ -1,6 +1,5 @@
 package io.sluicemq.bench;
 
-import com.rabbitmq.client.BlockedListener;
 import com.rabbitmq.client.Connection;
 import com.rabbitmq.client.ConnectionFactory;
 import com.rabbitmq.client.impl.ForgivingExceptionHandler;
@@ -74,18 +73,10 @@ final class BenchmarkConnectionFactory implements AutoCloseable {
                         signal);
             }
         });
-        connection.addBlockedListener(new BlockedListener() {
-            @Override
-            public void handleBlocked(String reason) {
-                blockedEvents.incrementAndGet();
-                blockedNow.incrementAndGet();
-            }
-
-            @Override
-            public void handleUnblocked() {
-                blockedNow.decrementAndGet();
-            }
-        });
+        connection.addBlockedListener(_ -> {
+            blockedEvents.incrementAndGet();
+            blockedNow.incrementAndGet();
+        }, blockedNow::decrementAndGet);
         return connection;
     }
 

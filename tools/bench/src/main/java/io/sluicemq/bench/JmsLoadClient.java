@@ -6,7 +6,6 @@ import jakarta.jms.ConnectionFactory;
 import jakarta.jms.DeliveryMode;
 import jakarta.jms.Destination;
 import jakarta.jms.JMSException;
-import jakarta.jms.Message;
 import jakarta.jms.MessageConsumer;
 import jakarta.jms.MessageListener;
 import jakarta.jms.MessageProducer;
@@ -131,7 +130,7 @@ public final class JmsLoadClient implements LoadGeneratorClient {
                 Session session = forConsumers.createSession(
                         false, plan.ackEvery() == 0 ? Session.AUTO_ACKNOWLEDGE : Session.CLIENT_ACKNOWLEDGE);
                 MessageConsumer from = session.createConsumer(destination(session, queues[i]));
-                from.setMessageListener(new DeliveryHandler(i, subscriber));
+                from.setMessageListener(listener(i, subscriber));
             }
         } catch (JMSException e) {
             throw new BenchmarkException("cannot set up consumer " + consumer + ": " + FirstFailureRecorder.reason(e),
@@ -169,17 +168,8 @@ public final class JmsLoadClient implements LoadGeneratorClient {
         Thread.currentThread().setContextClassLoader(contextLoader);
     }
 
-    private final class DeliveryHandler implements MessageListener {
-        private final int queue;
-        private final Receiver subscriber;
-
-        DeliveryHandler(int queue, Receiver subscriber) {
-            this.queue = queue;
-            this.subscriber = subscriber;
-        }
-
-        @Override
-        public void onMessage(Message message) {
+    private MessageListener listener(int queue, Receiver subscriber) {
+        return message -> {
             try {
                 BytesMessage bytes = (BytesMessage) message;
                 byte[] body = new byte[(int) bytes.getBodyLength()];
@@ -192,6 +182,6 @@ public final class JmsLoadClient implements LoadGeneratorClient {
                     failure.report("cannot process a delivery: " + FirstFailureRecorder.reason(e), e);
                 }
             }
-        }
+        };
     }
 }
