@@ -102,8 +102,8 @@ public final class HttpApi {
         routes.addAll(new ExchangeHttpRoutes(broker, server.provisioning()).routes());
         routes.addAll(new BindingHttpRoutes(broker).routes());
         routes.addAll(new ConnectionHttpRoutes(broker, snapshots, server.nodeName()).routes());
-        routes.addAll(new FlowControlHttpRoutes(broker, snapshots, server).routes());
         BridgeHttpRoutes links = new BridgeHttpRoutes(broker, server);
+        routes.addAll(new FlowControlHttpRoutes(broker, snapshots, server, links).routes());
         routes.addAll(links.routes());
         routes.addAll(new XaHttpRoutes(broker).routes());
         routes.addAll(new FlowMapHttpRoutes(broker, snapshots, links).routes());

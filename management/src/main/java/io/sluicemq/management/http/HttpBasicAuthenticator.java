@@ -119,8 +119,7 @@ final class HttpBasicAuthenticator {
             return server.login(credentials.name(), credentials.password(), peer)
                     .get(timeout.toMillis(), TimeUnit.MILLISECONDS);
         } catch (InterruptedException e) {
-            Thread.currentThread().interrupt();
-            throw new ApiException(503, "unavailable", "the server is shutting down");
+            throw ApiException.interrupted();
         } catch (TimeoutException e) {
             throw new ApiException(503, "timeout", "authentication timeout");
         } catch (ExecutionException e) {

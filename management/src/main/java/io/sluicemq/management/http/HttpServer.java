@@ -367,16 +367,11 @@ public final class HttpServer implements AutoCloseable {
             try {
                 hasPermit = requestPermits.tryAcquire(PERMIT_TIMEOUT_SECONDS, TimeUnit.SECONDS);
             } catch (InterruptedException e) {
-                throw shuttingDown();
+                throw ApiException.interrupted();
             }
             if (!hasPermit) {
                 throw ApiException.busy("too many concurrent HTTP requests");
             }
-        }
-
-        private ApiException shuttingDown() {
-            Thread.currentThread().interrupt();
-            return new ApiException(503, "unavailable", "the server is shutting down");
         }
 
         private void releasePermit() {
@@ -421,7 +416,7 @@ public final class HttpServer implements AutoCloseable {
                 read = true;
                 return bytes;
             } catch (InterruptedException e) {
-                throw shuttingDown();
+                throw ApiException.interrupted();
             } catch (IOException e) {
                 LOG.debug("Failed to read an HTTP request body", e);
                 throw ApiException.badRequest("incomplete request body");

@@ -24,19 +24,12 @@ import java.util.concurrent.TimeoutException;
 import java.util.function.Supplier;
 import tools.jackson.databind.node.ObjectNode;
 
-/** The unauthenticated probes under {@code /health}. Handlers may block. */
-public final class HealthHttpRoutes {
-
-    private final BrokerAdmin broker;
-    private final ServerAdmin server;
-    private final Duration timeout;
-
-    /** Creates the probes. An event loop that does not respond within {@code timeout} is reported as stuck. */
-    public HealthHttpRoutes(BrokerAdmin broker, ServerAdmin server, Duration timeout) {
-        this.broker = broker;
-        this.server = server;
-        this.timeout = timeout;
-    }
+/**
+ * The unauthenticated probes under {@code /health}. Handlers may block.
+ *
+ * @param timeout an event loop that does not respond within this time is reported as stuck
+ */
+public record HealthHttpRoutes(BrokerAdmin broker, ServerAdmin server, Duration timeout) {
 
     public List<HttpRoute> routes() {
         return List.of(

@@ -13,16 +13,10 @@ import java.util.List;
 import java.util.Locale;
 
 /** Writes metrics in the Prometheus or OpenMetrics text format. Immutable. */
-final class PrometheusWriter {
+record PrometheusWriter(ExpositionFormatWriter writer) {
 
     private static final ExpositionFormatWriter PROMETHEUS = PrometheusTextFormatWriter.create();
     private static final ExpositionFormatWriter OPEN_METRICS = OpenMetricsTextFormatWriter.create();
-
-    private final ExpositionFormatWriter writer;
-
-    private PrometheusWriter(ExpositionFormatWriter writer) {
-        this.writer = writer;
-    }
 
     /** Selects the format preferred by an HTTP Accept header, which may be null. */
     static PrometheusWriter forAcceptHeader(String accept) {

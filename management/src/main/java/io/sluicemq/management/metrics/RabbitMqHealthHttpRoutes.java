@@ -23,23 +23,13 @@ import java.util.stream.Stream;
 import tools.jackson.databind.node.ObjectNode;
 
 /** RabbitMQ's health checks, which report only this node's state and name no tenant's resources. Handlers may block. */
-public final class RabbitMqHealthHttpRoutes {
+public record RabbitMqHealthHttpRoutes(BrokerAdmin broker, ServerAdmin server, HealthHttpRoutes probes) {
 
     private static final String CHECKS = "/api/health/checks/";
 
     private static final Set<NotReadyReason> ALARMS = Set.of(NotReadyReason.MEMORY_ALARM, NotReadyReason.LOG_FULL);
 
     private static final Map<String, Integer> DAYS = Map.of("days", 1, "weeks", 7, "months", 30, "years", 365);
-
-    private final BrokerAdmin broker;
-    private final ServerAdmin server;
-    private final HealthHttpRoutes probes;
-
-    public RabbitMqHealthHttpRoutes(BrokerAdmin broker, ServerAdmin server, HealthHttpRoutes probes) {
-        this.broker = broker;
-        this.server = server;
-        this.probes = probes;
-    }
 
     public List<HttpRoute> routes() {
         List<HttpRoute> routes = new ArrayList<>();

@@ -26,17 +26,7 @@ import tools.jackson.databind.node.ArrayNode;
 import tools.jackson.databind.node.ObjectNode;
 
 /** HTTP routes for broker statistics and virtual hosts. */
-public final class BrokerHttpRoutes {
-
-    private final BrokerAdmin broker;
-    private final BrokerSnapshotCache snapshots;
-    private final ServerAdmin server;
-
-    public BrokerHttpRoutes(BrokerAdmin broker, BrokerSnapshotCache snapshots, ServerAdmin server) {
-        this.broker = broker;
-        this.snapshots = snapshots;
-        this.server = server;
-    }
+public record BrokerHttpRoutes(BrokerAdmin broker, BrokerSnapshotCache snapshots, ServerAdmin server) {
 
     public List<HttpRoute> routes() {
         return List.of(
@@ -56,7 +46,7 @@ public final class BrokerHttpRoutes {
     private ApiResponse overview(ApiRequest call) {
         BrokerOverview overview = call.await(broker.overview());
         if (!call.seesWholeBroker()) {
-            overview = snapshots.totals(call, call.visible(broker.virtualHosts())).restrict(overview);
+            overview = snapshots.totals(call, call.visibleVirtualHosts()).restrict(overview);
         }
         ObjectNode json = NodeHttpRoutes.versions(server)
                 .put("rates_mode", "basic")
@@ -105,7 +95,7 @@ public final class BrokerHttpRoutes {
 
     /** Includes predeclared exchanges, as RabbitMQ does. */
     private int exchanges(ApiRequest call) {
-        return call.visible(broker.virtualHosts()).stream().mapToInt(broker::exchangeCount).sum();
+        return call.visibleVirtualHosts().stream().mapToInt(broker::exchangeCount).sum();
     }
 
     private ApiResponse whoami(ApiRequest call) {

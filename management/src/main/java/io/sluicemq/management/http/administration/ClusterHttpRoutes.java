@@ -81,7 +81,7 @@ public final class ClusterHttpRoutes {
         String id = UUID.randomUUID().toString();
         synchronized (this) {
             if (operations.size() == MAX_OPERATIONS && !operations.firstEntry().getValue().isDone()) {
-                throw new ApiException(409, "conflict", "another cluster change is in progress");
+                throw ApiException.conflict("another cluster change is in progress");
             }
             operations.put(id, CompletableFuture.runAsync(change, Thread::startVirtualThread).thenApply(_ -> true));
             if (operations.size() > MAX_OPERATIONS) {

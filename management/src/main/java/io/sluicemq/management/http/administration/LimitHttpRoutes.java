@@ -5,7 +5,6 @@ import io.sluicemq.api.admin.ServerAdmin;
 import io.sluicemq.api.users.AdminRole;
 import io.sluicemq.api.users.UserChange;
 import io.sluicemq.api.users.UserChangeException;
-import io.sluicemq.api.users.UserDirectory;
 import io.sluicemq.api.users.UserLimit;
 import io.sluicemq.api.users.UserView;
 import io.sluicemq.base.Quota;
@@ -15,41 +14,32 @@ import io.sluicemq.management.http.route.ApiRequest;
 import io.sluicemq.management.http.route.ApiResponse;
 import io.sluicemq.management.http.route.HttpRoute;
 import java.util.Arrays;
-import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import tools.jackson.databind.JsonNode;
-import tools.jackson.databind.node.ArrayNode;
-import tools.jackson.databind.node.ObjectNode;
 
 /** RabbitMQ-compatible HTTP routes for user and virtual host limits. */
-public final class LimitHttpRoutes {
+public record LimitHttpRoutes(BrokerAdmin broker, ServerAdmin server) {
 
     private static final String USER_LIMIT_PATH = "/api/user-limits/{name}/{limit}";
     private static final String VHOST_LIMIT_PATH = "/api/vhost-limits/{vhost}/{limit}";
     private static final String BODY = "`value`: a number; negative for unlimited";
 
-    private final BrokerAdmin broker;
-    private final ServerAdmin server;
-    private final UserDirectory users;
-
-    public LimitHttpRoutes(BrokerAdmin broker, ServerAdmin server) {
-        this.broker = broker;
-        this.server = server;
-        this.users = server.users();
-    }
-
     public List<HttpRoute> routes() {
         return List.of(
-                HttpRoute.get("/api/user-limits", AdminRole.ADMINISTRATOR, "All user limits", this::ofUsers),
-                HttpRoute.get("/api/user-limits/{name}", AdminRole.ADMINISTRATOR, "The limits of a user", this::ofUser),
+                HttpRoute.get("/api/user-limits", AdminRole.ADMINISTRATOR, "All user limits",
+                        call -> ofUsers(server.users().list())),
+                HttpRoute.get("/api/user-limits/{name}", AdminRole.ADMINISTRATOR, "The limits of a user",
+                        call -> ofUsers(List.of(UserHttpRoutes.find(call, server.users())))),
                 HttpRoute.put(USER_LIMIT_PATH, AdminRole.ADMINISTRATOR, "Sets a limit of a user", BODY,
                         this::limitUser),
                 HttpRoute.delete(USER_LIMIT_PATH, AdminRole.ADMINISTRATOR, "Removes a limit of a user",
                         call -> change(call, Quota.UNLIMITED)),
-                HttpRoute.get("/api/vhost-limits", AdminRole.MONITOR, "All vhost limits", this::ofHosts),
-                HttpRoute.get("/api/vhost-limits/{vhost}", AdminRole.MONITOR, "The limits of a vhost", this::ofHost),
+                HttpRoute.get("/api/vhost-limits", AdminRole.MONITOR, "All vhost limits",
+                        call -> ofHosts(call.visibleVirtualHosts())),
+                HttpRoute.get("/api/vhost-limits/{vhost}", AdminRole.MONITOR, "The limits of a vhost",
+                        call -> ofHosts(List.of(call.existingVirtualHost()))),
                 HttpRoute.put(VHOST_LIMIT_PATH, AdminRole.ADMINISTRATOR,
                         "Sets a limit of a vhost", BODY, this::limitHost),
                 HttpRoute.delete(VHOST_LIMIT_PATH, AdminRole.ADMINISTRATOR,
@@ -66,40 +56,11 @@ public final class LimitHttpRoutes {
         return call.bodyNumber("value", Long.MIN_VALUE + 1, Long.MAX_VALUE - 1, -1);
     }
 
-    private static ObjectNode json(String key, String name, Map<String, Long> limits) {
-        ObjectNode json = ApiJson.object().put(key, name);
-        ObjectNode values = json.putObject("value");
-        limits.forEach(values::put);
-        return json;
-    }
-
     // ---- users
 
-    private static Map<String, Long> limits(UserView user) {
-        Map<String, Long> limits = new LinkedHashMap<>();
-        user.limits().limits().forEach((limit, max) -> limits.put(limit.key(), max));
-        return limits;
-    }
-
-    private ApiResponse ofUsers(ApiRequest call) {
-        ArrayNode all = ApiJson.array();
-        users.list().stream().filter(user -> !user.limits().limits().isEmpty())
-                .forEach(user -> all.add(json("user", user.name(), limits(user))));
-        return ApiResponse.of(all);
-    }
-
-    private UserView user(ApiRequest call) {
-        return users.find(call.path("name"))
-                .orElseThrow(() -> ApiException.notFound("no user '" + call.path("name") + "'"));
-    }
-
-    private ApiResponse ofUser(ApiRequest call) {
-        UserView user = user(call);
-        ArrayNode all = ApiJson.array();
-        if (!user.limits().limits().isEmpty()) {
-            all.add(json("user", user.name(), limits(user)));
-        }
-        return ApiResponse.of(all);
+    private static ApiResponse ofUsers(List<UserView> users) {
+        return ApiResponse.ofEach(users.stream().filter(user -> !user.limits().limits().isEmpty()).toList(),
+                user -> ApiJson.object().put("user", user.name()).set("value", UserHttpRoutes.limits(user)));
     }
 
     private ApiResponse limitUser(ApiRequest call) {
@@ -118,47 +79,23 @@ public final class LimitHttpRoutes {
     }
 
     private ApiResponse change(ApiRequest call, long max) {
-        UserView user = user(call);
+        UserView user = UserHttpRoutes.find(call, server.users());
         UserLimit limit = userLimit(call.path("limit"), max);
         try {
             UserChange change = new UserChange(null, null, null, Map.of(limit, max));
-            users.keepingGuest(broker.virtualHosts(), () -> users.put(user.name(), change, call.actor().toString()));
+            server.users().keepingGuest(broker.virtualHosts(), () -> server.users().put(user.name(), change, call.actor().toString()));
         } catch (UserChangeException e) {
-            throw switch (e.reason()) {
-                case NOT_FOUND -> ApiException.notFound(e.getMessage());
-                case INVALID -> ApiException.badRequest(e.getMessage());
-                case EXISTS, NOT_CHANGEABLE -> new ApiException(409, "conflict", e.getMessage());
-            };
+            throw ApiException.of(e);
         }
         return ApiResponse.of(204);
     }
 
     // ---- virtual hosts
 
-    private ApiResponse ofHosts(ApiRequest call) {
-        ArrayNode all = ApiJson.array();
+    private ApiResponse ofHosts(List<String> hosts) {
         Map<String, Map<String, Long>> limits = server.virtualHostLimits();
-        call.visible(broker.virtualHosts()).stream().filter(name -> !limits.getOrDefault(name, Map.of()).isEmpty())
-                .forEach(name -> all.add(json("vhost", name, limits.get(name))));
-        return ApiResponse.of(all);
-    }
-
-    private String host(ApiRequest call) {
-        String name = call.virtualHost();
-        if (!broker.virtualHosts().contains(name)) {
-            throw ApiException.notFound("no vhost '" + name + "'");
-        }
-        return name;
-    }
-
-    private ApiResponse ofHost(ApiRequest call) {
-        String name = host(call);
-        Map<String, Long> limits = server.virtualHostLimits().getOrDefault(name, Map.of());
-        ArrayNode all = ApiJson.array();
-        if (!limits.isEmpty()) {
-            all.add(json("vhost", name, limits));
-        }
-        return ApiResponse.of(all);
+        return ApiResponse.ofEach(hosts.stream().filter(name -> !limits.getOrDefault(name, Map.of()).isEmpty()).toList(),
+                name -> ApiJson.object().put("vhost", name).set("value", ApiJson.map(limits.getOrDefault(name, Map.of()))));
     }
 
     private ApiResponse limitHost(ApiRequest call) {
@@ -167,7 +104,7 @@ public final class LimitHttpRoutes {
     }
 
     private ApiResponse change(ApiRequest call, Optional<Long> max) {
-        String name = host(call);
+        String name = call.existingVirtualHost();
         ApiException.run(() -> server.setVirtualHostLimit(call.actor(), name, call.path("limit"), max));
         return ApiResponse.of(204);
     }

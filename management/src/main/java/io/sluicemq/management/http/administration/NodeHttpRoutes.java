@@ -21,7 +21,7 @@ import tools.jackson.databind.node.ArrayNode;
 import tools.jackson.databind.node.ObjectNode;
 
 /** The routes from which RabbitMQ's tools learn about the node, its version and its features. */
-public final class NodeHttpRoutes {
+public record NodeHttpRoutes(BrokerAdmin broker, ServerAdmin server) {
 
     static final String PRODUCT_NAME = "SluiceMQ";
 
@@ -31,14 +31,6 @@ public final class NodeHttpRoutes {
     /** RabbitMQ's feature flags for features that the broker has. */
     private static final List<String> FEATURE_FLAGS =
             List.of("implicit_default_bindings", "quorum_queue", "user_limits", "virtual_host_metadata");
-
-    private final BrokerAdmin broker;
-    private final ServerAdmin server;
-
-    public NodeHttpRoutes(BrokerAdmin broker, ServerAdmin server) {
-        this.broker = broker;
-        this.server = server;
-    }
 
     public List<HttpRoute> routes() {
         return List.of(

@@ -4,7 +4,6 @@ import io.sluicemq.api.admin.PolicyDefinition;
 import io.sluicemq.api.admin.ProvisioningAdmin;
 import io.sluicemq.api.admin.ServerAdmin;
 import io.sluicemq.api.users.AdminRole;
-import io.sluicemq.api.users.PermissionPatterns;
 import io.sluicemq.management.http.route.ApiException;
 import io.sluicemq.management.http.route.ApiJson;
 import io.sluicemq.management.http.route.ApiRequest;
@@ -17,17 +16,7 @@ import java.util.stream.Stream;
 import tools.jackson.databind.node.ObjectNode;
 
 /** HTTP routes for RabbitMQ's policies, or for its operator policies. */
-public final class PolicyHttpRoutes {
-
-    private static final List<String> ALL_NAMES = List.of("#");
-
-    private final ServerAdmin server;
-    private final boolean operator;
-
-    public PolicyHttpRoutes(ServerAdmin server, boolean operator) {
-        this.server = server;
-        this.operator = operator;
-    }
+public record PolicyHttpRoutes(ServerAdmin server, boolean operator) {
 
     public List<HttpRoute> routes() {
         String all = operator ? "/api/operator-policies" : "/api/policies";
@@ -48,8 +37,8 @@ public final class PolicyHttpRoutes {
     }
 
     private ApiResponse list(List<String> hosts) {
-        return ApiResponse.of(ApiJson.array().addAll(
-                hosts.stream().flatMap(host -> policies(server, host, operator)).map(PolicyHttpRoutes::json).toList()));
+        return ApiResponse.ofEach(
+                hosts.stream().flatMap(host -> policies(server, host, operator)).toList(), PolicyHttpRoutes::json);
     }
 
     private Optional<PolicyDefinition> find(ApiRequest call) {
@@ -98,10 +87,10 @@ public final class PolicyHttpRoutes {
     /** A policy can delete or divert the messages of any queue, so it must not extend a user's permissions. */
     private void authorize(ApiRequest call) {
         String name = call.login().user().name();
-        PermissionPatterns all = new PermissionPatterns(ALL_NAMES, ALL_NAMES, ALL_NAMES);
         if (!call.login().hasRole(AdminRole.ADMINISTRATOR) && server.users().find(name)
                 .filter(user -> user.tags().contains("policymaker")
-                        || user.permissions().map(each -> all.equals(each.get(call.path("vhost")))).orElse(true))
+                        || user.permissions()
+                                .map(each -> UserHttpRoutes.ALL.equals(each.get(call.path("vhost")))).orElse(true))
                 .isEmpty()) {
             throw ApiException.forbidden(
                     "user '" + name + "' needs the tag policymaker, or all permissions in the vhost");

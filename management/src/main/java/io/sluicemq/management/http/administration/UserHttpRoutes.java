@@ -26,8 +26,12 @@ import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.node.ArrayNode;
 import tools.jackson.databind.node.ObjectNode;
 
-/** HTTP routes for users and permissions. Only users stored in the users file can be modified. */
-public final class UserHttpRoutes {
+/**
+ * HTTP routes for users and permissions. Only users stored in the users file can be modified.
+ *
+ * @param changed called after each modification
+ */
+public record UserHttpRoutes(BrokerAdmin broker, UserDirectory users, Runnable changed) {
 
     private static final String USER = "/api/users/{name}";
     private static final String PERMISSION = "/api/permissions/{vhost}/{name}";
@@ -36,21 +40,11 @@ public final class UserHttpRoutes {
     static final PermissionPatterns ALL =
             new PermissionPatterns(List.of("#"), List.of("#"), List.of("#"));
 
-    private final BrokerAdmin broker;
-    private final UserDirectory users;
-    private final Runnable changed;
-
-    /** @param changed called after each modification */
-    public UserHttpRoutes(BrokerAdmin broker, UserDirectory users, Runnable changed) {
-        this.broker = broker;
-        this.users = users;
-        this.changed = changed;
-    }
-
     public List<HttpRoute> routes() {
         return List.of(
-                HttpRoute.get("/api/users", AdminRole.ADMINISTRATOR, "All users", this::all),
-                HttpRoute.get(USER, AdminRole.ADMINISTRATOR, "A user", this::one),
+                HttpRoute.get("/api/users", AdminRole.ADMINISTRATOR, "All users",
+                        _ -> ApiResponse.ofEach(users.list(), UserHttpRoutes::json)),
+                HttpRoute.get(USER, AdminRole.ADMINISTRATOR, "A user", call -> ApiResponse.of(json(find(call, users)))),
                 HttpRoute.put(USER, AdminRole.ADMINISTRATOR, "Creates or updates a user",
                         "`password`, `tags` (monitor, operator or administrator; empty for none), `loopback_only`,"
                                 + " `link`; instead of `password`, RabbitMQ's `password_hash` and `hashing_algorithm`",
@@ -72,7 +66,7 @@ public final class UserHttpRoutes {
         return call.login().user().name() + " (" + call.actor().peer() + ")";
     }
 
-    private UserView find(ApiRequest call) {
+    static UserView find(ApiRequest call, UserDirectory users) {
         return users.find(call.path("name"))
                 .orElseThrow(() -> ApiException.notFound("no user '" + call.path("name") + "'"));
     }
@@ -89,16 +83,6 @@ public final class UserHttpRoutes {
 
     // ---- users
 
-    private ApiResponse all(ApiRequest call) {
-        ArrayNode all = ApiJson.array();
-        users.list().forEach(user -> all.add(json(user)));
-        return ApiResponse.of(all);
-    }
-
-    private ApiResponse one(ApiRequest call) {
-        return ApiResponse.of(json(find(call)));
-    }
-
     static ObjectNode json(UserView user) {
         ObjectNode json = ApiJson.object().put("name", user.name());
         ArrayNode tags = json.putArray("tags");
@@ -107,12 +91,17 @@ public final class UserHttpRoutes {
         } else { // the role was not set through tags
             user.role().ifPresent(role -> tags.add(CommonJsonFields.lowerCase(role)));
         }
-        ObjectNode limits = json.putObject("limits");
-        user.limits().limits().forEach((limit, max) -> limits.put(limit.key(), max));
+        json.set("limits", limits(user));
         return json.put("loopback_only", user.loopbackOnly())
                 .put("link", user.link())
                 .put("has_password", user.hasPassword())
                 .put("changeable", user.changeable());
+    }
+
+    static ObjectNode limits(UserView user) {
+        ObjectNode json = ApiJson.object();
+        user.limits().limits().forEach((limit, max) -> json.put(limit.key(), max));
+        return json;
     }
 
     private ApiResponse put(ApiRequest call) {
@@ -156,23 +145,18 @@ public final class UserHttpRoutes {
 
     /** Returns the highest role among the tags, accepting RabbitMQ's names. Other tags grant nothing. */
     private static Optional<AdminRole> role(List<String> names) {
-        AdminRole highest = null;
-        for (String name : names) {
-            AdminRole role = switch (name.toLowerCase(Locale.ROOT)) {
-                case "administrator" -> AdminRole.ADMINISTRATOR;
-                case "operator", "management", "policymaker" -> AdminRole.OPERATOR;
-                case "monitor", "monitoring" -> AdminRole.MONITOR;
-                default -> null;
-            };
-            if (role != null && (highest == null || role.includes(highest))) {
-                highest = role;
-            }
-        }
-        return Optional.ofNullable(highest);
+        return names.stream()
+                .flatMap(name -> switch (name.toLowerCase(Locale.ROOT)) {
+                    case "administrator" -> Stream.of(AdminRole.ADMINISTRATOR);
+                    case "operator", "management", "policymaker" -> Stream.of(AdminRole.OPERATOR);
+                    case "monitor", "monitoring" -> Stream.of(AdminRole.MONITOR);
+                    default -> Stream.empty();
+                })
+                .reduce((highest, role) -> role.includes(highest) ? role : highest);
     }
 
     private ApiResponse delete(ApiRequest call) {
-        find(call);
+        find(call, users);
         return change(() -> users.remove(call.path("name"), by(call)), 204);
     }
 
@@ -203,7 +187,7 @@ public final class UserHttpRoutes {
     }
 
     private ApiResponse ofUser(ApiRequest call) {
-        return ApiResponse.of(ApiJson.array().addAll(permissionsOf(find(call))));
+        return ApiResponse.of(ApiJson.array().addAll(permissionsOf(find(call, users))));
     }
 
     private ApiResponse permissions(ApiRequest call) {
@@ -213,7 +197,7 @@ public final class UserHttpRoutes {
     }
 
     private ApiResponse permission(ApiRequest call) {
-        return ApiResponse.of(permissionsOf(find(call)).stream()
+        return ApiResponse.of(permissionsOf(find(call, users)).stream()
                 .filter(each -> each.path("vhost").asString().equals(call.path("vhost")))
                 .findFirst()
                 .orElseThrow(() -> ApiException.notFound(
@@ -229,17 +213,13 @@ public final class UserHttpRoutes {
     }
 
     /** An administrator manages the permissions of a virtual host without needing access to it. */
-    private String existingVirtualHost(ApiRequest call) {
-        String host = call.path("vhost");
-        if (!broker.virtualHosts().contains(host)) {
-            throw ApiException.notFound("no vhost '" + host + "'");
-        }
-        return host;
+    private static String existingVirtualHost(ApiRequest call) {
+        return call.requireVirtualHost(call.path("vhost"));
     }
 
     private ApiResponse grant(ApiRequest call) {
         String host = existingVirtualHost(call);
-        UserView user = find(call);
+        UserView user = find(call, users);
         boolean exists = user.permissions().map(Map::keySet).map(hosts -> hosts.contains(host)).orElse(true);
         PermissionPatterns patterns = readPermissions(call);
         return change(() -> users.grant(user.name(), host, patterns, by(call)), exists ? 204 : 201);
@@ -260,7 +240,7 @@ public final class UserHttpRoutes {
     }
 
     private ApiResponse revoke(ApiRequest call) {
-        find(call);
+        find(call, users);
         return change(() -> users.revoke(call.path("name"), call.path("vhost"), by(call)), 204);
     }
 }

@@ -12,7 +12,6 @@ import io.sluicemq.management.http.route.ApiException;
 import io.sluicemq.management.http.route.ApiJson;
 import io.sluicemq.management.http.route.ApiRequest;
 import io.sluicemq.management.http.route.ApiResponse;
-import io.sluicemq.management.http.route.ColumnSelection;
 import io.sluicemq.management.http.route.HttpRoute;
 import io.sluicemq.management.http.route.ListPaginator;
 import java.util.Comparator;
@@ -27,13 +26,11 @@ import tools.jackson.databind.node.ArrayNode;
 import tools.jackson.databind.node.ObjectNode;
 
 /** HTTP routes for bridges and federations, and their part of {@code why} and the flow map. */
-public final class BridgeHttpRoutes {
+public record BridgeHttpRoutes(BrokerAdmin broker, ServerAdmin server) {
 
     private static final int MAX_EXPLAINED = 50;
 
-    private final BrokerAdmin broker;
-    private final ServerAdmin server;
-    private final ListPaginator<BridgeRow> listing = new ListPaginator<>(BridgeRow::name, BridgeRow.BY_NAME)
+    private static final ListPaginator<BridgeRow> LISTING = new ListPaginator<>(BridgeRow::name, BridgeRow.BY_NAME)
             .key("name", BridgeRow::name)
             .key("vhost", BridgeRow::virtualHost)
             .key("queue", BridgeRow::queue)
@@ -42,15 +39,11 @@ public final class BridgeHttpRoutes {
             .key("messages", row -> row.link().messages())
             .key("in_doubt", row -> row.link().inDoubt());
 
-    public BridgeHttpRoutes(BrokerAdmin broker, ServerAdmin server) {
-        this.broker = broker;
-        this.server = server;
-    }
-
     public List<HttpRoute> routes() {
         return List.of(
                 HttpRoute.get("/api/links", AdminRole.MONITOR,
-                        "The state of all bridges and federations, by queue and direction", this::all).paged(),
+                        "The state of all bridges and federations, by queue and direction",
+                        call -> page(call, BridgeRow.visible(call, server))).paged(),
                 HttpRoute.get("/api/links/{vhost}", AdminRole.MONITOR, "The links of a virtual host",
                         call -> page(call, ofHost(call))).paged(),
                 HttpRoute.get("/api/links/{vhost}/{name}", AdminRole.MONITOR, "The links of one bridge or federation",
@@ -59,19 +52,12 @@ public final class BridgeHttpRoutes {
                         "Makes in-doubt messages ready again, which can duplicate them", "empty", this::release));
     }
 
-    private ApiResponse all(ApiRequest call) {
-        return page(call, BridgeRow.visible(call, server));
-    }
-
     private ApiResponse page(ApiRequest call, Stream<BridgeRow> rows) {
-        return listing.page(call, rows.toList()).toResponse(BridgeRow::toJson, ColumnSelection.of(call));
+        return LISTING.respond(call, rows.toList(), BridgeRow::toJson);
     }
 
     private Stream<BridgeRow> ofHost(ApiRequest call) {
-        String host = call.virtualHost();
-        if (!broker.virtualHosts().contains(host)) {
-            throw ApiException.notFound("no vhost '" + host + "'");
-        }
+        String host = call.existingVirtualHost();
         return BridgeRow.visible(call, server).filter(row -> row.virtualHost().equals(host));
     }
 

@@ -14,7 +14,6 @@ import io.sluicemq.management.http.route.ApiException;
 import io.sluicemq.management.http.route.ApiJson;
 import io.sluicemq.management.http.route.ApiRequest;
 import io.sluicemq.management.http.route.ApiResponse;
-import io.sluicemq.management.http.route.ColumnSelection;
 import io.sluicemq.management.http.route.CommonJsonFields;
 import io.sluicemq.management.http.route.HttpRoute;
 import io.sluicemq.management.http.route.ListPaginator;
@@ -32,14 +31,10 @@ import tools.jackson.databind.node.ArrayNode;
 import tools.jackson.databind.node.ObjectNode;
 
 /** HTTP routes for addresses, blocked producers, events and settings. */
-public final class FlowControlHttpRoutes {
+public record FlowControlHttpRoutes(
+        BrokerAdmin broker, BrokerSnapshotCache snapshots, ServerAdmin server, BridgeHttpRoutes links) {
 
-    private final BrokerAdmin broker;
-    private final BrokerSnapshotCache snapshots;
-    private final ServerAdmin server;
-    private final BridgeHttpRoutes links;
-
-    private final ListPaginator<AddressView> listing = new ListPaginator<>(
+    private static final ListPaginator<AddressView> LISTING = new ListPaginator<>(
             AddressView::address,
             Comparator.comparing(AddressView::virtualHost)
                     .thenComparing(AddressView::address)
@@ -54,13 +49,6 @@ public final class FlowControlHttpRoutes {
             .key("dropped_messages", AddressView::droppedMessages)
             .key("refused_messages", AddressView::rejectedMessages)
             .key("waiting_producers", address -> address.blockedProducers().size());
-
-    public FlowControlHttpRoutes(BrokerAdmin broker, BrokerSnapshotCache snapshots, ServerAdmin server) {
-        this.broker = broker;
-        this.snapshots = snapshots;
-        this.server = server;
-        this.links = new BridgeHttpRoutes(broker, server);
-    }
 
     public List<HttpRoute> routes() {
         return List.of(
@@ -79,7 +67,7 @@ public final class FlowControlHttpRoutes {
                         .with("kind", "string", "restrict to this event kind")
                         .with("count", "integer", "maximum number of events, 1 to 10000 (default 200)"),
                 HttpRoute.get("/api/settings", AdminRole.ADMINISTRATOR, "The effective configuration, without secrets",
-                        this::settings),
+                        _ -> ApiResponse.of(ApiJson.tree(server.settings()))),
                 HttpRoute.get("/api/address-settings", AdminRole.MONITOR,
                         "Address limits overridden at run time", this::runtimeOverrides),
                 HttpRoute.put("/api/address-settings/{match}", AdminRole.ADMINISTRATOR,
@@ -97,33 +85,23 @@ public final class FlowControlHttpRoutes {
         List<AddressView> all = snapshots.addresses(call).stream()
                 .filter(each -> call.login().user().canAccess(each.virtualHost()))
                 .toList();
-        return listing.page(call, all).toResponse(RecordJson::write, ColumnSelection.of(call));
+        return LISTING.respond(call, all, RecordJson::write);
     }
 
     private ApiResponse ofHost(ApiRequest call) {
-        String host = requireHost(call);
+        String host = call.existingVirtualHost();
         List<AddressView> all =
                 snapshots.addresses(call).stream().filter(each -> each.virtualHost().equals(host)).toList();
-        return listing.page(call, all).toResponse(RecordJson::write, ColumnSelection.of(call));
-    }
-
-    private String requireHost(ApiRequest call) {
-        String host = call.virtualHost();
-        if (!broker.virtualHosts().contains(host)) {
-            throw ApiException.notFound("no vhost '" + host + "'");
-        }
-        return host;
+        return LISTING.respond(call, all, RecordJson::write);
     }
 
     private ApiResponse named(ApiRequest call) {
-        String host = requireHost(call);
+        String host = call.existingVirtualHost();
         List<AddressView> found = call.await(broker.addresses(host, call.path("name"), false));
         if (found.isEmpty()) {
             throw ApiException.notFound("no address '" + call.path("name") + "' in vhost '" + host + "'");
         }
-        ArrayNode all = ApiJson.array();
-        found.forEach(each -> all.add(RecordJson.write(each)));
-        return ApiResponse.of(all);
+        return ApiResponse.ofEach(found, RecordJson::write);
     }
 
     private ApiResponse why(ApiRequest call) {
@@ -151,7 +129,7 @@ public final class FlowControlHttpRoutes {
                     ? call.await(broker.backpressure(ListPaginator.MAX_UNPAGED))
                     : snapshots.pressure(call);
             found = pressure.addresses();
-            omitted = call.visible(broker.virtualHosts()).stream()
+            omitted = call.visibleVirtualHosts().stream()
                     .mapToInt(each -> pressure.omitted().getOrDefault(each, 0))
                     .sum();
         } else {
@@ -218,10 +196,6 @@ public final class FlowControlHttpRoutes {
     }
 
     // ---- settings
-
-    private ApiResponse settings(ApiRequest call) {
-        return ApiResponse.of(ApiJson.tree(server.settings()));
-    }
 
     private ApiResponse runtimeOverrides(ApiRequest call) {
         if (!call.seesWholeBroker()) {

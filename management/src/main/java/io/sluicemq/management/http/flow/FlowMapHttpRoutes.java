@@ -41,7 +41,7 @@ import tools.jackson.databind.node.ObjectNode;
  * first, then the fullest and busiest, and aggregates the rest. The selection may be cached ({@link BrokerSnapshotCache}); the
  * statistics of the selected queues are always current.
  */
-public final class FlowMapHttpRoutes {
+public record FlowMapHttpRoutes(BrokerAdmin broker, BrokerSnapshotCache snapshots, BridgeHttpRoutes links) {
 
     private static final int MAX_QUEUES = BrokerSnapshotCache.MAX_TOP_QUEUES;
     private static final int DEFAULT_QUEUES = 12;
@@ -50,18 +50,8 @@ public final class FlowMapHttpRoutes {
     private static final int MAX_CONSUMERS = 300;
     private static final int MAX_KEYS = 3;
 
-    private final BrokerAdmin broker;
-    private final BrokerSnapshotCache snapshots;
-    private final BridgeHttpRoutes links;
-
     /** Identifies a queue or an exchange; unique only within one kind. */
     private record NodeId(String virtualHost, String name) {}
-
-    public FlowMapHttpRoutes(BrokerAdmin broker, BrokerSnapshotCache snapshots, BridgeHttpRoutes links) {
-        this.broker = broker;
-        this.snapshots = snapshots;
-        this.links = links;
-    }
 
     public List<HttpRoute> routes() {
         return List.of(HttpRoute.get("/api/flow", AdminRole.MONITOR,
@@ -207,7 +197,7 @@ public final class FlowMapHttpRoutes {
     // ---- selection
 
     private List<String> hosts(ApiRequest call) {
-        List<String> visible = call.visible(broker.virtualHosts());
+        List<String> visible = call.visibleVirtualHosts();
         String wanted = call.query("vhost");
         if (wanted == null) {
             return visible;

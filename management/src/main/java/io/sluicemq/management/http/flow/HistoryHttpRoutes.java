@@ -24,15 +24,7 @@ import tools.jackson.databind.node.ArrayNode;
 import tools.jackson.databind.node.ObjectNode;
 
 /** HTTP routes for the past: message rates, queue depths and blocking episodes. */
-public final class HistoryHttpRoutes {
-
-    private final BrokerAdmin broker;
-    private final ServerAdmin server;
-
-    public HistoryHttpRoutes(BrokerAdmin broker, ServerAdmin server) {
-        this.broker = broker;
-        this.server = server;
-    }
+public record HistoryHttpRoutes(BrokerAdmin broker, ServerAdmin server) {
 
     public List<HttpRoute> routes() {
         return List.of(
@@ -55,7 +47,7 @@ public final class HistoryHttpRoutes {
     private ApiResponse totals(ApiRequest call) {
         return call.seesWholeBroker()
                 ? traffic(call.await(broker.trafficHistory()), true)
-                : traffic(call.await(broker.trafficHistory(call.visible(broker.virtualHosts()))), false);
+                : traffic(call.await(broker.trafficHistory(call.visibleVirtualHosts())), false);
     }
 
     private static ApiResponse traffic(List<TrafficSample> samples, boolean hasBlocked) {

@@ -7,7 +7,6 @@ import io.sluicemq.management.http.route.ApiException;
 import io.sluicemq.management.http.route.ApiJson;
 import io.sluicemq.management.http.route.ApiRequest;
 import io.sluicemq.management.http.route.ApiResponse;
-import io.sluicemq.management.http.route.ColumnSelection;
 import io.sluicemq.management.http.route.HttpRoute;
 import io.sluicemq.management.http.route.ListPaginator;
 import java.net.URLDecoder;
@@ -21,22 +20,19 @@ import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
-import tools.jackson.databind.node.ArrayNode;
 import tools.jackson.databind.node.ObjectNode;
 
 /** HTTP routes for bindings. {@code properties_key} (routing key and argument hash) identifies a binding. */
-public final class BindingHttpRoutes {
+public record BindingHttpRoutes(BrokerAdmin broker) {
 
     private static final String TO_QUEUE = "/api/bindings/{vhost}/e/{source}/q/{destination}";
     private static final String TO_EXCHANGE = "/api/bindings/{vhost}/e/{source}/e/{destination}";
     private static final String BODY = "`routing_key`, `arguments`";
 
-    private final BrokerAdmin broker;
-
     /** The source is empty for an implicit binding of the default exchange. */
     private record VhostBinding(String virtualHost, BindingSpec binding) {}
 
-    private final ListPaginator<VhostBinding> listing = new ListPaginator<VhostBinding>(
+    private static final ListPaginator<VhostBinding> LISTING = new ListPaginator<VhostBinding>(
             entry -> entry.binding().destination(),
             Comparator.comparing(VhostBinding::virtualHost)
                     .thenComparing(entry -> entry.binding().source())
@@ -49,18 +45,16 @@ public final class BindingHttpRoutes {
             .key("destination_type", entry -> entry.binding().toExchange() ? "exchange" : "queue")
             .key("routing_key", entry -> entry.binding().routingKey());
 
-    public BindingHttpRoutes(BrokerAdmin broker) {
-        this.broker = broker;
-    }
-
     public List<HttpRoute> routes() {
         return List.of(
-                HttpRoute.get("/api/bindings", AdminRole.MONITOR, "All bindings", this::all).paged(),
+                HttpRoute.get("/api/bindings", AdminRole.MONITOR, "All bindings",
+                        call -> list(call, call.visibleVirtualHosts())).paged(),
                 HttpRoute
-                        .get("/api/bindings/{vhost}", AdminRole.MONITOR, "The bindings of a virtual host", this::ofHost)
+                        .get("/api/bindings/{vhost}", AdminRole.MONITOR, "The bindings of a virtual host",
+                        call -> list(call, List.of(call.virtualHost())))
                         .paged(),
                 HttpRoute.get(TO_QUEUE, AdminRole.MONITOR, "The bindings from an exchange to a queue",
-                        call -> between(call, false)),
+                        call -> respond(call.path("vhost"), existing(call, false))),
                 HttpRoute.post(TO_QUEUE, AdminRole.OPERATOR, "Binds a queue to an exchange", BODY,
                         call -> bind(call, false)),
                 HttpRoute.get(TO_QUEUE + "/{properties_key}", AdminRole.MONITOR, "A queue binding",
@@ -68,7 +62,7 @@ public final class BindingHttpRoutes {
                 HttpRoute.delete(TO_QUEUE + "/{properties_key}", AdminRole.OPERATOR, "Deletes a queue binding",
                         call -> unbind(call, false)),
                 HttpRoute.get(TO_EXCHANGE, AdminRole.MONITOR, "The bindings from an exchange to another",
-                        call -> between(call, true)),
+                        call -> respond(call.path("vhost"), existing(call, true))),
                 HttpRoute.post(TO_EXCHANGE, AdminRole.OPERATOR, "Binds an exchange to another", BODY,
                         call -> bind(call, true)),
                 HttpRoute.get(TO_EXCHANGE + "/{properties_key}", AdminRole.MONITOR, "An exchange binding",
@@ -90,8 +84,12 @@ public final class BindingHttpRoutes {
         return json.put("properties_key", propertiesKey(binding));
     }
 
-    static ObjectNode ofDefaultExchange(String virtualHost, String queue) {
-        return json(virtualHost, new BindingSpec("", queue, false, queue, Map.of()));
+    static BindingSpec ofDefaultExchange(String queue) {
+        return new BindingSpec("", queue, false, queue, Map.of());
+    }
+
+    static ApiResponse respond(String virtualHost, List<BindingSpec> bindings) {
+        return ApiResponse.ofEach(bindings, binding -> json(virtualHost, binding));
     }
 
     static String propertiesKey(BindingSpec binding) {
@@ -118,23 +116,13 @@ public final class BindingHttpRoutes {
 
     // ---- lists
 
-    private ApiResponse all(ApiRequest call) {
-        return list(call, call.visible(broker.virtualHosts()));
-    }
-
-    private ApiResponse ofHost(ApiRequest call) {
-        return list(call, List.of(call.virtualHost()));
-    }
-
     private ApiResponse list(ApiRequest call, List<String> hosts) {
         List<VhostBinding> all = new ArrayList<>();
         for (String host : hosts) {
-            broker.queues(host).forEach(queue -> all.add(new VhostBinding(
-                    host, new BindingSpec("", queue.name(), false, queue.name(), Map.of()))));
+            broker.queues(host).forEach(queue -> all.add(new VhostBinding(host, ofDefaultExchange(queue.name()))));
             broker.bindings(host).forEach(binding -> all.add(new VhostBinding(host, binding)));
         }
-        return listing.page(call, all)
-                .toResponse(entry -> json(entry.virtualHost(), entry.binding()), ColumnSelection.of(call));
+        return LISTING.respond(call, all, entry -> json(entry.virtualHost(), entry.binding()));
     }
 
     private List<BindingSpec> existing(ApiRequest call, boolean toExchange) {
@@ -142,19 +130,11 @@ public final class BindingHttpRoutes {
         String source = ExchangeHttpRoutes.resolveName(call.path("source"));
         String destination = call.path("destination");
         if (source.isEmpty() && !toExchange) {
-            return broker.queue(host, destination)
-                    .map(queue -> List.of(new BindingSpec("", destination, false, destination, Map.of())))
-                    .orElse(List.of());
+            return broker.queue(host, destination).isPresent() ? List.of(ofDefaultExchange(destination)) : List.of();
         }
         return broker.bindingsTo(host, destination, toExchange).stream()
                 .filter(binding -> binding.source().equals(source))
                 .toList();
-    }
-
-    private ApiResponse between(ApiRequest call, boolean toExchange) {
-        ArrayNode all = ApiJson.array();
-        existing(call, toExchange).forEach(binding -> all.add(json(call.path("vhost"), binding)));
-        return ApiResponse.of(all);
     }
 
     private BindingSpec find(ApiRequest call, boolean toExchange) {

@@ -9,7 +9,6 @@ import io.sluicemq.management.http.route.ApiException;
 import io.sluicemq.management.http.route.ApiJson;
 import io.sluicemq.management.http.route.ApiRequest;
 import io.sluicemq.management.http.route.ApiResponse;
-import io.sluicemq.management.http.route.ColumnSelection;
 import io.sluicemq.management.http.route.CommonJsonFields;
 import io.sluicemq.management.http.route.HttpRoute;
 import io.sluicemq.management.http.route.ListPaginator;
@@ -22,16 +21,12 @@ import tools.jackson.databind.node.ArrayNode;
 import tools.jackson.databind.node.ObjectNode;
 
 /** HTTP routes for connections, channels, links and consumers. */
-public final class ConnectionHttpRoutes {
+public record ConnectionHttpRoutes(BrokerAdmin broker, BrokerSnapshotCache snapshots, String node) {
 
     /** A connection's name starts with the address of the side that opened it, and that of the other side. */
     private static final Pattern ENDPOINTS = Pattern.compile("(\\S+:\\d+) -> (\\S+:\\d+)");
 
     private static final int MAX_REASON_LENGTH = 200;
-
-    private final BrokerAdmin broker;
-    private final BrokerSnapshotCache snapshots;
-    private final String node;
 
     private record Channel(ConnectionView connection, ConnectionDetails.Channel channel) {
 
@@ -40,7 +35,7 @@ public final class ConnectionHttpRoutes {
         }
     }
 
-    private final ListPaginator<ConnectionView> connections = new ListPaginator<>(
+    private static final ListPaginator<ConnectionView> CONNECTIONS = new ListPaginator<>(
             ConnectionView::name,
             Comparator.comparing(ConnectionView::virtualHost)
                     .thenComparing(ConnectionView::name)
@@ -57,7 +52,7 @@ public final class ConnectionHttpRoutes {
             .key("send_oct", connection -> connection.details().sentBytes())
             .key("connected_at", ConnectionView::connectedMillis);
 
-    private final ListPaginator<Channel> channels = new ListPaginator<Channel>(
+    private static final ListPaginator<Channel> CHANNELS = new ListPaginator<Channel>(
             Channel::name, Comparator.comparing(Channel::name))
             .key("name", Channel::name)
             .key("vhost", each -> each.connection().virtualHost())
@@ -67,7 +62,7 @@ public final class ConnectionHttpRoutes {
             .key("messages_unacknowledged", each -> each.channel().unsettled())
             .key("messages_unconfirmed", each -> each.channel().parkedMessages());
 
-    private final ListPaginator<ConsumerView> consumers = new ListPaginator<>(
+    private static final ListPaginator<ConsumerView> CONSUMERS = new ListPaginator<>(
             ConsumerView::queue,
             Comparator.comparing(ConsumerView::virtualHost)
                     .thenComparing(ConsumerView::queue)
@@ -83,15 +78,10 @@ public final class ConnectionHttpRoutes {
             .key("acknowledged", ConsumerView::settledMessages)
             .key("slow_ms", ConsumerView::slowMillis);
 
-    public ConnectionHttpRoutes(BrokerAdmin broker, BrokerSnapshotCache snapshots, String node) {
-        this.broker = broker;
-        this.snapshots = snapshots;
-        this.node = node;
-    }
-
     public List<HttpRoute> routes() {
         return List.of(
-                HttpRoute.get("/api/connections", AdminRole.MONITOR, "All open connections", this::all).paged(),
+                HttpRoute.get("/api/connections", AdminRole.MONITOR, "All open connections",
+                        call -> CONNECTIONS.respond(call, visible(call), this::json)).paged(),
                 HttpRoute.get("/api/connections/{name}", AdminRole.MONITOR, "A connection, with its channels",
                         this::one),
                 HttpRoute.delete("/api/connections/{name}", AdminRole.OPERATOR,
@@ -103,18 +93,19 @@ public final class ConnectionHttpRoutes {
                         this::closeOfUser),
                 HttpRoute.get("/api/connections/{name}/channels", AdminRole.MONITOR,
                         "The channels or sessions of a connection",
-                        this::channelsOf),
+                        call -> ApiResponse.ofEach(channels(List.of(find(call))), this::json)),
                 HttpRoute.get("/api/vhosts/{vhost}/connections", AdminRole.MONITOR, "The connections in a virtual host",
-                        this::ofHost).paged(),
+                        call -> CONNECTIONS.respond(call, inHost(call), this::json)).paged(),
                 HttpRoute.get("/api/channels", AdminRole.MONITOR, "All channels (AMQP 0-9-1) and sessions (AMQP 1.0)",
-                        this::allChannels).paged(),
+                        call -> CHANNELS.respond(call, channels(visible(call)), this::json)).paged(),
                 HttpRoute.get("/api/channels/{name}", AdminRole.MONITOR, "A channel or session, with its links",
                         this::oneChannel),
                 HttpRoute.get("/api/vhosts/{vhost}/channels", AdminRole.MONITOR, "The channels in a virtual host",
-                        this::channelsOfHost).paged(),
-                HttpRoute.get("/api/consumers", AdminRole.MONITOR, "All consumers", this::allConsumers).paged(),
+                        call -> CHANNELS.respond(call, channels(inHost(call)), this::json)).paged(),
+                HttpRoute.get("/api/consumers", AdminRole.MONITOR, "All consumers",
+                        call -> consumers(call, call.visibleVirtualHosts())).paged(),
                 HttpRoute.get("/api/consumers/{vhost}", AdminRole.MONITOR, "The consumers of a virtual host's queues",
-                        this::consumersOfHost).paged());
+                        call -> consumers(call, List.of(call.existingVirtualHost()))).paged());
     }
 
     // ---- connections
@@ -127,31 +118,15 @@ public final class ConnectionHttpRoutes {
         return all.stream().filter(each -> call.login().user().canAccess(each.virtualHost())).toList();
     }
 
-    private ApiResponse all(ApiRequest call) {
-        return connections.page(call, visible(call)).toResponse(this::json, ColumnSelection.of(call));
-    }
-
     private ApiResponse ofUser(ApiRequest call) {
         List<ConnectionView> found =
                 visible(call).stream().filter(each -> each.user().equals(call.path("name"))).toList();
-        return connections.page(call, found).toResponse(this::json, ColumnSelection.of(call));
-    }
-
-    private ApiResponse ofHost(ApiRequest call) {
-        List<ConnectionView> found = inHost(call);
-        return connections.page(call, found).toResponse(this::json, ColumnSelection.of(call));
+        return CONNECTIONS.respond(call, found, this::json);
     }
 
     private List<ConnectionView> inHost(ApiRequest call) {
-        String host = call.virtualHost();
-        requireHost(host);
+        String host = call.existingVirtualHost();
         return visible(call).stream().filter(each -> each.virtualHost().equals(host)).toList();
-    }
-
-    private void requireHost(String host) {
-        if (!broker.virtualHosts().contains(host)) {
-            throw ApiException.notFound("no vhost '" + host + "'");
-        }
     }
 
     /** Bypasses the snapshot cache. */
@@ -240,20 +215,6 @@ public final class ConnectionHttpRoutes {
                 .toList();
     }
 
-    private ApiResponse channelsOf(ApiRequest call) {
-        ArrayNode all = ApiJson.array();
-        channels(List.of(find(call))).forEach(each -> all.add(json(each)));
-        return ApiResponse.of(all);
-    }
-
-    private ApiResponse allChannels(ApiRequest call) {
-        return channels.page(call, channels(visible(call))).toResponse(this::json, ColumnSelection.of(call));
-    }
-
-    private ApiResponse channelsOfHost(ApiRequest call) {
-        return channels.page(call, channels(inHost(call))).toResponse(this::json, ColumnSelection.of(call));
-    }
-
     private ApiResponse oneChannel(ApiRequest call) {
         String name = call.path("name");
         return ApiResponse.of(channels(visible(call)).stream()
@@ -295,20 +256,10 @@ public final class ConnectionHttpRoutes {
 
     // ---- consumers
 
-    private ApiResponse allConsumers(ApiRequest call) {
-        return consumers(call, call.visible(broker.virtualHosts()));
-    }
-
-    private ApiResponse consumersOfHost(ApiRequest call) {
-        String host = call.virtualHost();
-        requireHost(host);
-        return consumers(call, List.of(host));
-    }
-
     private ApiResponse consumers(ApiRequest call, List<String> hosts) {
         List<ConsumerView> all = call.await(broker.consumers(
                 hosts.stream().flatMap(each -> broker.queues(each).stream()).toList()));
-        return consumers.page(call, all).toResponse(ConnectionHttpRoutes::json, ColumnSelection.of(call));
+        return CONSUMERS.respond(call, all, ConnectionHttpRoutes::json);
     }
 
     public static ObjectNode json(ConsumerView consumer) {
@@ -317,7 +268,7 @@ public final class ConnectionHttpRoutes {
         json.putObject("channel_details")
                 .put("connection_name", consumer.connection())
                 .put("user", consumer.user());
-        json.put("ack_required", !consumer.autoAck())
+        return json.put("ack_required", !consumer.autoAck())
                 .put("browses", consumer.browseOnly())
                 .put("exclusive", consumer.exclusive())
                 .put("priority", consumer.priority())
@@ -325,12 +276,7 @@ public final class ConnectionHttpRoutes {
                 .put("credit", consumer.credit())
                 .put("messages_unacknowledged", consumer.unsettledMessages())
                 .put("acknowledged", consumer.settledMessages())
-                .put("slow", consumer.slowMillis() >= 0);
-        if (consumer.slowMillis() < 0) {
-            json.putNull("slow_ms");
-        } else {
-            json.put("slow_ms", consumer.slowMillis());
-        }
-        return json;
+                .put("slow", consumer.slowMillis() >= 0)
+                .put("slow_ms", consumer.slowMillis() < 0 ? null : (Long) consumer.slowMillis());
     }
 }

@@ -10,24 +10,19 @@ import io.sluicemq.management.http.route.ApiException;
 import io.sluicemq.management.http.route.ApiJson;
 import io.sluicemq.management.http.route.ApiRequest;
 import io.sluicemq.management.http.route.ApiResponse;
-import io.sluicemq.management.http.route.ColumnSelection;
 import io.sluicemq.management.http.route.HttpRoute;
 import io.sluicemq.management.http.route.ListPaginator;
 import java.util.Comparator;
 import java.util.List;
-import tools.jackson.databind.node.ArrayNode;
 import tools.jackson.databind.node.ObjectNode;
 
 /** HTTP routes for exchanges and publishing. Paths refer to the default exchange as {@code amq.default}. */
-public final class ExchangeHttpRoutes {
+public record ExchangeHttpRoutes(BrokerAdmin broker, ProvisioningAdmin provisioning) {
 
     private static final String ONE = "/api/exchanges/{vhost}/{name}";
     private static final String DEFAULT = "amq.default";
 
-    private final BrokerAdmin broker;
-    private final ProvisioningAdmin provisioning;
-
-    private final ListPaginator<ExchangeView> listing = new ListPaginator<ExchangeView>(
+    private static final ListPaginator<ExchangeView> LISTING = new ListPaginator<ExchangeView>(
             exchange -> exchange.spec().name(),
             Comparator.comparing(ExchangeView::virtualHost).thenComparing(exchange -> exchange.spec().name()))
             .key("name", exchange -> exchange.spec().name())
@@ -38,19 +33,14 @@ public final class ExchangeHttpRoutes {
             .key("internal", exchange -> exchange.spec().internal())
             .key("bindings", ExchangeView::bindings);
 
-    public ExchangeHttpRoutes(BrokerAdmin broker, ProvisioningAdmin provisioning) {
-        this.provisioning = provisioning;
-        this.broker = broker;
-    }
-
     public List<HttpRoute> routes() {
         return List.of(
                 HttpRoute.get("/api/exchanges", AdminRole.MONITOR, "All exchanges", this::all).paged(),
                 HttpRoute
                         .get("/api/exchanges/{vhost}", AdminRole.MONITOR, "The exchanges of a virtual host",
-                                this::ofHost)
+                        call -> list(call, broker.exchanges(call.virtualHost())))
                         .paged(),
-                HttpRoute.get(ONE, AdminRole.MONITOR, "An exchange", this::one),
+                HttpRoute.get(ONE, AdminRole.MONITOR, "An exchange", call -> ApiResponse.of(json(find(call)))),
                 HttpRoute.put(ONE, AdminRole.OPERATOR, "Declares an exchange",
                         "`type`, `durable` (true), `auto_delete` (false), `internal` (false), `arguments`",
                         this::declare),
@@ -84,21 +74,13 @@ public final class ExchangeHttpRoutes {
     }
 
     private ApiResponse all(ApiRequest call) {
-        return list(call, call.visible(broker.virtualHosts()).stream()
+        return list(call, call.visibleVirtualHosts().stream()
                 .flatMap(each -> broker.exchanges(each).stream())
                 .toList());
     }
 
-    private ApiResponse ofHost(ApiRequest call) {
-        return list(call, broker.exchanges(call.virtualHost()));
-    }
-
     private ApiResponse list(ApiRequest call, List<ExchangeView> all) {
-        return listing.page(call, all).toResponse(this::json, ColumnSelection.of(call));
-    }
-
-    private ApiResponse one(ApiRequest call) {
-        return ApiResponse.of(json(find(call)));
+        return LISTING.respond(call, all, this::json);
     }
 
     private ObjectNode json(ExchangeView exchange) {
@@ -140,19 +122,15 @@ public final class ExchangeHttpRoutes {
 
     private ApiResponse bindingsFrom(ApiRequest call) {
         ExchangeView found = find(call);
-        ArrayNode all = ApiJson.array();
-        broker.bindings(found.virtualHost()).stream()
+        return BindingHttpRoutes.respond(found.virtualHost(), broker.bindings(found.virtualHost()).stream()
                 .filter(binding -> binding.source().equals(found.spec().name()))
-                .forEach(binding -> all.add(BindingHttpRoutes.json(found.virtualHost(), binding)));
-        return ApiResponse.of(all);
+                .toList());
     }
 
     private ApiResponse bindingsTo(ApiRequest call) {
         ExchangeView found = find(call);
-        ArrayNode all = ApiJson.array();
-        broker.bindingsTo(found.virtualHost(), found.spec().name(), true)
-                .forEach(binding -> all.add(BindingHttpRoutes.json(found.virtualHost(), binding)));
-        return ApiResponse.of(all);
+        return BindingHttpRoutes.respond(
+                found.virtualHost(), broker.bindingsTo(found.virtualHost(), found.spec().name(), true));
     }
 
     private ApiResponse publish(ApiRequest call) {

@@ -37,12 +37,8 @@ final class MessageJsonCodec {
                 .put("routing_key", message.routingKey())
                 .put("message_count", message.remaining())
                 .put("delivery_count", message.deliveryCount())
-                .put("format", message.format());
-        if (message.publishedMillis() > 0) {
-            json.put("published", message.publishedMillis());
-        } else {
-            json.putNull("published");
-        }
+                .put("format", message.format())
+                .put("published", message.publishedMillis() > 0 ? (Long) message.publishedMillis() : null);
         json.set("properties", properties(message));
         String text = base64 ? null : text(message.body(), message.body().length < message.bodyBytes());
         json.put("payload", text != null ? text : Base64.getEncoder().encodeToString(message.body()));
@@ -107,14 +103,13 @@ final class MessageJsonCodec {
     private static ArrayNode deaths(MessageView view) {
         ArrayNode all = ApiJson.array();
         for (DeadLetterEvent death : view.deaths()) {
-            ObjectNode json = all.addObject()
+            all.addObject()
                     .put("queue", death.queue())
                     .put("reason", death.reason().label())
                     .put("count", death.count())
                     .put("exchange", death.exchange())
-                    .put("time", death.firstTimeMillis() / 1000);
-            ArrayNode keys = json.putArray("routing-keys");
-            death.routingKeys().forEach(keys::add);
+                    .put("time", death.firstTimeMillis() / 1000)
+                    .set("routing-keys", ApiJson.value(death.routingKeys()));
         }
         return all;
     }

@@ -10,6 +10,7 @@ import io.sluicemq.api.admin.ProvisioningAdmin;
 import io.sluicemq.api.admin.QueueDescriptor;
 import io.sluicemq.api.admin.QueueView;
 import io.sluicemq.api.admin.ServerAdmin;
+import io.sluicemq.api.topology.TopologyOperations.BindingSpec;
 import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
 import io.sluicemq.api.users.AdminRole;
 import io.sluicemq.management.http.route.ApiException;
@@ -23,6 +24,7 @@ import io.sluicemq.management.http.route.ListPaginator;
 import io.sluicemq.management.http.route.RecordJson;
 import io.sluicemq.management.http.snapshot.BrokerSnapshotCache;
 import io.sluicemq.management.http.snapshot.BrokerSnapshotCache.SortEntry;
+import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
@@ -58,7 +60,33 @@ public final class QueueHttpRoutes {
             .key("auto_delete", queue -> queue.spec().autoDelete())
             .key("exclusive", queue -> queue.spec().exclusive());
 
-    private final ListPaginator<QueueView> byAll = byAll();
+    private final ListPaginator<QueueView> byAll = new ListPaginator<>(
+            QueueView::name,
+            Comparator.comparing((QueueView queue) -> queue.descriptor().virtualHost()).thenComparing(QueueView::name))
+            .key("name", QueueView::name)
+            .key("vhost", queue -> queue.descriptor().virtualHost())
+            .key("durable", queue -> queue.descriptor().spec().durable())
+            .key("auto_delete", queue -> queue.descriptor().spec().autoDelete())
+            .key("exclusive", queue -> queue.descriptor().spec().exclusive())
+            .key("messages", QueueView::messages)
+            .key("messages_ready", QueueView::readyMessages)
+            .key("messages_unacknowledged", QueueView::unsettledMessages)
+            .key("messages_delayed", QueueView::delayedMessages)
+            .key("messages_dlx", QueueView::pendingDeadLetters)
+            .key("message_bytes", QueueView::bytes)
+            .key("memory", QueueView::residentBytes)
+            .key("used_bytes", QueueView::usedBytes)
+            .key("consumers", QueueView::consumers)
+            .key("waiting_producers", QueueView::blockedProducers)
+            .key("state", QueueView::state)
+            .key("oldest_message_age_ms", QueueView::oldestMillis)
+            .key("dropped_messages", QueueView::droppedMessages)
+            .key("message_stats.publish", queue -> queue.rates().in())
+            .key("message_stats.publish_details.rate", queue -> queue.rates().inRate())
+            .key("message_stats.deliver_get", queue -> queue.rates().out())
+            .key("message_stats.deliver_get_details.rate", queue -> queue.rates().outRate())
+            .key("message_stats.ack", queue -> queue.rates().acknowledged())
+            .key("message_stats.ack_details.rate", queue -> queue.rates().acknowledgedRate());
 
     public QueueHttpRoutes(BrokerAdmin broker, BrokerSnapshotCache snapshots, ServerAdmin server) {
         this.broker = broker;
@@ -67,40 +95,10 @@ public final class QueueHttpRoutes {
         this.provisioning = server.provisioning();
     }
 
-    private static ListPaginator<QueueView> byAll() {
-        ListPaginator<QueueView> all = new ListPaginator<>(
-                QueueView::name,
-                Comparator.comparing((QueueView queue) -> queue.descriptor().virtualHost())
-                        .thenComparing(QueueView::name));
-        return all.key("name", QueueView::name)
-                .key("vhost", queue -> queue.descriptor().virtualHost())
-                .key("durable", queue -> queue.descriptor().spec().durable())
-                .key("auto_delete", queue -> queue.descriptor().spec().autoDelete())
-                .key("exclusive", queue -> queue.descriptor().spec().exclusive())
-                .key("messages", QueueView::messages)
-                .key("messages_ready", QueueView::readyMessages)
-                .key("messages_unacknowledged", QueueView::unsettledMessages)
-                .key("messages_delayed", QueueView::delayedMessages)
-                .key("messages_dlx", QueueView::pendingDeadLetters)
-                .key("message_bytes", QueueView::bytes)
-                .key("memory", QueueView::residentBytes)
-                .key("used_bytes", QueueView::usedBytes)
-                .key("consumers", QueueView::consumers)
-                .key("waiting_producers", QueueView::blockedProducers)
-                .key("state", QueueView::state)
-                .key("oldest_message_age_ms", QueueView::oldestMillis)
-                .key("dropped_messages", QueueView::droppedMessages)
-                .key("message_stats.publish", queue -> queue.rates().in())
-                .key("message_stats.publish_details.rate", queue -> queue.rates().inRate())
-                .key("message_stats.deliver_get", queue -> queue.rates().out())
-                .key("message_stats.deliver_get_details.rate", queue -> queue.rates().outRate())
-                .key("message_stats.ack", queue -> queue.rates().acknowledged())
-                .key("message_stats.ack_details.rate", queue -> queue.rates().acknowledgedRate());
-    }
-
     public List<HttpRoute> routes() {
         return List.of(
-                HttpRoute.get("/api/queues", AdminRole.MONITOR, "All queues", this::all).paged(),
+                HttpRoute.get("/api/queues", AdminRole.MONITOR, "All queues",
+                        call -> list(call, call.visibleVirtualHosts())).paged(),
                 HttpRoute.get("/api/queues/{vhost}", AdminRole.MONITOR, "The queues of a virtual host", this::ofHost)
                         .paged(),
                 HttpRoute.get(ONE, AdminRole.MONITOR, "A queue", this::one),
@@ -120,20 +118,17 @@ public final class QueueHttpRoutes {
                         "`count` (1 to 1000), `encoding` (auto or base64), `truncate` (bytes of each body)",
                         this::browse),
                 HttpRoute.post(ONE + "/pause", AdminRole.OPERATOR, "Pauses delivery from a queue", "empty",
-                        this::pause),
+                        call -> pause(call, true)),
                 HttpRoute.post(ONE + "/resume", AdminRole.OPERATOR, "Resumes delivery from a queue", "empty",
-                        this::resume),
+                        call -> pause(call, false)),
                 HttpRoute.post(ONE + "/move", AdminRole.OPERATOR, "Moves messages to another queue or an exchange",
                         "`queue`, or `exchange` and `routing_key`; `count` (all)", this::move),
                 HttpRoute.post(ONE + "/retry", AdminRole.OPERATOR,
-                        "Returns dead-lettered messages to their original queues", "`count` (all)", this::retry));
+                        "Returns dead-lettered messages to their original queues", "`count` (all)",
+                        call -> move(call, new MoveTarget.ToOrigin())));
     }
 
     // ---- lists
-
-    private ApiResponse all(ApiRequest call) {
-        return list(call, call.visible(broker.virtualHosts()));
-    }
 
     private ApiResponse ofHost(ApiRequest call) {
         String host = call.virtualHost();
@@ -192,12 +187,8 @@ public final class QueueHttpRoutes {
                 .put("node", node)
                 .put("durable", spec.durable())
                 .put("auto_delete", spec.autoDelete())
-                .put("exclusive", spec.exclusive());
-        if (queue.descriptor().owner().isEmpty()) {
-            json.putNull("owner");
-        } else {
-            json.put("owner", queue.descriptor().owner());
-        }
+                .put("exclusive", spec.exclusive())
+                .put("owner", queue.descriptor().owner().isEmpty() ? null : queue.descriptor().owner());
         json.set("arguments", ApiJson.map(spec.arguments()));
         ProvisioningAdmin.AppliedPolicies policies = provisioning.policiesOf(queue.descriptor().virtualHost(), spec);
         json.put("policy", policies.policy())
@@ -216,13 +207,9 @@ public final class QueueHttpRoutes {
                 .put("message_bytes_unacknowledged", queue.unsettledBytes())
                 .put("messages_ram", queue.residentMessages())
                 .put("memory", queue.residentBytes())
-                .put("messages_paged_out", queue.readyMessages() - queue.residentMessages());
-        if (queue.oldestMillis() < 0) {
-            json.putNull("oldest_message_age_ms");
-        } else {
-            json.put("oldest_message_age_ms", queue.oldestMillis());
-        }
-        json.put("used_bytes", queue.usedBytes())
+                .put("messages_paged_out", queue.readyMessages() - queue.residentMessages())
+                .put("oldest_message_age_ms", queue.oldestMillis() < 0 ? null : (Long) queue.oldestMillis())
+                .put("used_bytes", queue.usedBytes())
                 .put("used_messages", queue.usedMessages())
                 .put("dropped_messages", queue.droppedMessages())
                 .put("refused_messages", queue.rejectedMessages())
@@ -236,11 +223,9 @@ public final class QueueHttpRoutes {
 
     private ApiResponse bindings(ApiRequest call) {
         QueueDescriptor info = find(call);
-        ArrayNode all = ApiJson.array();
-        all.add(BindingHttpRoutes.ofDefaultExchange(info.virtualHost(), info.name()));
-        broker.bindingsTo(info.virtualHost(), info.name(), false)
-                .forEach(binding -> all.add(BindingHttpRoutes.json(info.virtualHost(), binding)));
-        return ApiResponse.of(all);
+        List<BindingSpec> all = new ArrayList<>(broker.bindingsTo(info.virtualHost(), info.name(), false));
+        all.addFirst(BindingHttpRoutes.ofDefaultExchange(info.name()));
+        return BindingHttpRoutes.respond(info.virtualHost(), all);
     }
 
     // ---- actions
@@ -333,15 +318,9 @@ public final class QueueHttpRoutes {
         });
     }
 
-    private ApiResponse pause(ApiRequest call) {
+    private ApiResponse pause(ApiRequest call, boolean paused) {
         QueueDescriptor info = find(call);
-        call.await(broker.pause(call.actor(), info.virtualHost(), info.name(), true));
-        return ApiResponse.of(204);
-    }
-
-    private ApiResponse resume(ApiRequest call) {
-        QueueDescriptor info = find(call);
-        call.await(broker.pause(call.actor(), info.virtualHost(), info.name(), false));
+        call.await(broker.pause(call.actor(), info.virtualHost(), info.name(), paused));
         return ApiResponse.of(204);
     }
 
@@ -354,10 +333,6 @@ public final class QueueHttpRoutes {
         return move(call, queue != null
                 ? new MoveTarget.ToExchange("", queue)
                 : new MoveTarget.ToExchange(ExchangeHttpRoutes.resolveName(exchange), call.text("routing_key", "")));
-    }
-
-    private ApiResponse retry(ApiRequest call) {
-        return move(call, new MoveTarget.ToOrigin());
     }
 
     private ApiResponse move(ApiRequest call, MoveTarget to) {

@@ -13,7 +13,6 @@ import io.sluicemq.management.http.route.ApiException;
 import io.sluicemq.management.http.route.ApiJson;
 import io.sluicemq.management.http.route.ApiRequest;
 import io.sluicemq.management.http.route.ApiResponse;
-import io.sluicemq.management.http.route.ColumnSelection;
 import io.sluicemq.management.http.route.HttpRoute;
 import io.sluicemq.management.http.route.ListPaginator;
 import io.sluicemq.management.http.route.RecordJson;
@@ -23,24 +22,19 @@ import java.util.List;
 import java.util.Locale;
 
 /** HTTP routes that list XA branches and complete them heuristically. */
-public final class XaHttpRoutes {
+public record XaHttpRoutes(BrokerAdmin broker) {
 
-    private final BrokerAdmin broker;
-    private final ListPaginator<XaBranchView> listing = new ListPaginator<XaBranchView>(
+    private static final ListPaginator<XaBranchView> LISTING = new ListPaginator<XaBranchView>(
             branch -> branch.xid().toString(), Comparator.comparingLong(XaBranchView::ageMillis).reversed())
             .key("vhost", XaBranchView::virtualHost)
             .key("user", XaBranchView::user)
             .key("state", XaBranchView::state)
             .key("age_ms", XaBranchView::ageMillis);
 
-    public XaHttpRoutes(BrokerAdmin broker) {
-        this.broker = broker;
-    }
-
     public List<HttpRoute> routes() {
         return List.of(
                 HttpRoute.get("/api/xa", AdminRole.MONITOR, "All XA branches, oldest first",
-                        call -> list(call, call.visible(broker.virtualHosts()))).paged(),
+                        call -> list(call, call.visibleVirtualHosts())).paged(),
                 HttpRoute.get("/api/xa/{vhost}", AdminRole.MONITOR, "The XA branches of a virtual host",
                         call -> list(call, List.of(call.virtualHost()))).paged(),
                 action(Action.COMMIT, "Commits a prepared XA branch heuristically", "committed"),
@@ -51,7 +45,7 @@ public final class XaHttpRoutes {
     private ApiResponse list(ApiRequest call, List<String> hosts) {
         List<XaBranchView> all = new ArrayList<>();
         hosts.forEach(host -> all.addAll(call.await(broker.xaBranches(host))));
-        return listing.page(call, all).toResponse(RecordJson::write, ColumnSelection.of(call));
+        return LISTING.respond(call, all, RecordJson::write);
     }
 
     private HttpRoute action(Action action, String summary, String verb) {
@@ -66,7 +60,7 @@ public final class XaHttpRoutes {
         if (!result.isOk()) {
             throw result.code() == XaResult.Code.XAER_NOTA
                     ? ApiException.notFound(result.description())
-                    : new ApiException(409, "conflict", result.description());
+                    : ApiException.conflict(result.description());
         }
         String text = verb + " XA branch " + xid + " in vhost '" + host + "'";
         AuditLogger.logChange(LogEvent.ADMIN_ACTION, call.actor().toString(), text);

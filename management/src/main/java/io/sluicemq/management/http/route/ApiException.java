@@ -8,27 +8,16 @@ import java.util.function.Supplier;
 public final class ApiException extends RuntimeException {
 
     private static final long serialVersionUID = 1L;
+    private static final String BUSY = "busy";
 
     private final int status;
     private final String error;
-    private final String header;
-    private final String value;
 
     /** @param error a machine-readable code, such as {@code bad_request} */
     public ApiException(int status, String error, String reason) {
-        this(status, error, reason, null, null);
-    }
-
-    private ApiException(int status, String error, String reason, String header, String value) {
         super(reason, null, false, false);
         this.status = status;
         this.error = error;
-        this.header = header;
-        this.value = value;
-    }
-
-    public ApiException withHeader(String name, String text) {
-        return new ApiException(status, error, getMessage(), name, text);
     }
 
     public static ApiException badRequest(String reason) {
@@ -43,8 +32,18 @@ public final class ApiException extends RuntimeException {
         return new ApiException(403, "forbidden", reason);
     }
 
+    public static ApiException conflict(String reason) {
+        return new ApiException(409, "conflict", reason);
+    }
+
+    /** Restores the interrupt status of a request thread, which only a shutdown interrupts. */
+    public static ApiException interrupted() {
+        Thread.currentThread().interrupt();
+        return new ApiException(503, "unavailable", "the server is shutting down");
+    }
+
     public static ApiException busy(String reason) {
-        return new ApiException(503, "busy", reason).withHeader("Retry-After", "1");
+        return new ApiException(503, BUSY, reason);
     }
 
     /** Runs an admin operation, reporting an invalid argument as 400 and an invalid state as 409. */
@@ -54,7 +53,7 @@ public final class ApiException extends RuntimeException {
         } catch (IllegalArgumentException e) {
             throw badRequest(e.getMessage());
         } catch (IllegalStateException | UserChangeException e) {
-            throw new ApiException(409, "conflict", e.getMessage());
+            throw conflict(e.getMessage());
         }
     }
 
@@ -103,8 +102,7 @@ public final class ApiException extends RuntimeException {
                 badRequest(e.kind().label() + " '" + e.name() + "'" + in(e.virtualHost()) + ": " + e.reason());
             case BrokerError.AccessRefused e -> forbidden(e.reason());
             case BrokerError.LoginRefused e -> new ApiException(401, "not_authorised", e.reason());
-            case BrokerError.IdentityInUse e ->
-                new ApiException(409, "conflict", "'" + e.identity() + "' is in use" + in(e.virtualHost()));
+            case BrokerError.IdentityInUse e -> conflict("'" + e.identity() + "' is in use" + in(e.virtualHost()));
             case BrokerError.LimitReached e ->
                 new ApiException(409, "limit_reached", e.resource() + " of '" + e.name() + "'" + in(e.virtualHost())
                         + ": the limit is " + e.limit());
@@ -119,7 +117,7 @@ public final class ApiException extends RuntimeException {
         return switch (error.reason()) {
             case NOT_FOUND -> notFound(error.getMessage());
             case INVALID -> badRequest(error.getMessage());
-            case EXISTS, NOT_CHANGEABLE -> new ApiException(409, "conflict", error.getMessage());
+            case EXISTS, NOT_CHANGEABLE -> conflict(error.getMessage());
         };
     }
 
@@ -133,6 +131,6 @@ public final class ApiException extends RuntimeException {
 
     public ApiResponse toResponse() {
         ApiResponse response = ApiResponse.error(status, error, getMessage());
-        return header == null ? response : response.withHeader(header, value);
+        return error.equals(BUSY) ? response.withHeader("Retry-After", "1") : response;
     }
 }

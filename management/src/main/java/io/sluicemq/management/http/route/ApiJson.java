@@ -2,7 +2,6 @@ package io.sluicemq.management.http.route;
 
 import java.io.IOException;
 import java.io.OutputStream;
-import java.util.ArrayList;
 import java.util.Base64;
 import java.util.Collection;
 import java.util.LinkedHashMap;
@@ -27,10 +26,7 @@ public final class ApiJson {
     /** A parsed token uses up to fifty times its encoded size, so the request size alone is not a sufficient limit. */
     private static final int MAX_REQUEST_TOKENS = 20_000;
 
-    private static final JsonMapper MAPPER = JsonMapper.builder(JsonFactory.builder()
-            .streamReadConstraints(StreamReadConstraints.builder().maxNestingDepth(64).build())
-            .build())
-            .build();
+    private static final JsonMapper MAPPER = limitedTo(StreamReadConstraints.DEFAULT_MAX_TOKEN_COUNT);
 
     private static final JsonMapper REQUEST_MAPPER = limitedTo(MAX_REQUEST_TOKENS);
 
@@ -109,20 +105,12 @@ public final class ApiJson {
             case null -> MAPPER.nullNode();
             case String text -> MAPPER.getNodeFactory().stringNode(text);
             case Boolean bool -> MAPPER.getNodeFactory().booleanNode(bool);
-            case Byte number -> MAPPER.getNodeFactory().numberNode(number.longValue());
-            case Short number -> MAPPER.getNodeFactory().numberNode(number.longValue());
-            case Integer number -> MAPPER.getNodeFactory().numberNode(number.longValue());
-            case Long number -> MAPPER.getNodeFactory().numberNode(number);
-            case Float number -> decimal(number.doubleValue());
-            case Double number -> decimal(number);
+            case Byte _, Short _, Integer _, Long _ -> MAPPER.getNodeFactory().numberNode(((Number) value).longValue());
+            case Float _, Double _ -> decimal(((Number) value).doubleValue());
             case byte[] bytes ->
                 MAPPER.getNodeFactory().stringNode(Base64.getEncoder().encodeToString(bytes));
             case Map<?, ?> map -> map(map);
-            case Collection<?> list -> {
-                ArrayNode array = array();
-                list.forEach(each -> array.add(value(each)));
-                yield array;
-            }
+            case Collection<?> list -> array().addAll(list.stream().map(ApiJson::value).toList());
             default -> MAPPER.getNodeFactory().stringNode(value.toString());
         };
     }
@@ -153,11 +141,7 @@ public final class ApiJson {
                 }
                 yield node.asDouble();
             }
-            case ARRAY -> {
-                List<Object> list = new ArrayList<>();
-                node.forEach(each -> list.add(plain(each)));
-                yield list;
-            }
+            case ARRAY -> node.valueStream().map(ApiJson::plain).toList();
             case OBJECT -> plainMap(node);
             default -> null;
         };

@@ -84,8 +84,8 @@ public final class ApiRequest {
     public String virtualHost() {
         String name = path("vhost");
         if (!login.user().canAccess(name)) {
-            if (login.hasRole(AdminRole.ADMINISTRATOR) && !virtualHosts.get().contains(name)) {
-                throw ApiException.notFound("no vhost '" + name + "'");
+            if (login.hasRole(AdminRole.ADMINISTRATOR)) {
+                requireVirtualHost(name);
             }
             String user = login.user().name();
             throw ApiException.forbidden("user '" + user + "' has no access to vhost '" + name
@@ -98,7 +98,16 @@ public final class ApiRequest {
 
     /** Like {@link #virtualHost}, for settings that an administrator manages without permissions in it. */
     public String administeredVirtualHost() {
-        String name = login.hasRole(AdminRole.ADMINISTRATOR) ? path("vhost") : virtualHost();
+        return requireVirtualHost(login.hasRole(AdminRole.ADMINISTRATOR) ? path("vhost") : virtualHost());
+    }
+
+    /** Like {@link #virtualHost}, but also fails if the virtual host does not exist. */
+    public String existingVirtualHost() {
+        return requireVirtualHost(virtualHost());
+    }
+
+    /** Returns {@code name} if that virtual host exists, without checking access. */
+    public String requireVirtualHost(String name) {
         if (!virtualHosts.get().contains(name)) {
             throw ApiException.notFound("no vhost '" + name + "'");
         }
@@ -107,7 +116,7 @@ public final class ApiRequest {
 
     /** All virtual hosts for an administrator, otherwise those that the user may use. */
     public List<String> administeredVirtualHosts() {
-        return login.hasRole(AdminRole.ADMINISTRATOR) ? virtualHosts.get() : visible(virtualHosts.get());
+        return login.hasRole(AdminRole.ADMINISTRATOR) ? virtualHosts.get() : visibleVirtualHosts();
     }
 
     /** Returns a query parameter; null if absent or empty. */
@@ -234,8 +243,7 @@ public final class ApiRequest {
                 throw ApiException.busy(busyReason);
             }
         } catch (InterruptedException e) {
-            Thread.currentThread().interrupt();
-            throw new ApiException(503, "unavailable", "the server is shutting down");
+            throw ApiException.interrupted();
         }
     }
 
@@ -245,8 +253,7 @@ public final class ApiRequest {
             return future.get(Math.max(0, deadlineNanos - System.nanoTime()), TimeUnit.NANOSECONDS);
         } catch (InterruptedException e) {
             future.cancel(false);
-            Thread.currentThread().interrupt();
-            throw new ApiException(503, "unavailable", "the server is shutting down");
+            throw ApiException.interrupted();
         } catch (TimeoutException e) {
             future.cancel(false);
             throw new ApiException(503, "timeout", "timeout waiting for the broker; the operation was cancelled");
@@ -264,9 +271,9 @@ public final class ApiRequest {
         };
     }
 
-    /** The virtual hosts of {@code all} that the user may use. */
-    public List<String> visible(List<String> all) {
-        return all.stream().filter(login.user()::canAccess).toList();
+    /** The virtual hosts that the user may use. */
+    public List<String> visibleVirtualHosts() {
+        return virtualHosts.get().stream().filter(login.user()::canAccess).toList();
     }
 
     /** Returns whether the user may see data that spans all virtual hosts. */

@@ -5,7 +5,9 @@ import java.io.IOException;
 import java.io.OutputStream;
 import java.io.UncheckedIOException;
 import java.util.LinkedHashMap;
+import java.util.List;
 import java.util.Map;
+import java.util.function.Function;
 import tools.jackson.databind.JsonNode;
 
 /**
@@ -41,6 +43,11 @@ public record ApiResponse(
 
     public static ApiResponse of(int status, JsonNode json) {
         return new ApiResponse(status, JSON, ApiJson.bytes(json), Map.of());
+    }
+
+    /** Returns an array with one element for each item. */
+    public static <T> ApiResponse ofEach(List<T> items, Function<T, JsonNode> toJson) {
+        return of(ApiJson.array().addAll(items.stream().map(toJson).toList()));
     }
 
     public static ApiResponse of(String contentType, byte[] body) {

@@ -82,6 +82,11 @@ public final class ListPaginator<T> {
         }
     }
 
+    /** Responds with the requested page and columns. */
+    public ApiResponse respond(ApiRequest call, List<T> all, Function<T, ObjectNode> row) {
+        return page(call, all).toResponse(row, ColumnSelection.of(call));
+    }
+
     public Page<T> page(ApiRequest call, List<T> all) {
         Predicate<String> filter = NameFilter.of(call.query("name"), call.flag("use_regex"));
         List<T> found = all.stream().filter(each -> filter.test(name.apply(each))).sorted(order(call)).toList();

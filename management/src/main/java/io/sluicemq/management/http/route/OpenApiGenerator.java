@@ -40,7 +40,7 @@ public final class OpenApiGenerator {
                 continue; // the web console is not part of the API
             }
             String path = route.path().replace("*}", "}");
-            ObjectNode at = paths.get(path) instanceof ObjectNode existing ? existing : paths.putObject(path);
+            ObjectNode at = paths.withObjectProperty(path);
             describe(at.putObject(route.method().toLowerCase(java.util.Locale.ROOT)), route);
         }
         return document;
