@@ -18,6 +18,7 @@ import java.nio.file.attribute.PosixFilePermissions;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -45,7 +46,7 @@ public final class AdminSocket implements AutoCloseable {
     private final ServerSocketChannel socket;
     private final Thread waiter;
     /** Null until a client has connected. */
-    private volatile HttpServer server;
+    private volatile @Nullable HttpServer server;
 
     private AdminSocket(Path file, ServerSocketChannel socket, HttpOptions options, Supplier<HttpApi.Responder> api) {
         this.file = file;

@@ -10,12 +10,14 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
+import org.jspecify.annotations.Nullable;
 import tools.jackson.core.JacksonException;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.json.JsonMapper;
@@ -51,7 +53,7 @@ public final class AdminSocketClient {
      * @param target the percent-encoded path and query
      * @param body null if there is none
      */
-    public static Response request(Path directory, String method, String target, JsonNode body)
+    public static Response request(Path directory, String method, String target, @Nullable JsonNode body)
             throws AdminSocketUnreachableException {
         Path file = directory.resolve(AdminSocket.FILE);
         String content = body == null ? "" : JSON.writeValueAsString(body);
@@ -101,7 +103,7 @@ public final class AdminSocketClient {
             Thread.currentThread().interrupt();
             throw new AdminSocketUnreachableException("interrupted while waiting for the broker's response", e);
         } catch (ExecutionException e) {
-            throw unreachable(directory, file, e.getCause());
+            throw unreachable(directory, file, Objects.requireNonNull(e.getCause()));
         } catch (IOException e) {
             throw unreachable(directory, file, e);
         }

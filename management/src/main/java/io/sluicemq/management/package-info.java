@@ -1,2 +1,5 @@
 /** The admin socket and its client: local administration without HTTP or a password. */
+@NullMarked
 package io.sluicemq.management;
+
+import org.jspecify.annotations.NullMarked;

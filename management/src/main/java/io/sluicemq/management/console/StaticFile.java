@@ -7,6 +7,7 @@ import java.security.MessageDigest;
 import java.security.NoSuchAlgorithmException;
 import java.util.Arrays;
 import java.util.Base64;
+import org.jspecify.annotations.Nullable;
 
 /**
  * A console resource held in memory. The bytes must not be modified.
@@ -48,7 +49,7 @@ record StaticFile(String contentType, byte[] bytes, String etag) {
     }
 
     /** Evaluates {@code If-None-Match} with weak comparison (RFC 9110 §13.1.2). */
-    boolean matches(String list) {
+    boolean matches(@Nullable String list) {
         return list != null && Arrays.stream(list.split(","))
                 .map(String::strip)
                 .anyMatch(each -> each.equals("*") || each.equals(etag) || each.equals("W/" + etag));

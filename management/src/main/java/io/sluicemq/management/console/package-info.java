@@ -1,2 +1,5 @@
 /** Serves the web console, a browser application that uses only the HTTP API. */
+@NullMarked
 package io.sluicemq.management.console;
+
+import org.jspecify.annotations.NullMarked;

@@ -5,6 +5,7 @@ import java.net.URI;
 import java.net.URISyntaxException;
 import java.util.Locale;
 import java.util.Map;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Prevents cross-site request forgery, since browsers resend cached Basic credentials automatically. A modifying
@@ -34,7 +35,7 @@ final class CsrfGuard {
         }
     }
 
-    private static boolean matchesHost(String origin, String host) {
+    private static boolean matchesHost(String origin, @Nullable String host) {
         try {
             String authority = new URI(origin).getRawAuthority();
             return authority != null && authority.equalsIgnoreCase(host);
@@ -43,7 +44,7 @@ final class CsrfGuard {
         }
     }
 
-    private static boolean isJson(String type) {
+    private static boolean isJson(@Nullable String type) {
         return type != null && type.split(";", 2)[0].strip().toLowerCase(Locale.ROOT).equals("application/json");
     }
 }

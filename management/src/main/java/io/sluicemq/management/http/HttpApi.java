@@ -38,11 +38,13 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Supplier;
 import java.util.regex.Pattern;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -59,7 +61,7 @@ public final class HttpApi {
             new AdminLogin(UserPrincipal.named("local user", UserAccess.ALL), Optional.of(AdminRole.ADMINISTRATOR));
 
     /** Null for a single broker. */
-    private final LeaderForwarder forwarder;
+    private final @Nullable LeaderForwarder forwarder;
 
     private final HttpRouter router;
     private final HttpRouter adminSocketRouter;
@@ -83,7 +85,7 @@ public final class HttpApi {
             List<HttpRoute> extraRoutes,
             List<HttpRoute> internalRoutes,
             Duration timeout,
-            LeaderForwarder forwarder) {
+            @Nullable LeaderForwarder forwarder) {
         this.forwarder = forwarder;
         this.timeout = timeout;
         this.virtualHosts = () -> broker.virtualHosts();
@@ -167,17 +169,17 @@ public final class HttpApi {
 
     /** Handles a request, converting exceptions to error responses. */
     public ApiResponse respond(Request request) {
-        return handle(request, forwarder != null && forwarder.forwards(request.rawPath()));
+        return handle(request, forwarder != null && forwarder.forwards(request.rawPath()) ? forwarder : null);
     }
 
     /** Like {@link #respond(Request)}, but never forwards the request. */
     public ApiResponse respondLocally(Request request) {
-        return handle(request, false);
+        return handle(request, null);
     }
 
-    private ApiResponse handle(Request request, boolean forward) {
+    private ApiResponse handle(Request request, @Nullable LeaderForwarder leader) {
         try {
-            return forward ? forward(request) : dispatch(request);
+            return leader == null ? dispatch(request) : forward(request, leader);
         } catch (ClusterUnavailableException e) {
             return ApiResponse.error(503, "cluster_unavailable", e.getMessage()).withHeader("Retry-After", "1");
         } catch (HttpRouter.MethodNotAllowedException e) {
@@ -199,13 +201,13 @@ public final class HttpApi {
     }
 
     /** The leader authenticates the request. This node's users may lag, so they only guard the memory for bodies. */
-    private ApiResponse forward(Request request) {
+    private ApiResponse forward(Request request, LeaderForwarder leader) {
         Map<String, String> headers = request.headers();
         if (headers.containsKey("transfer-encoding")
                 || !SMALL_BODY.matcher(headers.getOrDefault("content-length", "0")).matches()) {
             login(request);
         }
-        return forwarder.forward(request);
+        return leader.forward(request);
     }
 
     private ApiResponse dispatch(Request request) {
@@ -225,8 +227,9 @@ public final class HttpApi {
         AdminLogin login = null;
         if (route.authenticates(request.headers().get("authorization"))) {
             login = login(request);
-            if (!login.hasRole(route.role())) {
-                throw ApiException.forbidden(missingRole(login.user().name(), route.role()));
+            AdminRole role = Objects.requireNonNull(route.role());
+            if (!login.hasRole(role)) {
+                throw ApiException.forbidden(missingRole(login.user().name(), role));
             }
         }
         CsrfGuard.check(request);

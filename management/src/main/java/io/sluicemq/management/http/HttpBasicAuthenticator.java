@@ -18,6 +18,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import javax.crypto.Mac;
 import javax.crypto.spec.SecretKeySpec;
+import org.jspecify.annotations.Nullable;
 
 /**
  * HTTP Basic authentication (RFC 7617). Password verification is slow and every request repeats the password, so
@@ -61,7 +62,7 @@ final class HttpBasicAuthenticator {
      * @param authorization the Authorization header, or null
      * @throws ApiException 401 if authentication fails
      */
-    AdminLogin authenticate(String authorization, Peer peer) {
+    AdminLogin authenticate(@Nullable String authorization, Peer peer) {
         if (authorization == null) {
             throw new ApiException(401, "not_authorised", "HTTP Basic authentication is required");
         }

@@ -3,6 +3,7 @@ package io.sluicemq.management.http;
 import java.time.Duration;
 import java.util.List;
 import javax.net.ssl.SSLContext;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The listen address and resource limits of the HTTP server.
@@ -17,7 +18,7 @@ import javax.net.ssl.SSLContext;
  */
 public record HttpOptions(
         String host, int port, int maxConnections, int maxRequests, int maxRequestBytes, Duration requestTimeout,
-        Duration responseTimeout, Tls tls) {
+        Duration responseTimeout, @Nullable Tls tls) {
 
     /** @param versions the enabled protocols, such as {@code TLSv1.3} */
     public record Tls(SSLContext context, List<String> versions) {
@@ -33,7 +34,7 @@ public record HttpOptions(
                 host, port, 256, 32, 8 << 20, Duration.ofSeconds(30), Duration.ofSeconds(30), null);
     }
 
-    public HttpOptions withTls(Tls newTls) {
+    public HttpOptions withTls(@Nullable Tls newTls) {
         return new HttpOptions(
                 host, port, maxConnections, maxRequests, maxRequestBytes, requestTimeout, responseTimeout, newTls);
     }

@@ -48,6 +48,7 @@ import org.eclipse.jetty.util.Fields;
 import org.eclipse.jetty.util.ssl.SslContextFactory;
 import org.eclipse.jetty.util.thread.QueuedThreadPool;
 import org.eclipse.jetty.util.thread.Scheduler;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -73,21 +74,21 @@ public final class HttpServer implements AutoCloseable {
     private final HttpOptions options;
     private final ServerSocketChannel socket;
     /** The connection that made the admin socket start this server; null on a TCP port. */
-    private final SocketChannel firstClient;
+    private final @Nullable SocketChannel firstClient;
     private final Thread starter;
     /** Set by the starter thread, as is {@link #server}. */
-    private volatile HttpApi.Responder api;
-    private volatile Server server;
+    private volatile HttpApi.@Nullable Responder api;
+    private volatile @Nullable Server server;
     private volatile boolean closed;
     private final Semaphore requestPermits;
     private final Semaphore bodyBudgetKib;
     private final Map<Connection, Scheduler.Task> timeouts = new ConcurrentHashMap<>();
     /** Null for plain HTTP; guarded by this. */
-    private SslContextFactory.Server sslFactory;
+    private SslContextFactory.@Nullable Server sslFactory;
     /** Guarded by this. */
-    private HttpOptions.Tls tls;
+    private HttpOptions.@Nullable Tls tls;
 
-    private HttpServer(HttpOptions options, ServerSocketChannel socket, SocketChannel firstClient,
+    private HttpServer(HttpOptions options, ServerSocketChannel socket, @Nullable SocketChannel firstClient,
             Supplier<HttpApi.Responder> routes) {
         this.options = options;
         this.socket = socket;
@@ -164,7 +165,7 @@ public final class HttpServer implements AutoCloseable {
     private void closeSocket() {
         try {
             socket.close();
-            if (isAdminSocket()) {
+            if (firstClient != null) {
                 firstClient.close();
             }
         } catch (IOException e) {
@@ -181,7 +182,7 @@ public final class HttpServer implements AutoCloseable {
                 Thread.ofVirtual().name("sluicemq-http-", 0).factory()));
         Server jetty = new Server(threads);
         ServerConnector connector;
-        if (isAdminSocket()) {
+        if (firstClient != null) {
             connector = new UnixSocketConnector(jetty, socket, firstClient, factories());
         } else {
             connector = new ServerConnector(jetty, 1, 1, factories());
@@ -214,12 +215,12 @@ public final class HttpServer implements AutoCloseable {
                 return new ConnectionFactory[] {plain};
             }
             sslFactory = new SslContextFactory.Server();
-            configureTls(sslFactory);
+            configureTls(sslFactory, tls);
             return new ConnectionFactory[] {new SslConnectionFactory(sslFactory, plain.getProtocol()), plain};
         }
     }
 
-    private void configureTls(SslContextFactory factory) {
+    private static void configureTls(SslContextFactory factory, HttpOptions.Tls tls) {
         factory.setSslContext(tls.context());
         factory.setIncludeProtocols(tls.versions().toArray(String[]::new));
     }
@@ -236,7 +237,7 @@ public final class HttpServer implements AutoCloseable {
         tls = next;
         if (sslFactory != null) { // otherwise startup picks up the new settings
             try {
-                sslFactory.reload(this::configureTls);
+                sslFactory.reload(factory -> configureTls(factory, next));
             } catch (Exception e) {
                 throw new IllegalStateException("cannot reload the HTTP server certificate", e);
             }
@@ -469,7 +470,7 @@ public final class HttpServer implements AutoCloseable {
         } catch (RuntimeException e) {
             return ApiResponse.error(400, "bad_request", "malformed query string");
         }
-        return api.respond(new HttpApi.Request(
+        return Objects.requireNonNull(api).respond(new HttpApi.Request(
                 request.getMethod(), request.getHttpURI().getPath(), query, headers, body,
                 peer(request.getConnectionMetaData().getRemoteSocketAddress())));
     }
@@ -489,7 +490,7 @@ public final class HttpServer implements AutoCloseable {
     }
 
     /** Prevents DNS rebinding: a server bound to loopback accepts only loopback host names. */
-    private boolean isHostAllowed(String host) {
+    private boolean isHostAllowed(@Nullable String host) {
         if (isAdminSocket() || !isLoopback(options.host())) {
             return true;
         }

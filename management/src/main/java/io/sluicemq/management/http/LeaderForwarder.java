@@ -17,6 +17,7 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.BooleanSupplier;
 import java.util.function.Supplier;
 import java.util.regex.Pattern;
+import org.jspecify.annotations.Nullable;
 import tools.jackson.databind.node.ObjectNode;
 
 /**
@@ -45,7 +46,7 @@ public final class LeaderForwarder {
     private final BooleanSupplier follower;
     private final LeaderCall leader;
     private final Map<String, ForwardedResponse> responses = new ConcurrentHashMap<>();
-    private volatile Supplier<HttpApi.Responder> local;
+    private volatile @Nullable Supplier<HttpApi.Responder> local;
 
     /** @param follower whether another node is known to lead */
     public LeaderForwarder(BooleanSupplier follower, LeaderCall leader) {

@@ -7,6 +7,7 @@ import java.nio.channels.SocketChannel;
 import org.eclipse.jetty.server.ConnectionFactory;
 import org.eclipse.jetty.server.Server;
 import org.eclipse.jetty.server.ServerConnector;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Accepts connections from a Unix domain socket that is already bound. Jetty's own Unix domain connector binds the
@@ -16,7 +17,7 @@ final class UnixSocketConnector extends ServerConnector {
 
     private final ServerSocketChannel socket;
     /** Accepted before Jetty started; null once served. Acceptor thread only. */
-    private SocketChannel firstClient;
+    private @Nullable SocketChannel firstClient;
 
     UnixSocketConnector(
             Server server, ServerSocketChannel socket, SocketChannel firstClient, ConnectionFactory... factories) {

@@ -64,7 +64,7 @@ final class BrokerMetrics {
                 counter("sluicemq_failed_tasks_total", "Event loop tasks that failed with an internal error.",
                         single(data -> data.server().failedTasks())),
                 gauge("sluicemq_scrape_duration_seconds", "Time taken to collect metrics from all event loops.",
-                        single(data -> data.nanos() / NANOS)));
+                        single(data -> data.requireEngine().nanos() / NANOS)));
     }
 
     private static List<MetricDefinition> messages() {
@@ -268,7 +268,7 @@ final class BrokerMetrics {
     private static List<MetricDefinition> queues() {
         return List.of(
                 gauge("sluicemq_queues_aggregated", "Number of queues aggregated under the label `(others)`.",
-                        single(data -> data.queues().others().size())),
+                        single(data -> data.requireEngine().queues().others().size())),
                 gauge("sluicemq_queue_messages",
                         "Messages in the queue, by state: `ready`, `unsettled`, `delayed` or `dead-lettering`.",
                         (data, points) -> {
@@ -296,45 +296,45 @@ final class BrokerMetrics {
                 gauge("sluicemq_queue_paused", "1 if an operator has paused the queue, else 0.",
                         perQueue(queue -> queue.paused() ? 1 : 0)).by(QUEUE_LABELS),
                 counter("sluicemq_queue_published_total", "Messages added to the queue.",
-                        perQueue(queue -> queue.rates().in(), data -> data.queueSums()[0])).by(QUEUE_LABELS),
+                        perQueue(queue -> queue.rates().in(), data -> data.requireEngine().queueSums()[0])).by(QUEUE_LABELS),
                 counter("sluicemq_queue_delivered_total", "Messages delivered from the queue.",
-                        perQueue(queue -> queue.rates().out(), data -> data.queueSums()[1])).by(QUEUE_LABELS),
+                        perQueue(queue -> queue.rates().out(), data -> data.requireEngine().queueSums()[1])).by(QUEUE_LABELS),
                 counter("sluicemq_queue_acknowledged_total", "Messages acknowledged by the queue's consumers.",
-                        perQueue(queue -> queue.rates().acknowledged(), data -> data.queueSums()[2])).by(QUEUE_LABELS));
+                        perQueue(queue -> queue.rates().acknowledged(), data -> data.requireEngine().queueSums()[2])).by(QUEUE_LABELS));
     }
 
     private static void byState(MetricsScrapeData data, MetricSampleBuilder points, String state,
             ToLongFunction<QueueView> value) {
-        for (QueueView queue : data.queues().selected()) {
+        for (QueueView queue : data.requireEngine().queues().selected()) {
             points.add(value.applyAsLong(queue), queue.descriptor().virtualHost(), queue.name(), state);
         }
-        if (!data.queues().others().isEmpty()) {
-            points.add(data.queues().others().stream().mapToLong(value).sum(), "", OTHERS, state);
+        if (!data.requireEngine().queues().others().isEmpty()) {
+            points.add(data.requireEngine().queues().others().stream().mapToLong(value).sum(), "", OTHERS, state);
         }
     }
 
     private static Source perQueue(ToDoubleFunction<QueueView> value) {
-        return perQueue(value, data -> data.queues().others().stream().mapToDouble(value).sum());
+        return perQueue(value, data -> data.requireEngine().queues().others().stream().mapToDouble(value).sum());
     }
 
     private static Source perQueue(ToDoubleFunction<QueueView> value, ToDoubleFunction<MetricsScrapeData> others) {
         return (data, points) -> {
-            for (QueueView queue : data.queues().selected()) {
+            for (QueueView queue : data.requireEngine().queues().selected()) {
                 points.add(value.applyAsDouble(queue), queue.descriptor().virtualHost(), queue.name());
             }
-            if (!data.queues().others().isEmpty()) {
+            if (!data.requireEngine().queues().others().isEmpty()) {
                 points.add(others.applyAsDouble(data), "", OTHERS);
             }
         };
     }
 
     private static void ages(MetricsScrapeData data, MetricSampleBuilder points) {
-        for (QueueView queue : data.queues().selected()) {
+        for (QueueView queue : data.requireEngine().queues().selected()) {
             if (queue.oldestMillis() >= 0) {
                 points.add(queue.oldestMillis() / MILLIS, queue.descriptor().virtualHost(), queue.name());
             }
         }
-        data.queues().others().stream().mapToLong(QueueView::oldestMillis).filter(age -> age >= 0).max()
+        data.requireEngine().queues().others().stream().mapToLong(QueueView::oldestMillis).filter(age -> age >= 0).max()
                 .ifPresent(age -> points.add(age / MILLIS, "", OTHERS));
     }
 
@@ -343,7 +343,7 @@ final class BrokerMetrics {
     private static List<MetricDefinition> addresses() {
         return List.of(
                 gauge("sluicemq_addresses_aggregated", "Number of addresses aggregated under the label `(others)`.",
-                        single(data -> data.addresses().others().size())),
+                        single(data -> data.requireEngine().addresses().others().size())),
                 gauge("sluicemq_address_used_bytes",
                         "Bytes stored or reserved in an address that has a limit or blocked producers.",
                         perAddress(AddressMetrics::usedBytes)).by(ADDRESS_LABELS),
@@ -369,24 +369,24 @@ final class BrokerMetrics {
                         perAddress(address -> address.blockedMillis() / MILLIS, BrokerMetrics::maxBlockedSeconds))
                         .by(ADDRESS_LABELS),
                 counter("sluicemq_address_dropped_total", "Messages dropped by the address-full policy.",
-                        perAddress(AddressMetrics::droppedMessages, data -> data.addressSums()[0]))
+                        perAddress(AddressMetrics::droppedMessages, data -> data.requireEngine().addressSums()[0]))
                         .by(ADDRESS_LABELS),
                 counter("sluicemq_address_refused_total", "Messages rejected by the address-full policy.",
-                        perAddress(AddressMetrics::rejectedMessages, data -> data.addressSums()[1]))
+                        perAddress(AddressMetrics::rejectedMessages, data -> data.requireEngine().addressSums()[1]))
                         .by(ADDRESS_LABELS));
     }
 
     private static Source perAddress(ToDoubleFunction<AddressMetrics> value) {
-        return perAddress(value, data -> data.addresses().others().stream().mapToDouble(value).sum());
+        return perAddress(value, data -> data.requireEngine().addresses().others().stream().mapToDouble(value).sum());
     }
 
     private static Source perAddress(ToDoubleFunction<AddressMetrics> value,
             ToDoubleFunction<MetricsScrapeData> others) {
         return (data, points) -> {
-            for (AddressMetrics each : data.addresses().selected()) {
+            for (AddressMetrics each : data.requireEngine().addresses().selected()) {
                 points.add(value.applyAsDouble(each), each.virtualHost(), each.address(), each.kind());
             }
-            if (!data.addresses().others().isEmpty()) {
+            if (!data.requireEngine().addresses().others().isEmpty()) {
                 points.add(others.applyAsDouble(data), "", OTHERS, "");
             }
         };
@@ -395,7 +395,7 @@ final class BrokerMetrics {
     /** Limits have no aggregate series, because their sum is meaningless. */
     private static Source perLimit(ToLongFunction<LimitsView> value) {
         return (data, points) -> {
-            for (AddressMetrics each : data.addresses().selected()) {
+            for (AddressMetrics each : data.requireEngine().addresses().selected()) {
                 long limit = value.applyAsLong(each.limits());
                 if (limit >= 0) {
                     points.add(limit, each.virtualHost(), each.address(), each.kind(), each.limits().policy());
@@ -405,6 +405,6 @@ final class BrokerMetrics {
     }
 
     private static double maxBlockedSeconds(MetricsScrapeData data) {
-        return data.addresses().others().stream().mapToLong(AddressMetrics::blockedMillis).max().orElse(0) / MILLIS;
+        return data.requireEngine().addresses().others().stream().mapToLong(AddressMetrics::blockedMillis).max().orElse(0) / MILLIS;
     }
 }

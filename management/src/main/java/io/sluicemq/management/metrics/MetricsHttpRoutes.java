@@ -30,7 +30,7 @@ public final class MetricsHttpRoutes {
     }
 
     private ApiResponse metrics(ApiRequest call) {
-        if (call.login() != null
+        if (!call.isAnonymous()
                 && !server.virtualHostLimits().keySet().stream().allMatch(call.login().user()::canAccess)) {
             throw ApiException.forbidden("metrics require access to all virtual hosts, which user '"
                     + call.login().user().name() + "' does not have");

@@ -5,10 +5,12 @@ import io.sluicemq.api.admin.ClusterAdmin;
 import io.sluicemq.api.admin.MetricsSnapshot.AddressMetrics;
 import io.sluicemq.api.admin.QueueView;
 import io.sluicemq.api.admin.ServerAdmin;
+import io.sluicemq.api.admin.ServerMetricsSnapshot;
 import java.util.Comparator;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
 
 /** Collects metrics and caches them for one second, so concurrent scrapes query the loops once. Thread-safe. */
 final class MetricsScrapeCache {
@@ -26,7 +28,7 @@ final class MetricsScrapeCache {
     private final MonotonicCounterAggregator<AddressMetrics> otherAddresses = new MonotonicCounterAggregator<>(
             2, address -> new SeriesKey(address.virtualHost(), address.kind(), address.address()),
             address -> new long[] {address.droppedMessages(), address.rejectedMessages()});
-    private CompletableFuture<MetricsScrapeData> latest;
+    private @Nullable CompletableFuture<MetricsScrapeData> latest;
     private long latestNanos;
 
     MetricsScrapeCache(BrokerAdmin broker, ServerAdmin server, MetricsOptions options) {
@@ -37,15 +39,18 @@ final class MetricsScrapeCache {
 
     /** Collects the metrics of a cluster node that does not lead. */
     CompletableFuture<MetricsScrapeData> withoutEngine() {
-        return server.metrics().thenApply(process -> new MetricsScrapeData(server.version(), server.startedMillis(),
-                null, process, null, null, null, null, 0, server.cluster().map(ClusterAdmin::status)));
+        return server.metrics().thenApply(process -> data(process, null));
+    }
+
+    private MetricsScrapeData data(ServerMetricsSnapshot process, MetricsScrapeData.@Nullable Engine engine) {
+        return new MetricsScrapeData(
+                server.version(), server.startedMillis(), process, server.cluster().map(ClusterAdmin::status), engine);
     }
 
     synchronized CompletableFuture<MetricsScrapeData> get() {
         long now = System.nanoTime();
-        boolean stale = latest == null || latest.isCompletedExceptionally()
-                || latest.isDone() && now - latestNanos > MAX_AGE_NANOS;
-        if (stale) {
+        if (latest == null || latest.isCompletedExceptionally()
+                || latest.isDone() && now - latestNanos > MAX_AGE_NANOS) {
             latestNanos = now;
             latest = null; // stays so on a node that has lost its engine
             latest = broker.metrics().thenCombine(server.metrics(), (metrics, process) -> {
@@ -65,10 +70,8 @@ final class MetricsScrapeCache {
                             List.of(
                                     AddressMetrics::blockedProducers, AddressMetrics::usedBytes,
                                     address -> address.droppedMessages() + address.rejectedMessages()));
-                    return new MetricsScrapeData(
-                            server.version(), server.startedMillis(), metrics, process, queues,
-                            otherQueues.update(queues), addresses, otherAddresses.update(addresses),
-                            System.nanoTime() - now, server.cluster().map(ClusterAdmin::status));
+                    return data(process, new MetricsScrapeData.Engine(metrics, queues, otherQueues.update(queues),
+                            addresses, otherAddresses.update(addresses), System.nanoTime() - now));
                 }
             });
         }

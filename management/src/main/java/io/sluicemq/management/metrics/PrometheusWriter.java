@@ -11,6 +11,7 @@ import java.io.UncheckedIOException;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
+import org.jspecify.annotations.Nullable;
 
 /** Writes metrics in the Prometheus or OpenMetrics text format. Immutable. */
 record PrometheusWriter(ExpositionFormatWriter writer) {
@@ -19,7 +20,7 @@ record PrometheusWriter(ExpositionFormatWriter writer) {
     private static final ExpositionFormatWriter OPEN_METRICS = OpenMetricsTextFormatWriter.create();
 
     /** Selects the format preferred by an HTTP Accept header, which may be null. */
-    static PrometheusWriter forAcceptHeader(String accept) {
+    static PrometheusWriter forAcceptHeader(@Nullable String accept) {
         return new PrometheusWriter(
                 weight(accept, "application/openmetrics-text") > weight(accept, "text/plain")
                         ? OPEN_METRICS
@@ -27,7 +28,7 @@ record PrometheusWriter(ExpositionFormatWriter writer) {
     }
 
     /** Returns a media type's quality value (RFC 9110 §12.4.2), or 0 if the type is not listed. */
-    private static double weight(String accept, String type) {
+    private static double weight(@Nullable String accept, String type) {
         double max = 0;
         for (String each : (accept == null ? "" : accept.toLowerCase(Locale.ROOT)).split(",")) {
             String[] parts = each.split(";", -1);
@@ -55,7 +56,7 @@ record PrometheusWriter(ExpositionFormatWriter writer) {
     byte[] write(MetricsScrapeData data, MetricSnapshots others) {
         List<MetricSnapshot> all = new ArrayList<>();
         for (MetricDefinition metric : BrokerMetrics.ALL) {
-            if (data.broker() == null && ClusterMetrics.needsEngine(metric)) {
+            if (data.engine() == null && ClusterMetrics.needsEngine(metric)) {
                 continue;
             }
             MetricSampleBuilder points = new MetricSampleBuilder(metric, data.startedMillis());

@@ -64,13 +64,13 @@ public record BrokerHttpRoutes(BrokerAdmin broker, BrokerSnapshotCache snapshots
                 .put("queues", counters.get(Counter.QUEUES))
                 .put("exchanges", exchanges(call))
                 .put("consumers", counters.get(Counter.CONSUMERS));
-        long ready = counters.get(Counter.READY_MESSAGES);
-        long unsettled = counters.get(Counter.UNSETTLED_MESSAGES);
+        long ready = counters.getOrDefault(Counter.READY_MESSAGES, 0L);
+        long unsettled = counters.getOrDefault(Counter.UNSETTLED_MESSAGES, 0L);
         json.putObject("queue_totals")
-                .put("messages", ready + unsettled + counters.get(Counter.DELAYED_MESSAGES))
+                .put("messages", ready + unsettled + counters.getOrDefault(Counter.DELAYED_MESSAGES, 0L))
                 .put("messages_ready", ready)
                 .put("messages_unacknowledged", unsettled)
-                .put("messages_delayed", counters.get(Counter.DELAYED_MESSAGES));
+                .put("messages_delayed", counters.getOrDefault(Counter.DELAYED_MESSAGES, 0L));
         json.set("message_stats", CommonJsonFields.stats(overview.rates()));
         json.putObject("memory")
                 .put("message_bytes", overview.memoryBytes())

@@ -20,6 +20,7 @@ import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
 import tools.jackson.databind.node.ArrayNode;
 import tools.jackson.databind.node.ObjectNode;
 
@@ -61,9 +62,9 @@ public final class ClusterHttpRoutes {
     }
 
     /** @param change receives the node's name, or null if the request has none */
-    private HttpRoute route(String action, String summary, String body, Consumer<String> change) {
+    private HttpRoute route(String action, String summary, String body, Consumer<@Nullable String> change) {
         return HttpRoute.post("/api/cluster/" + action, AdminRole.ADMINISTRATOR, summary, body, call -> {
-            String node = call.text("node", null);
+            String node = call.textOrNull("node");
             return start(call, () -> {
                 ApiException.run(() -> change.accept(node));
                 AuditLogger.logChange(LogEvent.CLUSTER_AUDIT, call.actor().toString(),
@@ -91,20 +92,21 @@ public final class ClusterHttpRoutes {
         return await(call, id);
     }
 
-    private ApiResponse await(ApiRequest call, String id) {
+    private ApiResponse await(ApiRequest call, @Nullable String id) {
         return call.await(operation(id).copy().completeOnTimeout(false, WAIT_SECONDS, TimeUnit.SECONDS))
                 ? status(call)
                 : ApiResponse.of(202, ApiJson.object().put("operation", id));
     }
 
-    private synchronized CompletableFuture<Boolean> operation(String id) {
-        if (!operations.containsKey(id)) {
+    private synchronized CompletableFuture<Boolean> operation(@Nullable String id) {
+        CompletableFuture<Boolean> found = operations.get(id);
+        if (found == null) {
             throw ApiException.notFound("this node has no operation '" + id + "'; check the cluster's status");
         }
-        return operations.get(id);
+        return found;
     }
 
-    private static String required(String node) {
+    private static String required(@Nullable String node) {
         if (node == null) {
             throw ApiException.badRequest("node is missing from the request");
         }

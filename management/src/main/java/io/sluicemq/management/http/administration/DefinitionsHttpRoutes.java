@@ -21,6 +21,7 @@ import java.util.TreeMap;
 import java.util.concurrent.Semaphore;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 import tools.jackson.databind.node.ArrayNode;
 import tools.jackson.databind.node.ObjectNode;
 
@@ -124,8 +125,9 @@ public final class DefinitionsHttpRoutes {
             PolicyHttpRoutes.policies(server, host, true)
                     .forEach(policy -> all.add(parameter(host, OPERATOR_POLICY, policy.name(),
                             PolicyHttpRoutes.json(policy).remove(List.of("vhost", "name")))));
-            if (!limits.getOrDefault(host, Map.of()).isEmpty()) {
-                all.add(parameter(host, VHOST_LIMITS, "limits", ApiJson.map(limits.get(host))));
+            Map<String, Long> ofHost = limits.getOrDefault(host, Map.of());
+            if (!ofHost.isEmpty()) {
+                all.add(parameter(host, VHOST_LIMITS, "limits", ApiJson.map(ofHost)));
             }
         }
         return all;
@@ -199,7 +201,7 @@ public final class DefinitionsHttpRoutes {
         return ApiJson.object().put("vhost", host);
     }
 
-    private static ObjectNode sorted(Map<String, Object> arguments) {
+    private static ObjectNode sorted(Map<String, @Nullable Object> arguments) {
         return ApiJson.map(new TreeMap<>(arguments));
     }
 

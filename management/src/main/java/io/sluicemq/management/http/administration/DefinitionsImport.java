@@ -32,6 +32,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.node.ObjectNode;
 
@@ -55,7 +56,7 @@ final class DefinitionsImport {
     private final ServerAdmin server;
     private final ApiRequest call;
     /** The virtual host that receives everything, or null if each definition names its own. */
-    private final String target;
+    private final @Nullable String target;
     private final ObjectNode document;
     private final Set<String> hosts;
     private final Set<String> configuredUsers;
@@ -67,7 +68,7 @@ final class DefinitionsImport {
     private final Map<String, UserDefinition> users = new LinkedHashMap<>();
     private final Map<String, TopologyDeclarations> topology = new LinkedHashMap<>();
 
-    DefinitionsImport(BrokerAdmin broker, ServerAdmin server, ApiRequest call, String target) {
+    DefinitionsImport(BrokerAdmin broker, ServerAdmin server, ApiRequest call, @Nullable String target) {
         this.broker = broker;
         this.server = server;
         this.call = call;

@@ -22,6 +22,7 @@ import java.util.Optional;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.node.ArrayNode;
 import tools.jackson.databind.node.ObjectNode;
@@ -111,8 +112,8 @@ public record UserHttpRoutes(BrokerAdmin broker, UserDirectory users, Runnable c
     }
 
     public static UserChange read(ApiRequest call, Map<UserLimit, Long> limits) {
-        String password = call.text("password", null);
-        String hash = call.text("password_hash", null);
+        String password = call.textOrNull("password");
+        String hash = call.textOrNull("password_hash");
         Optional<String> plaintext = Optional.ofNullable(password).filter(text -> !text.isEmpty());
         String imported = hash == null || hash.isEmpty() ? null : hashingAlgorithm(call) + ":" + hash;
         if (plaintext.isPresent() && imported != null) {
@@ -124,7 +125,7 @@ public record UserHttpRoutes(BrokerAdmin broker, UserDirectory users, Runnable c
                 optionalFlag(call, "loopback_only"), limits, optionalFlag(call, "link"), imported, tags);
     }
 
-    private static Boolean optionalFlag(ApiRequest call, String name) {
+    private static @Nullable Boolean optionalFlag(ApiRequest call, String name) {
         return call.json().has(name) ? (Boolean) call.flag(name, false) : null;
     }
 

@@ -33,6 +33,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
+import org.jspecify.annotations.Nullable;
 import tools.jackson.databind.node.ArrayNode;
 import tools.jackson.databind.node.ObjectNode;
 
@@ -322,7 +323,7 @@ public record FlowMapHttpRoutes(BrokerAdmin broker, BrokerSnapshotCache snapshot
         return json;
     }
 
-    private static ObjectNode json(ExchangeView exchange, AddressView address) {
+    private static ObjectNode json(ExchangeView exchange, @Nullable AddressView address) {
         ObjectNode json = ApiJson.object()
                 .put("name", exchange.spec().name())
                 .put("vhost", exchange.virtualHost())

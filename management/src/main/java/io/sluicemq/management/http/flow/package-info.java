@@ -1,2 +1,5 @@
 /** HTTP routes that explain flow control: addresses, blocked producers, bridges, the flow map and history. */
+@NullMarked
 package io.sluicemq.management.http.flow;
+
+import org.jspecify.annotations.NullMarked;

@@ -20,6 +20,7 @@ import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
+import org.jspecify.annotations.Nullable;
 import tools.jackson.databind.node.ObjectNode;
 
 /** HTTP routes for bindings. {@code properties_key} (routing key and argument hash) identifies a binding. */
@@ -104,7 +105,7 @@ public record BindingHttpRoutes(BrokerAdmin broker) {
         return URLEncoder.encode(text, StandardCharsets.UTF_8).replace("*", "%2A");
     }
 
-    private static String hash(Map<String, Object> arguments) {
+    private static String hash(Map<String, @Nullable Object> arguments) {
         try {
             byte[] digest = MessageDigest.getInstance("SHA-256")
                     .digest(ApiJson.bytes(ApiJson.map(new TreeMap<>(arguments))));

@@ -16,6 +16,7 @@ import java.time.Instant;
 import java.util.Base64;
 import java.util.EnumMap;
 import java.util.Map;
+import org.jspecify.annotations.Nullable;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.node.ArrayNode;
 import tools.jackson.databind.node.ObjectNode;
@@ -47,7 +48,7 @@ final class MessageJsonCodec {
     }
 
     /** Returns null if the bytes are not valid UTF-8. */
-    private static String text(byte[] bytes, boolean truncated) {
+    private static @Nullable String text(byte[] bytes, boolean truncated) {
         // Truncation may have split the last character, which has at most four bytes.
         for (int trim = 0; trim < (truncated ? Math.min(4, bytes.length + 1) : 1); trim++) {
             try {
@@ -151,10 +152,10 @@ final class MessageJsonCodec {
     private static final class PropertyParser {
 
         private boolean durable;
-        private Integer priority;
-        private Long ttlMillis;
-        private String appId;
-        private Map<String, Object> headers = Map.of();
+        private @Nullable Integer priority;
+        private @Nullable Long ttlMillis;
+        private @Nullable String appId;
+        private Map<String, @Nullable Object> headers = Map.of();
 
         void read(ApiRequest call, String name, JsonNode value, Map<Property, Object> properties) {
             switch (name) {

@@ -27,6 +27,7 @@ import io.sluicemq.management.http.snapshot.BrokerSnapshotCache.SortEntry;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
+import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Semaphore;
 import java.util.function.Function;
@@ -325,14 +326,15 @@ public final class QueueHttpRoutes {
     }
 
     private ApiResponse move(ApiRequest call) {
-        String queue = call.text("queue", null);
-        String exchange = call.text("exchange", null);
+        String queue = call.textOrNull("queue");
+        String exchange = call.textOrNull("exchange");
         if ((queue == null) == (exchange == null)) {
             throw ApiException.badRequest("expected either queue, or exchange and routing_key, in the body");
         }
         return move(call, queue != null
                 ? new MoveTarget.ToExchange("", queue)
-                : new MoveTarget.ToExchange(ExchangeHttpRoutes.resolveName(exchange), call.text("routing_key", "")));
+                : new MoveTarget.ToExchange(
+                        ExchangeHttpRoutes.resolveName(Objects.requireNonNull(exchange)), call.text("routing_key", "")));
     }
 
     private ApiResponse move(ApiRequest call, MoveTarget to) {

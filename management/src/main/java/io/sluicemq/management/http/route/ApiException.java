@@ -2,7 +2,9 @@ package io.sluicemq.management.http.route;
 
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.users.UserChangeException;
+import java.util.Objects;
 import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
 
 /** Aborts an API request with an HTTP error status and reason. */
 public final class ApiException extends RuntimeException {
@@ -14,25 +16,25 @@ public final class ApiException extends RuntimeException {
     private final String error;
 
     /** @param error a machine-readable code, such as {@code bad_request} */
-    public ApiException(int status, String error, String reason) {
+    public ApiException(int status, String error, @Nullable String reason) {
         super(reason, null, false, false);
         this.status = status;
         this.error = error;
     }
 
-    public static ApiException badRequest(String reason) {
+    public static ApiException badRequest(@Nullable String reason) {
         return new ApiException(400, "bad_request", reason);
     }
 
-    public static ApiException notFound(String reason) {
+    public static ApiException notFound(@Nullable String reason) {
         return new ApiException(404, "not_found", reason);
     }
 
-    public static ApiException forbidden(String reason) {
+    public static ApiException forbidden(@Nullable String reason) {
         return new ApiException(403, "forbidden", reason);
     }
 
-    public static ApiException conflict(String reason) {
+    public static ApiException conflict(@Nullable String reason) {
         return new ApiException(409, "conflict", reason);
     }
 
@@ -42,7 +44,7 @@ public final class ApiException extends RuntimeException {
         return new ApiException(503, "unavailable", "the server is shutting down");
     }
 
-    public static ApiException busy(String reason) {
+    public static ApiException busy(@Nullable String reason) {
         return new ApiException(503, BUSY, reason);
     }
 
@@ -74,7 +76,7 @@ public final class ApiException extends RuntimeException {
 
     /** Returns the text with which the API reports an error. */
     public static String describe(BrokerError error) {
-        return of(error).getMessage();
+        return Objects.requireNonNull(of(error).getMessage());
     }
 
     public static ApiException of(BrokerError error) {

@@ -8,6 +8,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.function.Function;
+import org.jspecify.annotations.Nullable;
 import tools.jackson.core.JacksonException;
 import tools.jackson.core.StreamReadConstraints;
 import tools.jackson.core.StreamWriteFeature;
@@ -100,7 +101,7 @@ public final class ApiJson {
     }
 
     /** Converts a header or argument value. Types without a JSON equivalent become strings. */
-    public static JsonNode value(Object value) {
+    public static JsonNode value(@Nullable Object value) {
         return switch (value) {
             case null -> MAPPER.nullNode();
             case String text -> MAPPER.getNodeFactory().stringNode(text);
@@ -128,7 +129,7 @@ public final class ApiJson {
     }
 
     /** Converts JSON to a header or argument value. Integers become Integer or Long, other numbers Double. */
-    static Object plain(JsonNode node) {
+    static @Nullable Object plain(JsonNode node) {
         return switch (node.getNodeType()) {
             case STRING -> node.asString();
             case BOOLEAN -> node.asBoolean();
@@ -147,8 +148,8 @@ public final class ApiJson {
         };
     }
 
-    public static Map<String, Object> plainMap(JsonNode node) {
-        Map<String, Object> map = new LinkedHashMap<>();
+    public static Map<String, @Nullable Object> plainMap(JsonNode node) {
+        Map<String, @Nullable Object> map = new LinkedHashMap<>();
         node.forEachEntry((name, value) -> map.put(name, plain(value)));
         return map;
     }

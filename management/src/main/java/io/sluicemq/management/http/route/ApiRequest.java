@@ -8,6 +8,7 @@ import io.sluicemq.api.users.AdminRole;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.ExecutionException;
@@ -15,6 +16,7 @@ import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.node.ObjectNode;
 
@@ -28,11 +30,11 @@ public final class ApiRequest {
     private final Map<String, String> query;
     private final Map<String, String> headers;
     private final byte[] body;
-    private final AdminLogin login;
+    private final @Nullable AdminLogin login;
     private final String peer;
     private final Supplier<List<String>> virtualHosts;
     private final long deadlineNanos;
-    private ObjectNode json;
+    private @Nullable ObjectNode json;
 
     /**
      * @param query the first value of each parameter
@@ -40,7 +42,7 @@ public final class ApiRequest {
      */
     public ApiRequest(
             Map<String, String> path, Map<String, String> query, Map<String, String> headers, byte[] body,
-            AdminLogin login, String peer, Supplier<List<String>> virtualHosts, Duration timeout) {
+            @Nullable AdminLogin login, String peer, Supplier<List<String>> virtualHosts, Duration timeout) {
         this.path = path;
         this.query = query;
         this.headers = headers;
@@ -58,9 +60,13 @@ public final class ApiRequest {
         return other;
     }
 
-    /** Returns null if the route requires no authentication. */
+    /** Only a route that requires no authentication can have an anonymous request. */
+    public boolean isAnonymous() {
+        return login == null;
+    }
+
     public AdminLogin login() {
-        return login;
+        return Objects.requireNonNull(login, "anonymous request");
     }
 
     public boolean isFromAdminSocket() {
@@ -68,7 +74,7 @@ public final class ApiRequest {
     }
 
     public AdminCaller actor() {
-        return new AdminCaller(login.user(), peer);
+        return new AdminCaller(login().user(), peer);
     }
 
     /** Returns a decoded path parameter. */
@@ -83,11 +89,11 @@ public final class ApiRequest {
     /** Returns the path's virtual host after checking access. Only administrators can tell missing from forbidden. */
     public String virtualHost() {
         String name = path("vhost");
-        if (!login.user().canAccess(name)) {
-            if (login.hasRole(AdminRole.ADMINISTRATOR)) {
+        if (!login().user().canAccess(name)) {
+            if (login().hasRole(AdminRole.ADMINISTRATOR)) {
                 requireVirtualHost(name);
             }
-            String user = login.user().name();
+            String user = login().user().name();
             throw ApiException.forbidden("user '" + user + "' has no access to vhost '" + name
                     + "'; an administrator can"
                     + " run 'sluicemq user grant " + user + " --vhost " + name + "', adding --configure, --write or"
@@ -98,7 +104,7 @@ public final class ApiRequest {
 
     /** Like {@link #virtualHost}, for settings that an administrator manages without permissions in it. */
     public String administeredVirtualHost() {
-        return requireVirtualHost(login.hasRole(AdminRole.ADMINISTRATOR) ? path("vhost") : virtualHost());
+        return requireVirtualHost(login().hasRole(AdminRole.ADMINISTRATOR) ? path("vhost") : virtualHost());
     }
 
     /** Like {@link #virtualHost}, but also fails if the virtual host does not exist. */
@@ -116,11 +122,11 @@ public final class ApiRequest {
 
     /** All virtual hosts for an administrator, otherwise those that the user may use. */
     public List<String> administeredVirtualHosts() {
-        return login.hasRole(AdminRole.ADMINISTRATOR) ? virtualHosts.get() : visibleVirtualHosts();
+        return login().hasRole(AdminRole.ADMINISTRATOR) ? virtualHosts.get() : visibleVirtualHosts();
     }
 
     /** Returns a query parameter; null if absent or empty. */
-    public String query(String name) {
+    public @Nullable String query(String name) {
         String value = query.get(name);
         return value == null || value.isEmpty() ? null : value;
     }
@@ -154,7 +160,7 @@ public final class ApiRequest {
     }
 
     /** Returns null if the header is absent. */
-    public String header(String name) {
+    public @Nullable String header(String name) {
         return headers.get(name.toLowerCase(java.util.Locale.ROOT));
     }
 
@@ -172,9 +178,13 @@ public final class ApiRequest {
 
     /** Returns an optional string field of the body. */
     public String text(String name, String fallback) {
+        return Objects.requireNonNullElse(textOrNull(name), fallback);
+    }
+
+    public @Nullable String textOrNull(String name) {
         JsonNode value = json().path(name);
         if (value.isMissingNode() || value.isNull()) {
-            return fallback;
+            return null;
         }
         if (!value.isString()) {
             throw ApiException.badRequest(name + " is " + value + ": expected a string");
@@ -184,7 +194,7 @@ public final class ApiRequest {
 
     /** Returns a required string field of the body. */
     public String text(String name) {
-        String value = text(name, null);
+        String value = textOrNull(name);
         if (value == null) {
             throw ApiException.badRequest(name + " is missing from the request body");
         }
@@ -225,7 +235,7 @@ public final class ApiRequest {
     }
 
     /** Returns an object field of the body as an argument table; empty if absent. */
-    public Map<String, Object> arguments(String name) {
+    public Map<String, @Nullable Object> arguments(String name) {
         JsonNode value = json().path(name);
         if (value.isMissingNode() || value.isNull() || value.isArray() && value.isEmpty()) {
             return Map.of();
@@ -248,7 +258,7 @@ public final class ApiRequest {
     }
 
     /** Waits for a broker operation. At the request deadline, cancels it and fails with a 503. */
-    public <T> T await(CompletableFuture<T> future) {
+    public <T extends @Nullable Object> T await(CompletableFuture<T> future) {
         try {
             return future.get(Math.max(0, deadlineNanos - System.nanoTime()), TimeUnit.NANOSECONDS);
         } catch (InterruptedException e) {
@@ -262,22 +272,22 @@ public final class ApiRequest {
         }
     }
 
-    private static RuntimeException cause(Throwable failure) {
+    private static RuntimeException cause(@Nullable Throwable failure) {
         return switch (failure) {
             case OperationRejectedException refused -> ApiException.of(refused.error());
             case CompletionException e when e.getCause() != null -> cause(e.getCause());
             case RuntimeException e -> e;
-            default -> new IllegalStateException("internal error in a broker operation", failure);
+            case null, default -> new IllegalStateException("internal error in a broker operation", failure);
         };
     }
 
     /** The virtual hosts that the user may use. */
     public List<String> visibleVirtualHosts() {
-        return virtualHosts.get().stream().filter(login.user()::canAccess).toList();
+        return virtualHosts.get().stream().filter(login().user()::canAccess).toList();
     }
 
     /** Returns whether the user may see data that spans all virtual hosts. */
     public boolean seesWholeBroker() {
-        return login.hasRole(AdminRole.ADMINISTRATOR) || virtualHosts.get().stream().allMatch(login.user()::canAccess);
+        return login().hasRole(AdminRole.ADMINISTRATOR) || virtualHosts.get().stream().allMatch(login().user()::canAccess);
     }
 }

@@ -8,6 +8,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.function.Function;
+import org.jspecify.annotations.Nullable;
 import tools.jackson.databind.JsonNode;
 
 /**
@@ -18,7 +19,8 @@ import tools.jackson.databind.JsonNode;
  * @param stream if not null, writes the body in place of {@code bytes}; must be called exactly once
  */
 public record ApiResponse(
-        int status, String contentType, byte[] bytes, Map<String, String> headers, BodyWriter stream) {
+        int status, @Nullable String contentType, byte[] bytes, Map<String, String> headers,
+        @Nullable BodyWriter stream) {
 
     /** Encodes a large body as the client reads it. */
     public interface BodyWriter {
@@ -29,7 +31,7 @@ public record ApiResponse(
 
     public static final String JSON = "application/json";
 
-    public ApiResponse(int status, String contentType, byte[] body, Map<String, String> headers) {
+    public ApiResponse(int status, @Nullable String contentType, byte[] body, Map<String, String> headers) {
         this(status, contentType, body, headers, null);
     }
 
@@ -60,7 +62,7 @@ public record ApiResponse(
     }
 
     /** Returns the standard error body, {@code {"error": …, "reason": …}}. */
-    public static ApiResponse error(int status, String error, String reason) {
+    public static ApiResponse error(int status, String error, @Nullable String reason) {
         return of(status, ApiJson.object().put("error", error).put("reason", reason));
     }
 

@@ -3,6 +3,7 @@ package io.sluicemq.management.http.route;
 import io.sluicemq.api.users.AdminRole;
 import java.util.ArrayList;
 import java.util.List;
+import org.jspecify.annotations.Nullable;
 
 /**
  * An HTTP endpoint and its OpenAPI description.
@@ -14,8 +15,8 @@ import java.util.List;
  * @param body a description of the request body; null if there is none
  */
 public record HttpRoute(
-        String method, String path, AdminRole role, boolean anonymous, String summary, List<Parameter> query,
-        String body, Handler handler) {
+        String method, String path, @Nullable AdminRole role, boolean anonymous, String summary, List<Parameter> query,
+        @Nullable String body, Handler handler) {
 
     public HttpRoute {
         query = List.copyOf(query);
@@ -81,7 +82,7 @@ public record HttpRoute(
     }
 
     /** Other schemes count as anonymous, because Prometheus often sends one bearer token to all its targets. */
-    public boolean authenticates(String authorization) {
+    public boolean authenticates(@Nullable String authorization) {
         return !anonymous || (role != null && authorization != null
                 && authorization.regionMatches(true, 0, "Basic ", 0, "Basic ".length()));
     }

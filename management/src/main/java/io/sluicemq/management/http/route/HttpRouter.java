@@ -9,6 +9,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeSet;
+import org.jspecify.annotations.Nullable;
 
 /** Matches requests to routes. Paths are split before decoding, so names may contain slashes. Immutable. */
 public final class HttpRouter {
@@ -107,7 +108,7 @@ public final class HttpRouter {
         return literal;
     }
 
-    private static Map<String, String> match(Pattern pattern, List<String> segments) {
+    private static @Nullable Map<String, String> match(Pattern pattern, List<String> segments) {
         Map<String, String> path = new HashMap<>();
         List<String> expected = pattern.segments();
         for (int i = 0; i < expected.size(); i++) {

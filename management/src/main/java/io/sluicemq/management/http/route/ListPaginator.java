@@ -7,6 +7,7 @@ import java.util.Comparator;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.function.Function;
 import java.util.function.Predicate;
 import tools.jackson.databind.JsonNode;
@@ -41,7 +42,7 @@ public final class ListPaginator<T> {
     }
 
     public Function<T, Comparable<?>> key(String column) {
-        return keys.get(column);
+        return Objects.requireNonNull(keys.get(column));
     }
 
     public boolean hasKey(String column) {

@@ -5,6 +5,7 @@ import com.google.re2j.PatternSyntaxException;
 import io.sluicemq.base.RegexComplexity;
 import java.util.Locale;
 import java.util.function.Predicate;
+import org.jspecify.annotations.Nullable;
 
 /** Matches names by case-insensitive substring or by an RE2 expression, which runs in linear time. */
 final class NameFilter {
@@ -18,7 +19,7 @@ final class NameFilter {
     private NameFilter() {}
 
     /** @param name null to match every name */
-    static Predicate<String> of(String name, boolean regex) {
+    static Predicate<String> of(@Nullable String name, boolean regex) {
         if (name == null) {
             return _ -> true;
         }

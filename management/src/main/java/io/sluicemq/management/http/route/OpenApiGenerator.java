@@ -2,6 +2,7 @@ package io.sluicemq.management.http.route;
 
 import io.sluicemq.api.users.AdminRole;
 import java.util.List;
+import java.util.Objects;
 import java.util.function.Supplier;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
@@ -48,7 +49,7 @@ public final class OpenApiGenerator {
 
     private static void describe(ObjectNode operation, HttpRoute route) {
         operation.put("summary", route.summary());
-        operation.put("x-role", route.isOpen() ? "none" : route.role().label());
+        operation.put("x-role", route.isOpen() ? "none" : Objects.requireNonNull(route.role()).label());
         ArrayNode security = operation.putArray("security");
         if (!route.isOpen()) {
             security.addObject().putArray("basic");

@@ -6,6 +6,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.function.LongSupplier;
 import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Caches one expensive result and coalesces concurrent loads, so ten open consoles cost the same as one. Thread-safe.
@@ -23,7 +24,7 @@ final class SingleFlightCache<T> {
     private SoftReference<T> last = new SoftReference<>(null);
     private long expiryNanos;
     /** Null if no load is in flight. */
-    private CompletableFuture<T> running;
+    private @Nullable CompletableFuture<T> running;
 
     /** @param clock in nanoseconds */
     SingleFlightCache(LongSupplier clock) {

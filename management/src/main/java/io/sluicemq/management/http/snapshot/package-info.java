@@ -1,2 +1,5 @@
 /** Snapshots of the broker that concurrent requests share. */
+@NullMarked
 package io.sluicemq.management.http.snapshot;
+
+import org.jspecify.annotations.NullMarked;
