@@ -60,7 +60,7 @@ public final class UsageErrorHandler implements IParameterExceptionHandler {
             case OverwrittenOptionException twice -> label(twice.getOverwritten()) + " is specified twice";
             case ParameterException _ when error.getArgSpec() != null && error.getValue() != null ->
                 value(error, error.getArgSpec());
-            default -> error.getMessage();
+            default -> String.valueOf(error.getMessage());
         };
     }
 
@@ -98,7 +98,7 @@ public final class UsageErrorHandler implements IParameterExceptionHandler {
     private static String missing(MissingParameterException error) {
         String missing = error.getMissing().stream().map(UsageErrorHandler::label).collect(Collectors.joining(" and "));
         if (missing.isEmpty()) {
-            return error.getMessage();
+            return String.valueOf(error.getMessage());
         }
         if (error.getMissing().getFirst() instanceof OptionSpec option && !option.required()) {
             return missing + " requires a value: expected " + option.paramLabel();

@@ -6,6 +6,7 @@ import io.sluicemq.management.AdminSocket;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.function.ToIntFunction;
+import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.ParameterException;
@@ -19,7 +20,7 @@ final class AdminSocketOptions {
     private CommandSpec spec;
 
     @Option(names = "--data", paramLabel = "DIR", description = "Use the admin socket in this data directory.")
-    private Path data;
+    private @Nullable Path data;
 
     private Path directory() {
         return data == null ? Path.of("data") : data;

@@ -28,6 +28,7 @@ import java.util.List;
 import java.util.concurrent.TimeoutException;
 import javax.net.ssl.SSLContext;
 import javax.net.ssl.SSLException;
+import org.jspecify.annotations.Nullable;
 import tools.jackson.databind.JsonNode;
 
 /** The address of a broker's AMQP listener. Opens connections and diagnoses connection failures. */
@@ -132,8 +133,8 @@ record AmqpEndpoint(String host, int port, boolean tls) {
         String prefix = "cannot receive from " + this;
         for (Throwable each = failure; each != null; each = each.getCause()) {
             switch (each) {
-                case ShutdownSignalException closed when replyText(closed) != null -> {
-                    return new RequestFailedException(400, replyText(closed));
+                case ShutdownSignalException closed when replyText(closed) instanceof String text -> {
+                    return new RequestFailedException(400, text);
                 }
                 case CertPathBuilderException _ -> {
                     return untrusted(config, prefix);
@@ -187,7 +188,7 @@ record AmqpEndpoint(String host, int port, boolean tls) {
     }
 
     /** Returns null unless the broker closed the channel or connection. */
-    private static String replyText(ShutdownSignalException closed) {
+    private static @Nullable String replyText(ShutdownSignalException closed) {
         return switch (closed.getReason()) {
             case com.rabbitmq.client.AMQP.Channel.Close close when !closed.isInitiatedByApplication() ->
                 close.getReplyText();

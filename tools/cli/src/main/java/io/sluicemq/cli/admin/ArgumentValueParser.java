@@ -2,6 +2,7 @@ package io.sluicemq.cli.admin;
 
 import io.sluicemq.cli.text.JsonYamlCodec;
 import java.util.Map;
+import org.jspecify.annotations.Nullable;
 import tools.jackson.core.JacksonException;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.node.ObjectNode;
@@ -11,7 +12,7 @@ final class ArgumentValueParser {
 
     private ArgumentValueParser() {}
 
-    static ObjectNode object(Map<String, String> values) {
+    static ObjectNode object(@Nullable Map<String, String> values) {
         ObjectNode object = JsonYamlCodec.object();
         if (values != null) {
             values.forEach((name, value) -> object.set(name, of(value)));

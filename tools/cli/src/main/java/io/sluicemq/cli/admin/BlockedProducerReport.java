@@ -13,6 +13,7 @@ import io.sluicemq.management.http.flow.AddressReport;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
+import org.jspecify.annotations.Nullable;
 
 /** Formats the output of {@code sluicemq why}: resource alarm, blocked producers, and the consumers involved. */
 final class BlockedProducerReport {
@@ -25,7 +26,7 @@ final class BlockedProducerReport {
     private BlockedProducerReport() {}
 
     /** @param subject the requested address or connection; null for all */
-    static List<String> lines(AddressReport report, String subject) {
+    static List<String> lines(AddressReport report, @Nullable String subject) {
         BlockedProducerReport text = new BlockedProducerReport();
         AddressReport.Alarm alarm = report.resourceAlarm();
         if (alarm != null) {
@@ -56,7 +57,7 @@ final class BlockedProducerReport {
      *
      * @param address the publish target; null for any address in the virtual host
      */
-    static String blockedReason(AddressReport report, String virtualHost, String address) {
+    static String blockedReason(AddressReport report, String virtualHost, @Nullable String address) {
         // An alarm blocks only some producers, so an address that is known to block takes precedence.
         if (report.resourceAlarm() != null && report.resourceAlarm().blocksAllProducers()) {
             return report.resourceAlarm().reason();
@@ -84,7 +85,7 @@ final class BlockedProducerReport {
                 : byMessages ? messages : byBytes ? bytes : used(state);
     }
 
-    private void address(AddressView state, String subject) {
+    private void address(AddressView state, @Nullable String subject) {
         List<BlockedProducer> producers = state.blockedProducers().stream()
                 .filter(each -> subject == null || subject.equals(state.address())
                         || each.connection().contains(subject))
@@ -180,15 +181,14 @@ final class BlockedProducerReport {
                     + consumer.unsettledMessages() + " unacknowledged, acknowledges "
                     + String.format(Locale.ROOT, "%.1f", consumer.settledPerSecond()) + " per second");
             if (queue.rule() != null && consumer.lag() != null) {
-                lines.add("        " + thresholds(queue.rule(), consumer));
+                lines.add("        " + thresholds(queue.rule(), consumer, consumer.lag()));
             }
         }
         omitted(queue.consumers().size(), "consumer");
     }
 
     /** Formats {@code message-count 12 of 50, message-age 1.2 s of 10 min 0 s: not slow}. */
-    private static String thresholds(SlowConsumerRule rule, ConsumerUsage consumer) {
-        ConsumerLag lag = consumer.lag();
+    private static String thresholds(SlowConsumerRule rule, ConsumerUsage consumer, ConsumerLag lag) {
         List<String> parts = new ArrayList<>();
         if (rule.maxMessages() >= 0) {
             parts.add("message-count " + lag.messages() + " of " + rule.maxMessages());

@@ -12,6 +12,7 @@ import java.util.Map;
 import java.util.concurrent.Executors;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Tells the user, once, why a request is blocked by flow control. The command thread marks the start and end of each
@@ -31,13 +32,13 @@ final class BlockedRequestMonitor implements AutoCloseable {
     private final ScheduledExecutorService scheduler = Executors.newSingleThreadScheduledExecutor(
             Thread.ofPlatform().daemon().name("sluicemq-waiting").factory());
     private volatile long sinceNanos = IDLE;
-    private volatile String reportedReason;
+    private volatile @Nullable String reportedReason;
 
     /**
      * @param queue the target queue; null when publishing to an exchange
      * @param fallback printed if the broker reports no reason; empty to print nothing
      */
-    BlockedRequestMonitor(HttpClientConfig config, String queue, String fallback, PrintWriter err, Duration delay) {
+    BlockedRequestMonitor(HttpClientConfig config, @Nullable String queue, String fallback, PrintWriter err, Duration delay) {
         this.config = config;
         this.subject = queue == null ? Map.of() : Map.of("subject", queue);
         this.fallback = fallback;

@@ -4,6 +4,7 @@ import io.sluicemq.cli.CommandGroup;
 import io.sluicemq.cli.http.BrokerConnectionOptions;
 import io.sluicemq.cli.http.HttpApiClient;
 import java.util.Map;
+import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
@@ -26,7 +27,7 @@ public final class CloseConnectionCommand extends CommandGroup {
             })
     int connection(
             @Parameters(paramLabel = "NAME", description = "Connection name, or a unique part of it.") String name,
-            @Option(names = "--reason", paramLabel = "TEXT", description = "Reason sent to the client.") String reason,
+            @Option(names = "--reason", paramLabel = "TEXT", description = "Reason sent to the client.") @Nullable String reason,
             @Mixin BrokerConnectionOptions broker) {
         if (reason != null && !reason.matches("[\\x20-\\x7e]{1,200}")) {
             throw new ParameterException(

@@ -11,6 +11,7 @@ import io.sluicemq.cli.text.UnitFormat;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Parameters;
@@ -40,7 +41,7 @@ public final class ClusterCommand extends CommandGroup {
     /** Requests the action that has the subcommand's name, and prints the resulting status. */
     abstract static class Action extends BrokerCommand {
         /** Null if the command line names no node. */
-        String node;
+        @Nullable String node;
 
         @Mixin
         OutputFormatOption output;

@@ -10,6 +10,7 @@ import java.util.Base64;
 import java.util.Collection;
 import java.util.Date;
 import java.util.Map;
+import org.jspecify.annotations.Nullable;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.node.ObjectNode;
 
@@ -42,13 +43,13 @@ final class DeliveryToJsonConverter {
         return json;
     }
 
-    private static void put(ObjectNode json, String name, Object value) {
+    private static void put(ObjectNode json, String name, @Nullable Object value) {
         if (value != null) {
             json.set(name, of(value));
         }
     }
 
-    private static JsonNode of(Object value) {
+    private static JsonNode of(@Nullable Object value) {
         return switch (value) {
             case null -> JsonYamlCodec.object().nullNode();
             case Map<?, ?> map -> {

@@ -15,6 +15,7 @@ import java.util.Locale;
 import java.util.Map;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
@@ -66,23 +67,23 @@ public final class ListResourcesCommand extends BrokerCommand {
 
     @Parameters(index = "1", arity = "0..1", paramLabel = "NAME",
             description = "Resource name; a queue name for bindings and consumers; an event kind for events.")
-    private String name;
+    private @Nullable String name;
 
     @Option(names = "--filter", paramLabel = "TEXT", description = "Show only names that contain this text.")
-    private String filter;
+    private @Nullable String filter;
 
     @Option(names = "--regex", description = "Treat the filter as a regular expression (RE2 syntax).")
     private boolean regex;
 
     @Option(names = "--sort", paramLabel = "COLUMN", completionCandidates = SortKeyCandidates.class,
             description = "Sort by a JSON field, or by depth, bytes, age, in, out or waiting (blocked producers).")
-    private String sort;
+    private @Nullable String sort;
 
     @Option(names = "--reverse", description = "Sort in descending order.")
     private boolean reverse;
 
     @Option(names = "--limit", paramLabel = "N", description = "Maximum number of rows (default: all).")
-    private Long limit;
+    private @Nullable Long limit;
 
     @Option(names = {"-A", "--all-vhosts"}, description = "Include all virtual hosts.")
     private boolean allHosts;
@@ -114,7 +115,7 @@ public final class ListResourcesCommand extends BrokerCommand {
 
     private int get(HttpApiClient api) {
         if (name != null) {
-            List<JsonNode> found = named(api);
+            List<JsonNode> found = named(api, name);
             // Structured output is an object if the name identifies one resource, otherwise an array.
             boolean single =
                     kind != ResourceKind.BINDINGS && kind != ResourceKind.CONSUMERS && kind != ResourceKind.EVENTS
@@ -158,12 +159,12 @@ public final class ListResourcesCommand extends BrokerCommand {
         try {
             return api.list(path, query, maxRows());
         } catch (RequestFailedException e) {
-            throw sort != null && e.getMessage().startsWith("sort is '") ? noSuchColumn(e) : e;
+            throw sort != null && e.getMessage().startsWith("sort is '") ? noSuchColumn(e, sort) : e;
         }
     }
 
     /** Adds the sort aliases and a suggestion to the broker's error. */
-    private RequestFailedException noSuchColumn(RequestFailedException failure) {
+    private RequestFailedException noSuchColumn(RequestFailedException failure, String sort) {
         List<String> known =
                 new ArrayList<>(
                         kind == ResourceKind.QUEUES ? SORT_ALIASES.keySet().stream().sorted().toList() : List.of());
@@ -179,7 +180,7 @@ public final class ListResourcesCommand extends BrokerCommand {
                 + SpellingSuggester.suggest(sort, known).map(nearest -> "; did you mean " + nearest + "?").orElse(""));
     }
 
-    private List<JsonNode> named(HttpApiClient api) {
+    private List<JsonNode> named(HttpApiClient api, String name) {
         try {
             return kind.getByName(api, name);
         } catch (RequestFailedException e) {
@@ -199,8 +200,8 @@ public final class ListResourcesCommand extends BrokerCommand {
         List<JsonNode> found = new ArrayList<>(ResourceKind.list(api.get(kind.listPath(), query)));
         if (filter != null) {
             String key = kind == ResourceKind.EVENTS ? "subject" : "name";
-            found.removeIf(each -> !each.path(key).asString("").toLowerCase(Locale.ROOT)
-                    .contains(filter.toLowerCase(Locale.ROOT)));
+            String part = filter.toLowerCase(Locale.ROOT);
+            found.removeIf(each -> !each.path(key).asString("").toLowerCase(Locale.ROOT).contains(part));
         }
         if (sort != null) {
             String column = SORT_ALIASES.getOrDefault(sort, sort);

@@ -2,6 +2,7 @@ package io.sluicemq.cli.admin;
 
 import io.sluicemq.cli.http.RequestFailedException;
 import io.sluicemq.cli.text.JsonYamlCodec;
+import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
@@ -28,16 +29,16 @@ public final class MoveCommand extends BrokerCommand {
     private String queue;
 
     @Option(names = "--to", paramLabel = "QUEUE", description = "Destination queue.")
-    private String to;
+    private @Nullable String to;
 
     @Option(names = "--exchange", paramLabel = "EXCHANGE", description = "Destination exchange, instead of --to.")
-    private String exchange;
+    private @Nullable String exchange;
 
     @Option(names = "--key", paramLabel = "KEY", description = "Routing key for --exchange (default: empty).")
-    private String key;
+    private @Nullable String key;
 
     @Option(names = "--count", paramLabel = "N", description = "Maximum number of messages (default: all).")
-    private Long count;
+    private @Nullable Long count;
 
     @Mixin
     private OutputFormatOption output;

@@ -2,7 +2,7 @@ package io.sluicemq.cli.admin;
 
 import com.rabbitmq.client.Channel;
 import com.rabbitmq.client.Connection;
-import com.rabbitmq.client.DefaultConsumer;
+import com.rabbitmq.client.Delivery;
 import com.rabbitmq.client.Envelope;
 import com.rabbitmq.client.GetResponse;
 import com.rabbitmq.client.ShutdownSignalException;
@@ -19,6 +19,8 @@ import java.nio.charset.StandardCharsets;
 import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.ITypeConverter;
 import picocli.CommandLine.Option;
@@ -85,7 +87,7 @@ public final class ReceiveCommand extends BrokerCommand {
 
     @Option(names = "--count", paramLabel = "N",
             description = "Maximum number of messages (default: 1; unlimited with --follow).")
-    private Long count;
+    private @Nullable Long count;
 
     @Option(names = "--follow", description = "Keep waiting for new messages.")
     private boolean follow;
@@ -100,7 +102,7 @@ public final class ReceiveCommand extends BrokerCommand {
 
     @Option(names = "--amqp", paramLabel = "HOST:PORT", converter = EndpointConverter.class,
             description = "AMQP endpoint; amqps://HOST:PORT for TLS (default: discovered over HTTP).")
-    private AmqpEndpoint amqp;
+    private @Nullable AmqpEndpoint amqp;
 
     private final OutputStream out;
 
@@ -185,36 +187,19 @@ public final class ReceiveCommand extends BrokerCommand {
         }
     }
 
-    /** A delivery passed from the client thread; a null envelope means that the consumer has ended. */
-    private record ConsumerEvent(
-            Envelope envelope, com.rabbitmq.client.AMQP.BasicProperties properties, byte[] body,
-            ShutdownSignalException closed) {}
-
     private long follow(HttpApiClient api, Channel channel) throws IOException, InterruptedException {
-        BlockingQueue<ConsumerEvent> events = new LinkedBlockingQueue<>();
+        // The client thread passes each delivery, or the failure that has ended the consumer.
+        BlockingQueue<Supplier<Delivery>> events = new LinkedBlockingQueue<>();
         long max = count == null ? Long.MAX_VALUE : count;
         channel.basicQos((int) Math.min(PREFETCH, max));
-        channel.basicConsume(queue, false, new DefaultConsumer(channel) {
-            @Override
-            public void handleDelivery(
-                    String tag, Envelope envelope, com.rabbitmq.client.AMQP.BasicProperties properties, byte[] body) {
-                events.add(new ConsumerEvent(envelope, properties, body, null));
-            }
-
-            @Override
-            public void handleCancel(String tag) {
-                events.add(new ConsumerEvent(null, null, null, null));
-            }
-
-            @Override
-            public void handleShutdownSignal(String tag, ShutdownSignalException closed) {
-                events.add(new ConsumerEvent(null, null, null, closed));
-            }
-        });
+        channel.basicConsume(queue, false,
+                (_, delivery) -> events.add(() -> delivery),
+                _ -> events.add(failing(new RequestFailedException(404, "queue '" + queue + "' was deleted"))),
+                (_, closed) -> events.add(failing(closed)));
         long received = 0;
         boolean pauseChecked = false;
         while (received < max) {
-            ConsumerEvent next = events.poll(1, TimeUnit.SECONDS);
+            Supplier<Delivery> next = events.poll(1, TimeUnit.SECONDS);
             if (next == null) {
                 if (!pauseChecked && isPaused(api)) {
                     reportEmpty(api);
@@ -222,17 +207,18 @@ public final class ReceiveCommand extends BrokerCommand {
                 pauseChecked = true;
                 continue;
             }
-            if (next.envelope() == null) {
-                if (next.closed() != null) {
-                    throw next.closed();
-                }
-                throw new RequestFailedException(404, "queue '" + queue + "' was deleted");
-            }
-            write(next.envelope(), next.properties(), next.body());
+            Delivery delivery = next.get();
+            write(delivery.getEnvelope(), delivery.getProperties(), delivery.getBody());
             received++;
-            settle(channel, next.envelope());
+            settle(channel, delivery.getEnvelope());
         }
         return received;
+    }
+
+    private static Supplier<Delivery> failing(RuntimeException failure) {
+        return () -> {
+            throw failure;
+        };
     }
 
     private void write(Envelope envelope, com.rabbitmq.client.AMQP.BasicProperties properties, byte[] body)

@@ -1,6 +1,7 @@
 package io.sluicemq.cli.admin;
 
 import io.sluicemq.cli.text.JsonYamlCodec;
+import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
@@ -22,7 +23,7 @@ public final class RetryDeadLettersCommand extends BrokerCommand {
     private String queue;
 
     @Option(names = "--count", paramLabel = "N", description = "Maximum number of messages (default: all).")
-    private Long count;
+    private @Nullable Long count;
 
     @Mixin
     private OutputFormatOption output;

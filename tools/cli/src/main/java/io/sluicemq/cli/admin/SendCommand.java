@@ -17,6 +17,7 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
@@ -49,14 +50,14 @@ public final class SendCommand extends BrokerCommand {
     private String key;
 
     @Parameters(index = "1", arity = "0..1", paramLabel = "BODY", description = "Body (default: standard input).")
-    private String text;
+    private @Nullable String text;
 
     @Option(names = "--exchange", paramLabel = "EXCHANGE", defaultValue = "amq.default",
             description = "Exchange (default: the default exchange, which routes by queue name).")
     private String exchange;
 
     @Option(names = "--file", paramLabel = "FILE", description = "Read the body from a file.")
-    private Path file;
+    private @Nullable Path file;
 
     @Option(names = "--lines", description = "Send each input line as a separate message.")
     private boolean lines;
@@ -70,7 +71,7 @@ public final class SendCommand extends BrokerCommand {
 
     @Option(names = {"-H", "--header"}, paramLabel = "NAME=VALUE",
             description = "Message header; numeric values are sent as numbers. Repeatable.")
-    private Map<String, String> headers;
+    private @Nullable Map<String, String> headers;
 
     @Option(names = "--count", paramLabel = "N", defaultValue = "1", description = "Copies to send (default: 1).")
     private long count;

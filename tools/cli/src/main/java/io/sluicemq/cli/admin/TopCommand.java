@@ -7,6 +7,7 @@ import java.io.IOException;
 import java.io.PrintWriter;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
@@ -38,7 +39,7 @@ public final class TopCommand extends BrokerCommand {
     private String by = "in";
 
     @Option(names = "--limit", paramLabel = "N", description = "Number of rows (default: screen height, or 20).")
-    private Integer limit;
+    private @Nullable Integer limit;
 
     @Option(names = "--interval", paramLabel = "SECONDS", defaultValue = "2",
             description = "Refresh interval (default: ${DEFAULT-VALUE}).")

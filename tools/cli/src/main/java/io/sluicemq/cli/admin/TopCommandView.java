@@ -16,6 +16,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.function.Function;
+import org.jspecify.annotations.Nullable;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.node.ObjectNode;
 
@@ -48,14 +49,15 @@ final class TopCommandView {
     }
 
     /** Returns null for an unknown sort key. */
-    static TopCommandView queues(String by) {
+    static @Nullable TopCommandView queues(String by) {
         String column = ListResourcesCommand.SORT_ALIASES.get(by);
         return column == null ? null : new TopCommandView(true, by, column);
     }
 
     /** Returns null for an unknown sort key. */
-    static TopCommandView connections(String by) {
-        return CONNECTION_COLUMNS.containsKey(by) ? new TopCommandView(false, by, CONNECTION_COLUMNS.get(by)) : null;
+    static @Nullable TopCommandView connections(String by) {
+        String column = CONNECTION_COLUMNS.get(by);
+        return column == null ? null : new TopCommandView(false, by, column);
     }
 
     /** Connection rates are computed from the difference between two samples. */

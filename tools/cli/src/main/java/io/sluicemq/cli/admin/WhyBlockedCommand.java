@@ -10,6 +10,7 @@ import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
@@ -40,11 +41,11 @@ public final class WhyBlockedCommand extends BrokerCommand {
 
     @Parameters(arity = "0..1", paramLabel = "ADDRESS|CONNECTION",
             description = "An address, a bridge or federation, or part of a connection name.")
-    private String subject;
+    private @Nullable String subject;
 
     @Option(names = "--since", paramLabel = "DURATION",
             description = "List the blocking episodes of this period instead, such as 30m, 8h or 2d.")
-    private String since;
+    private @Nullable String since;
 
     @Mixin
     private AdminSocketOptions socket;
@@ -59,13 +60,13 @@ public final class WhyBlockedCommand extends BrokerCommand {
             query.put("subject", subject);
         }
         if (since != null) {
-            query.put("since", validSince());
+            query.put("since", validDuration(since));
         }
         String path = since == null ? HttpApiClient.path("why") : HttpApiClient.path("why", "history");
         return socket.runIfAvailable(broker, api -> print(api.get(path, query)));
     }
 
-    private String validSince() {
+    private String validDuration(String since) {
         try {
             return OptionType.DURATION.format(OptionType.DURATION.parse(since));
         } catch (InvalidOptionValueException e) {

@@ -6,6 +6,7 @@ import java.io.PrintWriter;
 import java.nio.file.Path;
 import java.util.function.Function;
 import java.util.function.ToIntFunction;
+import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Model.OptionSpec;
 import picocli.CommandLine.Option;
@@ -30,27 +31,27 @@ public final class BrokerConnectionOptions {
 
     @Option(names = "--url", paramLabel = "URL", order = FIRST_ORDER,
             description = "HTTP API URL (default: SLUICEMQ_URL, or " + HttpClientConfigResolver.DEFAULT_URL + ").")
-    private String url;
+    private @Nullable String url;
 
     @Option(names = "--user", paramLabel = "NAME", order = FIRST_ORDER + 1,
             description = "User name (default: SLUICEMQ_USER, or guest).")
-    private String user;
+    private @Nullable String user;
 
     @Option(names = "--password-file", paramLabel = "FILE", order = FIRST_ORDER + 2,
             description = "File containing the password (default: SLUICEMQ_PASSWORD, or a prompt).")
-    private Path passwordFile;
+    private @Nullable Path passwordFile;
 
     @Option(names = "--vhost", paramLabel = "VHOST", order = FIRST_ORDER + 3,
             description = "Virtual host (default: SLUICEMQ_VHOST, or /).")
-    private String virtualHost;
+    private @Nullable String virtualHost;
 
     @Option(names = "--ca", paramLabel = "FILE", order = FIRST_ORDER + 4,
             description = "PEM file of trusted CA certificates (default: SLUICEMQ_CA, or the JVM trust store).")
-    private Path ca;
+    private @Nullable Path ca;
 
     @Option(names = "--context", paramLabel = "FILE", order = FIRST_ORDER + 5,
             description = {"File with connection settings (default:", "~/.config/sluicemq/cli.yaml)."})
-    private Path context;
+    private @Nullable Path context;
 
     /** Returns whether the option belongs to this mixin. */
     public static boolean includes(OptionSpec option) {
@@ -84,7 +85,7 @@ public final class BrokerConnectionOptions {
             err.println(spec.qualifiedName() + ": " + TerminalEscaper.escape(e.getMessage()));
             return EXIT_FAILED;
         } catch (BrokerUnreachableException e) {
-            err.println(spec.qualifiedName() + ": " + TerminalEscaper.escape(e.getMessage()));
+            err.println(spec.qualifiedName() + ": " + TerminalEscaper.escape(String.valueOf(e.getMessage())));
             e.hints().forEach(hint -> err.println("  " + hint));
             return EXIT_UNREACHABLE;
         } finally {
@@ -102,7 +103,7 @@ public final class BrokerConnectionOptions {
         }
     }
 
-    private static String promptPassword(String name) {
+    private static @Nullable String promptPassword(String name) {
         Console console = System.console();
         if (console == null || !console.isTerminal()) {
             return null;

@@ -33,7 +33,7 @@ final class CliConfigFile {
                     .loadFromString(Files.readString(file));
         } catch (YamlEngineException e) {
             throw new InvalidClientConfigException(
-                    file + " is not valid YAML: " + e.getMessage().lines().findFirst().orElse(""));
+                    file + " is not valid YAML: " + String.valueOf(e.getMessage()).lines().findFirst().orElse(""));
         } catch (IOException e) {
             throw new InvalidClientConfigException("cannot read " + file + ": " + FileErrorFormatter.describe(e));
         }

@@ -26,9 +26,11 @@ import java.util.ArrayList;
 import java.util.Base64;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.stream.Stream;
 import javax.net.ssl.SSLException;
+import org.jspecify.annotations.Nullable;
 import tools.jackson.core.JacksonException;
 import tools.jackson.databind.JsonNode;
 
@@ -46,17 +48,15 @@ public final class HttpApiClient implements AutoCloseable {
     private static final int MAX_PAGE_SIZE = 500;
 
     /** The data directory with the admin socket, in which case the other fields are null. Null for a URL. */
-    private final Path data;
+    private final @Nullable Path data;
 
-    private final HttpClientConfig config;
-    private final String authorization;
-    private final HttpClient client;
+    private final @Nullable HttpClientConfig config;
+    private final @Nullable HttpClient client;
 
     /** Creates a client for the admin socket, which has no login and no default virtual host. */
     public HttpApiClient(Path data) {
         this.data = data;
         this.config = null;
-        this.authorization = null;
         this.client = null;
     }
 
@@ -68,16 +68,14 @@ public final class HttpApiClient implements AutoCloseable {
                 .followRedirects(HttpClient.Redirect.NEVER) // a redirect could leak the password
                 .connectTimeout(CONNECT_TIMEOUT);
         this.client = (config.trust() == null ? builder : builder.sslContext(config.trust())).build();
-        this.authorization = "Basic " + Base64.getEncoder().encodeToString(
-                (config.user() + ":" + config.password()).getBytes(StandardCharsets.UTF_8));
     }
 
     public HttpClientConfig config() {
-        return config;
+        return Objects.requireNonNull(config, "the admin socket has no URL or login");
     }
 
     public String virtualHost() {
-        return config.virtualHost();
+        return config().virtualHost();
     }
 
     /** Builds a path under {@code /api}, percent-encoding each segment. */
@@ -171,36 +169,39 @@ public final class HttpApiClient implements AutoCloseable {
     /** @param total the number of matching items, including those not fetched */
     public record ListResult(List<JsonNode> items, long total) {}
 
-    private Response call(String method, String path, JsonNode body, Map<String, String> headers) {
+    private Response call(String method, String path, @Nullable JsonNode body, Map<String, String> headers) {
         Response response = data == null
                 ? parse(exchange(request(method, path, body, headers)))
-                : callAdminSocket(method, path, body, headers);
+                : callAdminSocket(data, method, path, body, headers);
         if (response.isSuccess()) {
             return response;
         }
         throw new RequestFailedException(response.status(), switch (response.status()) {
-            case 401 -> "authentication failed for user '" + config.user() + "' at " + config.url() + " ("
+            case 401 -> "authentication failed for user '" + config().user() + "' at " + config().url() + " ("
                     + response.reason() + "): check --user and the password (SLUICEMQ_PASSWORD, --password-file)";
             case 403 -> "permission denied: " + response.reason();
             default -> response.reason();
         });
     }
 
-    private Response callAdminSocket(String method, String path, JsonNode body, Map<String, String> headers) {
+    private static Response callAdminSocket(
+            Path data, String method, String path, @Nullable JsonNode body, Map<String, String> headers) {
         if (!headers.isEmpty()) {
             throw new IllegalArgumentException("the admin socket's client sends no additional headers");
         }
         try {
             return AdminSocketClient.request(data, method, path, body);
         } catch (AdminSocketUnreachableException e) {
-            throw new RequestFailedException(503, e.getMessage());
+            throw new RequestFailedException(503, String.valueOf(e.getMessage()));
         }
     }
 
-    private HttpRequest request(String method, String path, JsonNode body, Map<String, String> headers) {
-        HttpRequest.Builder request = HttpRequest.newBuilder(URI.create(config.url() + path))
+    private HttpRequest request(String method, String path, @Nullable JsonNode body, Map<String, String> headers) {
+        String login = config().user() + ":" + config().password();
+        HttpRequest.Builder request = HttpRequest.newBuilder(URI.create(config().url() + path))
                 .timeout(RESPONSE_TIMEOUT)
-                .header("Authorization", authorization)
+                .header("Authorization",
+                        "Basic " + Base64.getEncoder().encodeToString(login.getBytes(StandardCharsets.UTF_8)))
                 .header("Accept", "application/json");
         if (body == null) {
             request.method(method, BodyPublishers.noBody());
@@ -214,17 +215,17 @@ public final class HttpApiClient implements AutoCloseable {
 
     private HttpResponse<byte[]> exchange(HttpRequest request) {
         try {
-            return client.send(request, BodyHandlers.ofByteArray());
+            return Objects.requireNonNull(client).send(request, BodyHandlers.ofByteArray());
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
-            throw new BrokerUnreachableException("interrupted during a request to " + config.url(), List.of());
+            throw new BrokerUnreachableException("interrupted during a request to " + config().url(), List.of());
         } catch (IOException e) {
             throw unreachable(e);
         }
     }
 
     private BrokerUnreachableException unreachable(IOException failure) {
-        String prefix = "cannot reach the broker at " + config.url();
+        String prefix = "cannot reach the broker at " + config().url();
         String urlHint = "set the URL with --url, SLUICEMQ_URL or the context file";
         String runningHint = "check that the broker is running; 'sluicemq serve' prints its HTTP URL at startup";
         if (failure instanceof HttpConnectTimeoutException) {
@@ -239,13 +240,13 @@ public final class HttpApiClient implements AutoCloseable {
         }
         for (Throwable each = failure; each != null; each = each.getCause()) {
             if (each instanceof UnresolvedAddressException) {
-                return new BrokerUnreachableException(prefix + ": unknown host " + config.url().getHost(),
+                return new BrokerUnreachableException(prefix + ": unknown host " + config().url().getHost(),
                         List.of(urlHint));
             }
             if (each instanceof CertPathBuilderException
                     || each instanceof CertPathValidatorException && each.getCause() == null) {
                 return new BrokerUnreachableException(prefix + ": certificate is not trusted",
-                        config.untrustedCertificateHints());
+                        config().untrustedCertificateHints());
             }
             if (each instanceof CertificateException && each.getCause() == null) {
                 return new BrokerUnreachableException(
@@ -264,7 +265,7 @@ public final class HttpApiClient implements AutoCloseable {
                     List.of(runningHint, "check the settings http.enabled, http.host and http.port", urlHint));
         }
         List<String> hints = new ArrayList<>();
-        if ("http".equals(config.url().getScheme())) {
+        if ("http".equals(config().url().getScheme())) {
             hints.add("if the broker uses TLS, try " + withScheme("https"));
         }
         hints.add("use the HTTP port (default 15672), not the AMQP port (default 5672)");
@@ -273,7 +274,7 @@ public final class HttpApiClient implements AutoCloseable {
     }
 
     private String withScheme(String scheme) {
-        String url = config.url().toString();
+        String url = config().url().toString();
         return scheme + url.substring(url.indexOf(':'));
     }
 
@@ -286,7 +287,7 @@ public final class HttpApiClient implements AutoCloseable {
             return new Response(status, JsonYamlCodec.read(response.body()));
         } catch (JacksonException e) {
             throw new RequestFailedException(status,
-                    "the server at " + config.url() + " is not SluiceMQ: HTTP " + status
+                    "the server at " + config().url() + " is not SluiceMQ: HTTP " + status
                             + " response is not JSON");
         }
     }

@@ -3,6 +3,7 @@ package io.sluicemq.cli.http;
 import java.net.URI;
 import java.util.List;
 import javax.net.ssl.SSLContext;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The URL and credentials of a broker's HTTP API.
@@ -11,7 +12,7 @@ import javax.net.ssl.SSLContext;
  * @param virtualHost the default virtual host for commands
  * @param trust the TLS context; null to use the JVM trust store
  */
-public record HttpClientConfig(URI url, String user, String password, String virtualHost, SSLContext trust) {
+public record HttpClientConfig(URI url, String user, String password, String virtualHost, @Nullable SSLContext trust) {
 
     /** Omits the password. */
     @Override

@@ -9,6 +9,7 @@ import java.nio.file.Path;
 import java.util.Map;
 import java.util.function.Function;
 import javax.net.ssl.SSLContext;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Resolves connection settings from the command line, the environment, the context file and the defaults, in that
@@ -17,13 +18,16 @@ import javax.net.ssl.SSLContext;
  * @param environment returns a variable's value; null if unset
  * @param prompt prompts for a user's password; returns null without a terminal
  */
-record HttpClientConfigResolver(Function<String, String> environment, Function<String, String> prompt) {
+record HttpClientConfigResolver(
+        Function<String, @Nullable String> environment, Function<String, @Nullable String> prompt) {
 
     static final String DEFAULT_URL = "http://127.0.0.1:15672";
     private static final String GUEST = "guest";
 
     /** Command-line values; each may be null. */
-    record Arguments(String url, String user, Path passwordFile, String virtualHost, Path context, Path ca) {}
+    record Arguments(
+            @Nullable String url, @Nullable String user, @Nullable Path passwordFile, @Nullable String virtualHost,
+            @Nullable Path context, @Nullable Path ca) {}
 
     HttpClientConfig resolve(Arguments args) throws InvalidClientConfigException {
         Map<String, String> context = context(args);
@@ -38,7 +42,7 @@ record HttpClientConfigResolver(Function<String, String> environment, Function<S
         return new HttpClientConfig(url, user, password(args, context, user, url), host, trust);
     }
 
-    private SSLContext trust(Arguments args, Map<String, String> context) throws InvalidClientConfigException {
+    private @Nullable SSLContext trust(Arguments args, Map<String, String> context) throws InvalidClientConfigException {
         if (args.ca() != null) {
             return TrustStoreLoader.load(args.ca());
         }
@@ -49,7 +53,7 @@ record HttpClientConfigResolver(Function<String, String> environment, Function<S
         return caFile == null ? null : TrustStoreLoader.load(Path.of(caFile));
     }
 
-    private static String first(String... all) {
+    private static String first(@Nullable String... all) {
         for (String each : all) {
             if (each != null && !each.isEmpty()) {
                 return each;
@@ -67,7 +71,7 @@ record HttpClientConfigResolver(Function<String, String> environment, Function<S
     }
 
     /** Returns null if no home directory is set. */
-    private Path defaultContextFile() {
+    private @Nullable Path defaultContextFile() {
         String configured = environment.apply("XDG_CONFIG_HOME");
         String home = environment.apply("HOME");
         if (configured != null && configured.startsWith("/")) {
