@@ -8,6 +8,7 @@ import com.rabbitmq.client.Envelope;
 import com.rabbitmq.client.ShutdownSignalException;
 import java.io.IOException;
 import java.util.stream.IntStream;
+import org.jspecify.annotations.Nullable;
 
 /** Generates load with the RabbitMQ Java client. Callbacks run on library threads, serialized per channel. */
 public final class Amqp091LoadClient implements LoadGeneratorClient {
@@ -21,9 +22,9 @@ public final class Amqp091LoadClient implements LoadGeneratorClient {
     private final FirstFailureRecorder failure;
     private final BenchmarkConnectionFactory connector;
     private final BenchmarkTopology topology;
-    private Connection control;
-    private Connection forProducers;
-    private Connection forConsumers;
+    private @Nullable Connection control;
+    private @Nullable Connection forProducers;
+    private @Nullable Connection forConsumers;
     private volatile boolean stopping;
 
     public Amqp091LoadClient(BenchmarkConfig plan, FirstFailureRecorder failure) throws BenchmarkException {
@@ -47,7 +48,7 @@ public final class Amqp091LoadClient implements LoadGeneratorClient {
     }
 
     @Override
-    public Sender sender(int producer, ConfirmWindow confirms, Runnable returned) throws BenchmarkException {
+    public Sender sender(int producer, @Nullable ConfirmWindow confirms, Runnable returned) throws BenchmarkException {
         if (forProducers == null || !plan.sharedConnections()) {
             forProducers = connector.connect(plan.sharedConnections() ? "producers" : "producer " + producer);
         }

@@ -15,6 +15,7 @@ import java.util.concurrent.Callable;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
 import javax.net.ssl.SSLContext;
+import org.jspecify.annotations.Nullable;
 import picocli.CommandLine;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Model.CommandSpec;
@@ -48,7 +49,7 @@ public final class BenchCommand implements Callable<Integer> {
     private static final int HEADING_INTERVAL_LINES = 20;
     private static final long SHUTDOWN_TIMEOUT_SECONDS = 30;
 
-    private final LoadGeneratorClient.Factory factory;
+    private final LoadGeneratorClient.@Nullable Factory factory;
 
     @Spec
     private CommandSpec spec;
@@ -67,7 +68,7 @@ public final class BenchCommand implements Callable<Integer> {
             names = "--ca",
             paramLabel = "FILE",
             description = "PEM file of trusted CA certificates for amqps (default: the JVM trust store).")
-    private Path ca;
+    private @Nullable Path ca;
 
     @Option(
             names = "--protocol",
@@ -82,7 +83,7 @@ public final class BenchCommand implements Callable<Integer> {
             paramLabel = "DIR",
             description = "Directory with the JARs of qpid-client, artemis-jakarta-client or activemq-client, and"
                     + " their dependencies.")
-    private Path clientLibraries;
+    private @Nullable Path clientLibraries;
 
     @Option(
             names = "--exchange-type",
@@ -93,7 +94,7 @@ public final class BenchCommand implements Callable<Integer> {
     private BenchmarkExchangeType exchangeType;
 
     @Option(names = "--queues", paramLabel = "N", description = "Number of queues (default: 1).")
-    private Integer queues;
+    private @Nullable Integer queues;
 
     @Option(
             names = "--producers",
@@ -102,13 +103,13 @@ public final class BenchCommand implements Callable<Integer> {
     private int producers = 1;
 
     @Option(names = "--consumers", paramLabel = "N", description = "Number of consumers (default: 1 per queue).")
-    private Integer consumers;
+    private @Nullable Integer consumers;
 
     @Option(
             names = "--subscribers",
             paramLabel = "N",
             description = "With fanout and topic: N queues with one consumer each.")
-    private Integer subscribers;
+    private @Nullable Integer subscribers;
 
     @Option(
             names = "--size",
@@ -153,7 +154,7 @@ public final class BenchCommand implements Callable<Integer> {
             names = "--ack-every",
             paramLabel = "N",
             description = "Acknowledge in batches of N; 0 = auto-ack (default: half the prefetch, at most 50).")
-    private Integer ackEvery;
+    private @Nullable Integer ackEvery;
 
     @Option(
             names = "--rate",
@@ -225,7 +226,7 @@ public final class BenchCommand implements Callable<Integer> {
         this(null);
     }
 
-    private BenchCommand(LoadGeneratorClient.Factory factory) {
+    private BenchCommand(LoadGeneratorClient.@Nullable Factory factory) {
         this.factory = factory;
     }
 
@@ -243,7 +244,7 @@ public final class BenchCommand implements Callable<Integer> {
      *
      * @param factory creates the client; null to select it by {@code --protocol}
      */
-    public static CommandLine commandLine(LoadGeneratorClient.Factory factory) {
+    public static CommandLine commandLine(LoadGeneratorClient.@Nullable Factory factory) {
         return new CommandLine(new BenchCommand(factory))
                 .setCaseInsensitiveEnumValuesAllowed(true)
                 .setParameterExceptionHandler(new UsageErrorHandler());
@@ -282,7 +283,7 @@ public final class BenchCommand implements Callable<Integer> {
         }
     }
 
-    private int fail(PrintWriter err, String message) {
+    private int fail(PrintWriter err, @Nullable String message) {
         err.println(spec.qualifiedName() + ": " + message);
         err.flush();
         return CommandLine.ExitCode.SOFTWARE;
@@ -384,7 +385,7 @@ public final class BenchCommand implements Callable<Integer> {
     }
 
     /** Returns null for a plaintext connection. */
-    private SSLContext trust() throws InvalidClientConfigException {
+    private @Nullable SSLContext trust() throws InvalidClientConfigException {
         if (ca != null) {
             return TrustStoreLoader.load(ca);
         }
@@ -395,7 +396,7 @@ public final class BenchCommand implements Callable<Integer> {
         }
     }
 
-    private ParameterException usage(String message) {
+    private ParameterException usage(@Nullable String message) {
         return new ParameterException(spec.commandLine(), message);
     }
 

@@ -6,6 +6,7 @@ import java.util.Locale;
 import java.util.Map;
 import java.util.stream.IntStream;
 import javax.net.ssl.SSLContext;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The validated parameters of a benchmark.
@@ -26,7 +27,7 @@ import javax.net.ssl.SSLContext;
  */
 public record BenchmarkConfig(
         URI uri,
-        SSLContext trust,
+        @Nullable SSLContext trust,
         BenchmarkExchangeType exchangeKind,
         int queues,
         int producers,

@@ -5,6 +5,7 @@ import java.util.List;
 import java.util.concurrent.atomic.AtomicLong;
 import org.HdrHistogram.Histogram;
 import org.HdrHistogram.SingleWriterRecorder;
+import org.jspecify.annotations.Nullable;
 
 /** Records one consumer's deliveries. Calls to {@link #onDelivery} are serialized; any thread may read the counters. */
 final class BenchmarkConsumer implements LoadGeneratorClient.Receiver {
@@ -14,7 +15,7 @@ final class BenchmarkConsumer implements LoadGeneratorClient.Receiver {
     private final SingleWriterRecorder latencyMicros = LatencyHistogramFactory.recorder();
     private final AtomicLong consumed = new AtomicLong();
     private final AtomicLong foreign = new AtomicLong();
-    private Histogram interval;
+    private @Nullable Histogram interval;
     private int unacked;
 
     BenchmarkConsumer(BenchmarkConfig plan, int index) {

@@ -1,5 +1,7 @@
 package io.sluicemq.bench;
 
+import org.jspecify.annotations.Nullable;
+
 /** Thrown when a benchmark cannot start or complete. The message is one line for the user. */
 public final class BenchmarkException extends Exception {
 
@@ -9,7 +11,7 @@ public final class BenchmarkException extends Exception {
         super(message);
     }
 
-    public BenchmarkException(String message, Throwable cause) {
+    public BenchmarkException(String message, @Nullable Throwable cause) {
         super(message, cause);
     }
 }

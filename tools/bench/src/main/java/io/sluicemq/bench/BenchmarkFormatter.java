@@ -48,7 +48,7 @@ public final class BenchmarkFormatter {
         }
         lines.add(String.format(
                 Locale.ROOT, "backlog         at the end %,d   peak %,d", result.backlogAtEnd(), result.backlogPeak()));
-        if (result.brokerCpuMicrosPerMessage() != null) {
+        if (result.brokerCpuMicrosPerMessage() != null && result.brokerRssBytes() != null) {
             lines.add(String.format(
                     Locale.ROOT,
                     "broker          %.2f µs CPU per message   %.0f%% of a core   %,d MiB resident",

@@ -6,6 +6,7 @@ import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.locks.LockSupport;
 import org.HdrHistogram.Histogram;
 import org.HdrHistogram.SingleWriterRecorder;
+import org.jspecify.annotations.Nullable;
 
 /**
  * One producer thread of a benchmark. Any thread may read the counters. The body array is reused because clients copy
@@ -19,11 +20,11 @@ final class BenchmarkProducer implements Runnable {
     private final LoadGeneratorClient.Sender sender;
     private final long[] sequences;
     private final SingleWriterRecorder confirmMicros = LatencyHistogramFactory.recorder();
-    private final ConfirmWindow confirms;
+    private final @Nullable ConfirmWindow confirms;
     private final AtomicLong published = new AtomicLong();
     private final AtomicLong returned = new AtomicLong();
     private final Thread thread;
-    private Histogram interval;
+    private @Nullable Histogram interval;
     private long startNanos;
     private volatile boolean stopping;
 

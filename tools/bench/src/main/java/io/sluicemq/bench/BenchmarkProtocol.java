@@ -1,6 +1,7 @@
 package io.sluicemq.bench;
 
 import java.nio.file.Path;
+import org.jspecify.annotations.Nullable;
 
 /** The protocol and client library used by a benchmark. */
 public enum BenchmarkProtocol {
@@ -21,7 +22,7 @@ public enum BenchmarkProtocol {
     }
 
     /** Returns the client. {@code libraries} is the directory of its JARs, or null if it is bundled. */
-    public LoadGeneratorClient.Factory client(Path libraries) {
+    public LoadGeneratorClient.Factory client(@Nullable Path libraries) {
         return this == AMQP091
                 ? Amqp091LoadClient::new
                 : (plan, failure) -> new JmsLoadClient(this, libraries, plan, failure);

@@ -1,6 +1,7 @@
 package io.sluicemq.bench;
 
 import java.util.List;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The result of a benchmark. Rates, latencies and CPU usage cover the measurement; counts include warm-up and drain.
@@ -29,9 +30,9 @@ public record BenchmarkResult(
         LatencyPercentiles confirmLatency,
         long backlogAtEnd,
         long backlogPeak,
-        Double brokerCpuMicrosPerMessage,
-        Double brokerCpuPercent,
-        Long brokerRssBytes,
+        @Nullable Double brokerCpuMicrosPerMessage,
+        @Nullable Double brokerCpuPercent,
+        @Nullable Long brokerRssBytes,
         double clientCpuMicrosPerMessage,
         long published,
         long confirmed,
@@ -43,7 +44,7 @@ public record BenchmarkResult(
         long missing,
         long late,
         long foreign,
-        String problem,
+        @Nullable String problem,
         List<BenchmarkSample> samples) {
 
     public BenchmarkResult {

@@ -3,10 +3,12 @@ package io.sluicemq.bench;
 import java.lang.management.ManagementFactory;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Objects;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import org.HdrHistogram.Histogram;
+import org.jspecify.annotations.Nullable;
 
 /** Runs one benchmark: setup, warm-up, measurement, drain and cleanup. Only {@link #stop} is thread-safe. */
 public final class BenchmarkRunner {
@@ -184,6 +186,10 @@ public final class BenchmarkRunner {
         return (to.usage().cpuMicros() - from.usage().cpuMicros()) / to.secondsSince(from) / 10_000;
     }
 
+    private long peakRssBytes() {
+        return samples.stream().mapToLong(sample -> Objects.requireNonNull(sample.brokerRssBytes())).max().orElse(0);
+    }
+
     /**
      * Stops the producers and waits, up to the drain timeout, for outstanding deliveries and confirms.
      *
@@ -242,7 +248,7 @@ public final class BenchmarkRunner {
                 samples.stream().mapToLong(BenchmarkSample::backlog).max().orElse(0),
                 probed ? (end.usage().cpuMicros() - begin.usage().cpuMicros()) / (double) messages : null,
                 probed ? cpuPercent(begin, end) : null,
-                probed ? (Long) samples.stream().mapToLong(BenchmarkSample::brokerRssBytes).max().orElse(0) : null,
+                probed ? peakRssBytes() : null,
                 (end.clientCpuNanos() - begin.clientCpuNanos()) / 1000.0 / messages,
                 drained.published(),
                 drained.confirmed(),
@@ -258,7 +264,7 @@ public final class BenchmarkRunner {
                 samples);
     }
 
-    private String problem(long missing, long late, long foreign, boolean progressed, CounterSnapshot drained) {
+    private @Nullable String problem(long missing, long late, long foreign, boolean progressed, CounterSnapshot drained) {
         // A rejected message leaves a sequence gap in each of its target queues.
         long expectedGaps = drained.rejected() * plan.exchangeKind().copies(plan.queues());
         if (late > 0) {

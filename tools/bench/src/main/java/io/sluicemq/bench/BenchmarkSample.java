@@ -1,5 +1,7 @@
 package io.sluicemq.bench;
 
+import org.jspecify.annotations.Nullable;
+
 /**
  * The measurements for one second of a benchmark. The {@code broker*} values are null if no process is monitored.
  *
@@ -16,6 +18,6 @@ public record BenchmarkSample(
         double consumedPerSecond,
         long backlog,
         LatencyPercentiles latency,
-        Double brokerCpuPercent,
-        Long brokerRssBytes,
+        @Nullable Double brokerCpuPercent,
+        @Nullable Long brokerRssBytes,
         int blockedConnections) {}

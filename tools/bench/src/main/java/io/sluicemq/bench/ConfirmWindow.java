@@ -3,6 +3,7 @@ package io.sluicemq.bench;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.locks.LockSupport;
 import org.HdrHistogram.SingleWriterRecorder;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Tracks one producer's unconfirmed messages. The producer thread allocates delivery tags and blocks when the window is
@@ -21,7 +22,7 @@ public final class ConfirmWindow {
     private final AtomicLong lowest = new AtomicLong(1);
     private final AtomicLong acked = new AtomicLong();
     private final AtomicLong nacked = new AtomicLong();
-    private volatile Thread waiting;
+    private volatile @Nullable Thread waiting;
     private volatile boolean stopped;
     private long next = 1;
 

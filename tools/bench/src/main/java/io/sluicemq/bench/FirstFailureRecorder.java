@@ -3,11 +3,12 @@ package io.sluicemq.bench;
 import com.rabbitmq.client.AMQP;
 import com.rabbitmq.client.ShutdownSignalException;
 import java.util.concurrent.atomic.AtomicReference;
+import org.jspecify.annotations.Nullable;
 
 /** Records the first failure on any benchmark thread. Later failures are usually consequences and are ignored. */
 public final class FirstFailureRecorder {
 
-    private final AtomicReference<BenchmarkException> first = new AtomicReference<>();
+    private final AtomicReference<@Nullable BenchmarkException> first = new AtomicReference<>();
     private final Runnable onFailure;
 
     /** @param onFailure called on the reporting thread for every failure */
@@ -15,7 +16,7 @@ public final class FirstFailureRecorder {
         this.onFailure = onFailure;
     }
 
-    public void report(String message, Throwable cause) {
+    public void report(String message, @Nullable Throwable cause) {
         first.compareAndSet(null, new BenchmarkException(message, cause));
         onFailure.run();
     }

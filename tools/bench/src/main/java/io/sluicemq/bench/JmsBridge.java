@@ -8,6 +8,7 @@ import java.lang.reflect.InvocationTargetException;
 import java.lang.reflect.Method;
 import java.lang.reflect.Proxy;
 import java.util.Map;
+import java.util.Objects;
 import java.util.concurrent.ConcurrentHashMap;
 
 /**
@@ -35,7 +36,7 @@ final class JmsBridge {
         try {
             return method.invoke(target, arguments);
         } catch (ReflectiveOperationException e) {
-            throw toJmsException(e instanceof InvocationTargetException ? e.getCause() : e);
+            throw toJmsException(e instanceof InvocationTargetException ? Objects.requireNonNull(e.getCause()) : e);
         }
     }
 

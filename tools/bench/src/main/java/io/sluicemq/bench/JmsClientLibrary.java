@@ -10,6 +10,7 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import org.apache.qpid.jms.JmsConnectionFactory;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Creates the JMS connection factory of a protocol. Only Qpid JMS for AMQP 1.0 is in the distribution. The other
@@ -25,7 +26,7 @@ final class JmsClientLibrary {
     private JmsClientLibrary() {}
 
     /** Returns the factory. {@code libraries} is a directory of JARs, or null for AMQP 1.0. */
-    static ConnectionFactory connectionFactory(BenchmarkProtocol protocol, BenchmarkConfig plan, Path libraries)
+    static ConnectionFactory connectionFactory(BenchmarkProtocol protocol, BenchmarkConfig plan, @Nullable Path libraries)
             throws BenchmarkException {
         int prefetch = plan.prefetch() == 0 ? MAX_PREFETCH : Math.min(MAX_PREFETCH, plan.prefetch());
         boolean tls = plan.trust() != null;
@@ -58,7 +59,7 @@ final class JmsClientLibrary {
         return messages == 0 ? -1 : Math.min(Integer.MAX_VALUE, messages * (plan.size() + CORE_HEADER_BYTES));
     }
 
-    private static ConnectionFactory load(Path libraries, String className, String url) throws BenchmarkException {
+    private static ConnectionFactory load(@Nullable Path libraries, String className, String url) throws BenchmarkException {
         try (DirectoryStream<Path> files = Files.newDirectoryStream(libraries, "*.jar")) {
             List<URL> jars = new ArrayList<>();
             for (Path file : files) {

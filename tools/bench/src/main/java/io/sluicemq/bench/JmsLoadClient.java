@@ -14,6 +14,7 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.ThreadLocalRandom;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Generates load with asynchronous JMS sends. Callbacks run on library threads, serialized per session.
@@ -31,13 +32,13 @@ public final class JmsLoadClient implements LoadGeneratorClient {
     private final BenchmarkTopology topology;
     private final String prefix = String.format("sluicemq-bench-%08x", ThreadLocalRandom.current().nextInt());
     private final List<Connection> connections = new ArrayList<>();
-    private com.rabbitmq.client.Connection control;
+    private com.rabbitmq.client.@Nullable Connection control;
     private String addressPrefix = "";
-    private Connection forProducers;
-    private Connection forConsumers;
+    private @Nullable Connection forProducers;
+    private @Nullable Connection forConsumers;
     private volatile boolean stopping;
 
-    JmsLoadClient(BenchmarkProtocol protocol, Path libraries, BenchmarkConfig plan, FirstFailureRecorder failure)
+    JmsLoadClient(BenchmarkProtocol protocol, @Nullable Path libraries, BenchmarkConfig plan, FirstFailureRecorder failure)
             throws BenchmarkException {
         if (plan.exchangeKind() == BenchmarkExchangeType.FANOUT || plan.mandatory()
                 || plan.io() != ClientIoMode.SOCKET) {
@@ -99,7 +100,7 @@ public final class JmsLoadClient implements LoadGeneratorClient {
     }
 
     @Override
-    public Sender sender(int producer, ConfirmWindow confirms, Runnable returned) throws BenchmarkException {
+    public Sender sender(int producer, @Nullable ConfirmWindow confirms, Runnable returned) throws BenchmarkException {
         try {
             if (forProducers == null || !plan.sharedConnections()) {
                 forProducers = connect("producer " + producer);

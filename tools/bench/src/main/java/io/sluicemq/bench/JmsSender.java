@@ -11,22 +11,23 @@ import java.lang.reflect.InvocationHandler;
 import java.lang.reflect.Method;
 import java.lang.reflect.Proxy;
 import java.util.Arrays;
+import org.jspecify.annotations.Nullable;
 
 /** Sends over one JMS session, using each client's own mechanism for asynchronous confirms. */
 final class JmsSender implements LoadGeneratorClient.Sender {
     private final Session session;
     private final MessageProducer[] producers;
-    private final ConfirmWindow confirms;
+    private final @Nullable ConfirmWindow confirms;
     private final int window;
     /** Qpid JMS 0-x has no send callback, so one {@code execution.sync} confirms each window. Otherwise null. */
-    private final Method sync;
+    private final @Nullable Method sync;
     /** ActiveMQ's send with an {@code AsyncCallback}; otherwise null. */
-    private final Method sendWithCallback;
+    private final @Nullable Method sendWithCallback;
 
     private long sent;
 
     JmsSender(
-            BenchmarkProtocol protocol, Session session, MessageProducer[] producers, ConfirmWindow confirms,
+            BenchmarkProtocol protocol, Session session, MessageProducer[] producers, @Nullable ConfirmWindow confirms,
             int window)
             throws JMSException {
         this.session = session;
@@ -87,21 +88,21 @@ final class JmsSender implements LoadGeneratorClient.Sender {
     /** A client may call back on several threads, but the window allows only one at a time. */
     private record ConfirmHandler(ConfirmWindow confirms, long tag) implements CompletionListener, InvocationHandler {
         @Override
-        public void onCompletion(Message message) {
+        public void onCompletion(@Nullable Message message) {
             synchronized (confirms) {
                 confirms.ack(tag, false, System.nanoTime());
             }
         }
 
         @Override
-        public void onException(Message message, Exception error) {
+        public void onException(@Nullable Message message, Exception error) {
             synchronized (confirms) {
                 confirms.nack(tag, false, System.nanoTime());
             }
         }
 
         @Override
-        public Object invoke(Object proxy, Method method, Object[] arguments) throws ReflectiveOperationException {
+        public @Nullable Object invoke(Object proxy, Method method, Object[] arguments) throws ReflectiveOperationException {
             switch (method.getName()) {
                 case "onSuccess" -> onCompletion(null);
                 case "onException" -> onException(null, (Exception) arguments[0]);

@@ -1,6 +1,7 @@
 package io.sluicemq.bench;
 
 import java.io.IOException;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Adapts a client library to the load generator. The runner thread calls all methods except {@link Sender#send}.
@@ -52,7 +53,7 @@ public interface LoadGeneratorClient extends AutoCloseable {
      * @param confirms receives confirms, numbered from 1 in send order; null if confirms are disabled
      * @param returned called for each message returned as unroutable
      */
-    Sender sender(int producer, ConfirmWindow confirms, Runnable returned) throws BenchmarkException;
+    Sender sender(int producer, @Nullable ConfirmWindow confirms, Runnable returned) throws BenchmarkException;
 
     /** Starts a consumer. Calls to {@code subscriber} must be serialized. */
     void receive(int consumer, Receiver subscriber) throws BenchmarkException;

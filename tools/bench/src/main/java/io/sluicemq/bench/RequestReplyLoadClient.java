@@ -3,6 +3,7 @@ package io.sluicemq.bench;
 import java.io.IOException;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Turns a client's one-way load into round trips. A responder copies each request to a reply queue, and a send returns
@@ -42,7 +43,7 @@ public final class RequestReplyLoadClient implements LoadGeneratorClient {
     }
 
     @Override
-    public Sender sender(int producer, ConfirmWindow confirms, Runnable returned) throws BenchmarkException {
+    public Sender sender(int producer, @Nullable ConfirmWindow confirms, Runnable returned) throws BenchmarkException {
         Sender requester = requests.sender(producer, confirms, returned);
         return (target, body) -> {
             requester.send(target, body);
