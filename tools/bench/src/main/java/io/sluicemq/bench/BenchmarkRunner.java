@@ -264,7 +264,8 @@ public final class BenchmarkRunner {
                 samples);
     }
 
-    private @Nullable String problem(long missing, long late, long foreign, boolean progressed, CounterSnapshot drained) {
+    private @Nullable String problem(
+            long missing, long late, long foreign, boolean progressed, CounterSnapshot drained) {
         // A rejected message leaves a sequence gap in each of its target queues.
         long expectedGaps = drained.rejected() * plan.exchangeKind().copies(plan.queues());
         if (late > 0) {

@@ -26,7 +26,8 @@ final class JmsClientLibrary {
     private JmsClientLibrary() {}
 
     /** Returns the factory. {@code libraries} is a directory of JARs, or null for AMQP 1.0. */
-    static ConnectionFactory connectionFactory(BenchmarkProtocol protocol, BenchmarkConfig plan, @Nullable Path libraries)
+    static ConnectionFactory connectionFactory(
+            BenchmarkProtocol protocol, BenchmarkConfig plan, @Nullable Path libraries)
             throws BenchmarkException {
         int prefetch = plan.prefetch() == 0 ? MAX_PREFETCH : Math.min(MAX_PREFETCH, plan.prefetch());
         boolean tls = plan.trust() != null;
@@ -59,7 +60,8 @@ final class JmsClientLibrary {
         return messages == 0 ? -1 : Math.min(Integer.MAX_VALUE, messages * (plan.size() + CORE_HEADER_BYTES));
     }
 
-    private static ConnectionFactory load(@Nullable Path libraries, String className, String url) throws BenchmarkException {
+    private static ConnectionFactory load(@Nullable Path libraries, String className, String url)
+            throws BenchmarkException {
         try (DirectoryStream<Path> files = Files.newDirectoryStream(libraries, "*.jar")) {
             List<URL> jars = new ArrayList<>();
             for (Path file : files) {

@@ -38,7 +38,8 @@ public final class JmsLoadClient implements LoadGeneratorClient {
     private @Nullable Connection forConsumers;
     private volatile boolean stopping;
 
-    JmsLoadClient(BenchmarkProtocol protocol, @Nullable Path libraries, BenchmarkConfig plan, FirstFailureRecorder failure)
+    JmsLoadClient(
+            BenchmarkProtocol protocol, @Nullable Path libraries, BenchmarkConfig plan, FirstFailureRecorder failure)
             throws BenchmarkException {
         if (plan.exchangeKind() == BenchmarkExchangeType.FANOUT || plan.mandatory()
                 || plan.io() != ClientIoMode.SOCKET) {

@@ -102,7 +102,8 @@ final class JmsSender implements LoadGeneratorClient.Sender {
         }
 
         @Override
-        public @Nullable Object invoke(Object proxy, Method method, Object[] arguments) throws ReflectiveOperationException {
+        public @Nullable Object invoke(Object proxy, Method method, Object[] arguments)
+                throws ReflectiveOperationException {
             switch (method.getName()) {
                 case "onSuccess" -> onCompletion(null);
                 case "onException" -> onException(null, (Exception) arguments[0]);

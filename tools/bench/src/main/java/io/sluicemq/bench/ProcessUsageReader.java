@@ -6,7 +6,7 @@ import java.nio.file.Path;
 import java.util.List;
 
 /** Reads the CPU and memory usage of processes from Linux's {@code /proc}. Immutable. */
-public final class ProcessUsageReader {
+public record ProcessUsageReader(Path proc, List<Long> pids) {
 
     /** USER_HZ, the unit of the times in /proc/PID/stat: 100 on every Linux a JDK runs on. */
     private static final long MICROS_PER_TICK = 10_000;
@@ -16,16 +16,8 @@ public final class ProcessUsageReader {
 
     private static final int SYSTEM_TICKS = 12;
 
-    private final Path proc;
-    private final List<Long> pids;
-
     public ProcessUsageReader(List<Long> pids) {
         this(Path.of("/proc"), pids);
-    }
-
-    ProcessUsageReader(Path proc, List<Long> pids) {
-        this.proc = proc;
-        this.pids = pids;
     }
 
     /** @param cpuMicros user and system time of all threads, including terminated ones */

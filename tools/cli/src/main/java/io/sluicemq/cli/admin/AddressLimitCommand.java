@@ -33,7 +33,7 @@ public final class AddressLimitCommand extends BrokerCommand {
         return broker.report(api -> {
             ObjectNode body = JsonYamlCodec.object();
             limits.forEach(body::put);
-            api.put(HttpApiClient.path("address-settings", match), body);
+            api.create(HttpApiClient.path("address-settings", match), body);
             return "limits set for " + match + ": " + limits.entrySet().stream()
                     .map(each -> each.getKey() + "=" + each.getValue())
                     .collect(Collectors.joining(" "));

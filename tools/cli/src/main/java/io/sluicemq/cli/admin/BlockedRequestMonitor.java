@@ -38,7 +38,8 @@ final class BlockedRequestMonitor implements AutoCloseable {
      * @param queue the target queue; null when publishing to an exchange
      * @param fallback printed if the broker reports no reason; empty to print nothing
      */
-    BlockedRequestMonitor(HttpClientConfig config, @Nullable String queue, String fallback, PrintWriter err, Duration delay) {
+    BlockedRequestMonitor(
+            HttpClientConfig config, @Nullable String queue, String fallback, PrintWriter err, Duration delay) {
         this.config = config;
         this.subject = queue == null ? Map.of() : Map.of("subject", queue);
         this.fallback = fallback;

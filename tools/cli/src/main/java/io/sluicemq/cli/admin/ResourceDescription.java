@@ -76,8 +76,10 @@ final class ResourceDescription {
         ResourceDescription out = new ResourceDescription();
         String pathName = ApiPaths.exchangeName(name);
         JsonNode exchange = out.include("exchange", api.get(api.pathInHost("exchanges", pathName)));
-        JsonNode from = out.include("bindings_from", api.get(api.pathInHost("exchanges", pathName, "bindings", "source")));
-        JsonNode to = out.include("bindings_to", api.get(api.pathInHost("exchanges", pathName, "bindings", "destination")));
+        JsonNode from =
+                out.include("bindings_from", api.get(api.pathInHost("exchanges", pathName, "bindings", "source")));
+        JsonNode to =
+                out.include("bindings_to", api.get(api.pathInHost("exchanges", pathName, "bindings", "destination")));
         out.field("Exchange", json -> pathName, exchange);
         out.field("Virtual host", CellFormat.text("vhost"), exchange);
         out.field("Type", CellFormat.text("type"), exchange);

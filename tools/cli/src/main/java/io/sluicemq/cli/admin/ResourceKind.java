@@ -51,12 +51,7 @@ enum ResourceKind {
             text("KIND", CellFormat.text("destination_type")),
             text("DESTINATION", CellFormat.text("destination")),
             text("KEY", CellFormat.text("routing_key")),
-            text("ARGUMENTS", CellFormat.text("arguments"))) {
-        @Override
-        List<JsonNode> getByName(HttpApiClient api, String name) {
-            return list(api.get(api.pathInHost("queues", name, "bindings")));
-        }
-    },
+            text("ARGUMENTS", CellFormat.text("arguments"))),
 
     CONNECTIONS("connection", "conn",
             text("NAME", CellFormat.text("name")),
@@ -70,17 +65,7 @@ enum ResourceKind {
             text("ID", CellFormat.text("container_id")).onlyWide(),
             number("RECEIVED", CellFormat.bytes("recv_oct")).onlyWide(),
             number("SENT", CellFormat.bytes("send_oct")).onlyWide(),
-            text("SINCE", CellFormat.time("connected_at")).onlyWide()) {
-        @Override
-        String listPath(String host) {
-            return HttpApiClient.path("vhosts", host, "connections");
-        }
-
-        @Override
-        List<JsonNode> getByName(HttpApiClient api, String name) {
-            return List.of(ConnectionLookup.find(api, name));
-        }
-    },
+            text("SINCE", CellFormat.time("connected_at")).onlyWide()),
 
     CHANNELS("channel", "ch",
             text("NAME", CellFormat.text("name")),
@@ -94,17 +79,7 @@ enum ResourceKind {
             text("CONFIRMS", CellFormat.flag("confirm")).onlyWide(),
             text("TRANSACTIONAL", CellFormat.flag("transactional")).onlyWide(),
             number("PARKED", CellFormat.bytes("parked_bytes")).onlyWide(),
-            number("LINKS", json -> Integer.toString(json.path("links").size())).onlyWide()) {
-        @Override
-        String listPath(String host) {
-            return HttpApiClient.path("vhosts", host, "channels");
-        }
-
-        @Override
-        List<JsonNode> getByName(HttpApiClient api, String name) {
-            return List.of(api.get(HttpApiClient.path("channels", name)));
-        }
-    },
+            number("LINKS", json -> Integer.toString(json.path("links").size())).onlyWide()),
 
     CONSUMERS("consumer", "c",
             text("QUEUE", CellFormat.text("queue.name")),
@@ -119,12 +94,7 @@ enum ResourceKind {
             text("BROWSES", CellFormat.flag("browses")).onlyWide(),
             text("EXCLUSIVE", CellFormat.flag("exclusive")).onlyWide(),
             number("PRIORITY", CellFormat.text("priority")).onlyWide(),
-            text("CREDIT", CellFormat.text("credit")).onlyWide()) {
-        @Override
-        List<JsonNode> getByName(HttpApiClient api, String name) {
-            return list(api.get(api.pathInHost("queues", name)).path("consumer_details"));
-        }
-    },
+            text("CREDIT", CellFormat.text("credit")).onlyWide()),
 
     ADDRESSES("address", "a",
             text("ADDRESS", CellFormat.text("address")),
@@ -182,12 +152,7 @@ enum ResourceKind {
             text("KIND", CellFormat.text("kind")),
             text("VHOST", CellFormat.text("vhost")),
             text("SUBJECT", CellFormat.text("subject")),
-            text("MESSAGE", CellFormat.text("text"))) {
-        @Override
-        List<JsonNode> getByName(HttpApiClient api, String name) {
-            return list(api.get(HttpApiClient.path("events"), Map.of("kind", name, "count", "10000")));
-        }
-    };
+            text("MESSAGE", CellFormat.text("text")));
 
     private final String singular;
     private final String abbreviation;
@@ -242,16 +207,23 @@ enum ResourceKind {
     }
 
     String listPath(String host) {
+        if (this == CONNECTIONS || this == CHANNELS) {
+            return HttpApiClient.path("vhosts", host, plural());
+        }
         return isPaged() ? HttpApiClient.path(plural(), host) : listPath();
     }
 
     /** For bindings and consumers, {@code name} is a queue name. */
     List<JsonNode> getByName(HttpApiClient api, String name) {
-        if (!isPaged()) {
-            return list(api.get(HttpApiClient.path(plural(), name)));
-        }
-        String pathName = this == EXCHANGES ? ApiPaths.exchangeName(name) : name;
-        return list(api.get(api.pathInHost(plural(), pathName)));
+        return list(switch (this) {
+            case QUEUES, ADDRESSES, LINKS -> api.get(api.pathInHost(plural(), name));
+            case EXCHANGES -> api.get(api.pathInHost(plural(), ApiPaths.exchangeName(name)));
+            case BINDINGS -> api.get(api.pathInHost("queues", name, "bindings"));
+            case CONSUMERS -> api.get(api.pathInHost("queues", name)).path("consumer_details");
+            case CONNECTIONS -> ConnectionLookup.find(api, name);
+            case CHANNELS, VHOSTS, USERS -> api.get(HttpApiClient.path(plural(), name));
+            case EVENTS -> api.get(listPath(), Map.of("kind", name, "count", "10000"));
+        });
     }
 
     static List<JsonNode> list(JsonNode response) {

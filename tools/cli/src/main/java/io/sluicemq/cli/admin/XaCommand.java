@@ -6,6 +6,7 @@ import io.sluicemq.cli.text.TextTable;
 import io.sluicemq.cli.text.TextTable.Column;
 import io.sluicemq.cli.text.UnitFormat;
 import java.util.List;
+import java.util.Map;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Parameters;
@@ -60,10 +61,11 @@ public final class XaCommand extends CommandGroup {
         }
     }
 
+    /** Requests the action that has the subcommand's name. */
     abstract static class Resolve extends BrokerCommand {
 
-        private final String action;
-        private final String verb;
+        private static final Map<String, String> VERBS =
+                Map.of("commit", "Committed", "rollback", "Rolled back", "forget", "Forgot");
 
         @Parameters(paramLabel = "XID", description = "The branch, as 'sluicemq xa list' shows it.")
         private String xid;
@@ -71,16 +73,12 @@ public final class XaCommand extends CommandGroup {
         @Mixin
         private OutputFormatOption output;
 
-        Resolve(String action, String verb) {
-            this.action = action;
-            this.verb = verb;
-        }
-
         @Override
         public Integer call() {
             return broker.run(api -> {
-                String path = api.pathInHost("xa", xid, action);
-                output.print(api.post(path, JsonYamlCodec.object()), () -> List.of(verb + " branch " + xid + "."));
+                String path = api.pathInHost("xa", xid, spec.name());
+                output.print(api.post(path, JsonYamlCodec.object()),
+                        () -> List.of(VERBS.get(spec.name()) + " branch " + xid + "."));
                 return 0;
             });
         }
@@ -90,29 +88,17 @@ public final class XaCommand extends CommandGroup {
             name = "commit",
             description = "Commit a prepared branch.",
             footer = {"", "  sluicemq xa commit 20005-0a1b-01"})
-    static final class Commit extends Resolve {
-        Commit() {
-            super("commit", "Committed");
-        }
-    }
+    static final class Commit extends Resolve {}
 
     @Command(
             name = "rollback",
             description = "Roll back a branch.",
             footer = {"", "  sluicemq xa rollback 20005-0a1b-01"})
-    static final class Rollback extends Resolve {
-        Rollback() {
-            super("rollback", "Rolled back");
-        }
-    }
+    static final class Rollback extends Resolve {}
 
     @Command(
             name = "forget",
             description = "Discard the outcome of a branch that an operator completed.",
             footer = {"", "  sluicemq xa forget 20005-0a1b-01"})
-    static final class Forget extends Resolve {
-        Forget() {
-            super("forget", "Forgot");
-        }
-    }
+    static final class Forget extends Resolve {}
 }

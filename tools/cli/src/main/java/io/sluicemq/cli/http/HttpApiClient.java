@@ -116,10 +116,6 @@ public final class HttpApiClient implements AutoCloseable {
         }
     }
 
-    public JsonNode put(String path, JsonNode body) {
-        return call("PUT", path, body, Map.of()).json();
-    }
-
     /** Sends a PUT and returns whether it created the resource. */
     public boolean create(String path, JsonNode body) {
         return call("PUT", path, body, Map.of()).status() == CREATED;

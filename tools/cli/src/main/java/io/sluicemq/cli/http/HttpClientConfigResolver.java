@@ -42,7 +42,8 @@ record HttpClientConfigResolver(
         return new HttpClientConfig(url, user, password(args, context, user, url), host, trust);
     }
 
-    private @Nullable SSLContext trust(Arguments args, Map<String, String> context) throws InvalidClientConfigException {
+    private @Nullable SSLContext trust(Arguments args, Map<String, String> context)
+            throws InvalidClientConfigException {
         if (args.ca() != null) {
             return TrustStoreLoader.load(args.ca());
         }
