@@ -70,13 +70,9 @@ public final class HttpApi {
     private final Supplier<List<String>> virtualHosts;
     private final LogRateLimiter failures = new LogRateLimiter(TimeUnit.SECONDS.toNanos(10), 10);
 
-    /** @param timeout the response timeout */
-    public HttpApi(BrokerAdmin broker, ServerAdmin server, List<HttpRoute> extraRoutes, Duration timeout) {
-        this(broker, server, extraRoutes, List.of(), timeout, null);
-    }
-
     /**
      * @param internalRoutes served only on the admin socket, and not documented
+     * @param timeout the response timeout
      * @param forwarder null for a single broker
      */
     public HttpApi(
@@ -120,10 +116,6 @@ public final class HttpApi {
 
     private HttpRouter router() {
         return router;
-    }
-
-    public List<HttpRoute> routes() {
-        return router.routes();
     }
 
     /** Invalidates cached logins. */

@@ -12,12 +12,14 @@ import io.sluicemq.api.admin.ResourceAlarmView;
 import io.sluicemq.api.admin.ServerMetricsSnapshot;
 import io.sluicemq.api.admin.ServerMetricsSnapshot.JournalMetrics;
 import io.sluicemq.api.admin.ServerMetricsSnapshot.ListenerMetrics;
+import io.sluicemq.api.admin.ServerMetricsSnapshot.PolicyMetrics;
 import io.sluicemq.api.message.RemovalReason;
 import io.sluicemq.management.metrics.MetricDefinition.Source;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
 import java.util.function.ToDoubleFunction;
+import java.util.function.ToIntFunction;
 import java.util.function.ToLongFunction;
 import java.util.stream.Stream;
 
@@ -36,7 +38,7 @@ final class BrokerMetrics {
 
     static final List<MetricDefinition> ALL = Stream.of(
             counters(), broker(), messages(), producers(), memory(), clients(), loops(), journal(), queues(),
-            addresses(), StoredPolicyMetrics.ALL, BridgeMetrics.ALL, ClusterMetrics.ALL).flatMap(List::stream).toList();
+            addresses(), policies(), BridgeMetrics.ALL, ClusterMetrics.ALL).flatMap(List::stream).toList();
 
     private BrokerMetrics() {}
 
@@ -263,6 +265,22 @@ final class BrokerMetrics {
         return (data, points) -> data.server().journal().ifPresent(journal -> points.add(value.applyAsLong(journal)));
     }
 
+    /** One series covers the limits on policies of all virtual hosts, of which there can be 4,096. */
+    private static List<MetricDefinition> policies() {
+        return List.of(
+                gauge("sluicemq_stored_policies_max",
+                        "Stored policies of the virtual host that has the most, at most 1,024.",
+                        maxOfPolicies(PolicyMetrics::count)),
+                gauge("sluicemq_stored_policy_characters_max",
+                        "Text in the stored policies of the virtual host that has the most,"
+                                + " at most 262,144 characters.",
+                        maxOfPolicies(PolicyMetrics::characters)));
+    }
+
+    private static Source maxOfPolicies(ToIntFunction<PolicyMetrics> value) {
+        return single(data -> data.server().policies().stream().mapToInt(value).max().orElse(0));
+    }
+
     // ---- per-queue metrics
 
     private static List<MetricDefinition> queues() {
@@ -296,11 +314,14 @@ final class BrokerMetrics {
                 gauge("sluicemq_queue_paused", "1 if an operator has paused the queue, else 0.",
                         perQueue(queue -> queue.paused() ? 1 : 0)).by(QUEUE_LABELS),
                 counter("sluicemq_queue_published_total", "Messages added to the queue.",
-                        perQueue(queue -> queue.rates().in(), data -> data.requireEngine().queueSums()[0])).by(QUEUE_LABELS),
+                        perQueue(queue -> queue.rates().in(), data -> data.requireEngine().queueSums()[0]))
+                                .by(QUEUE_LABELS),
                 counter("sluicemq_queue_delivered_total", "Messages delivered from the queue.",
-                        perQueue(queue -> queue.rates().out(), data -> data.requireEngine().queueSums()[1])).by(QUEUE_LABELS),
+                        perQueue(queue -> queue.rates().out(), data -> data.requireEngine().queueSums()[1]))
+                                .by(QUEUE_LABELS),
                 counter("sluicemq_queue_acknowledged_total", "Messages acknowledged by the queue's consumers.",
-                        perQueue(queue -> queue.rates().acknowledged(), data -> data.requireEngine().queueSums()[2])).by(QUEUE_LABELS));
+                        perQueue(queue -> queue.rates().acknowledged(), data -> data.requireEngine().queueSums()[2]))
+                                .by(QUEUE_LABELS));
     }
 
     private static void byState(MetricsScrapeData data, MetricSampleBuilder points, String state,
@@ -405,6 +426,7 @@ final class BrokerMetrics {
     }
 
     private static double maxBlockedSeconds(MetricsScrapeData data) {
-        return data.requireEngine().addresses().others().stream().mapToLong(AddressMetrics::blockedMillis).max().orElse(0) / MILLIS;
+        return data.requireEngine().addresses().others().stream().mapToLong(AddressMetrics::blockedMillis)
+                .max().orElse(0) / MILLIS;
     }
 }

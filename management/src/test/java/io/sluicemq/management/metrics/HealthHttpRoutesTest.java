@@ -52,7 +52,7 @@ class HealthHttpRoutesTest {
                 of(UserDirectory.class, Map.of()), "provisioning", of(ProvisioningAdmin.class, Map.of())));
         HttpApi api = new HttpApi(
                 asked, server, new HealthHttpRoutes(asked, server, Duration.ofMillis(50)).routes(),
-                Duration.ofSeconds(1));
+                List.of(), Duration.ofSeconds(1), null);
         return api.respond(new HttpApi.Request(
                 "GET", path, Map.of(), Map.of(), HttpApi.Body.NONE, new Peer("192.0.2.1:1", false)));
     }

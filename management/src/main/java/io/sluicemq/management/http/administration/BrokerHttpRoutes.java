@@ -109,9 +109,7 @@ public record BrokerHttpRoutes(BrokerAdmin broker, BrokerSnapshotCache snapshots
     private ApiResponse virtualHosts(ApiRequest call) {
         List<CompletableFuture<Optional<VirtualHostView>>> views =
                 call.administeredVirtualHosts().stream().map(broker::virtualHost).toList();
-        ArrayNode all = ApiJson.array();
-        views.forEach(view -> call.await(view).ifPresent(found -> all.add(json(found))));
-        return ApiResponse.of(all);
+        return ApiResponse.ofEach(views.stream().flatMap(view -> call.await(view).stream()).toList(), this::json);
     }
 
     private ApiResponse virtualHost(ApiRequest call) {

@@ -83,7 +83,8 @@ public record LimitHttpRoutes(BrokerAdmin broker, ServerAdmin server) {
         UserLimit limit = userLimit(call.path("limit"), max);
         try {
             UserChange change = new UserChange(null, null, null, Map.of(limit, max));
-            server.users().keepingGuest(broker.virtualHosts(), () -> server.users().put(user.name(), change, call.actor().toString()));
+            server.users().keepingGuest(
+                    broker.virtualHosts(), () -> server.users().put(user.name(), change, call.actor().toString()));
         } catch (UserChangeException e) {
             throw ApiException.of(e);
         }
@@ -94,8 +95,10 @@ public record LimitHttpRoutes(BrokerAdmin broker, ServerAdmin server) {
 
     private ApiResponse ofHosts(List<String> hosts) {
         Map<String, Map<String, Long>> limits = server.virtualHostLimits();
-        return ApiResponse.ofEach(hosts.stream().filter(name -> !limits.getOrDefault(name, Map.of()).isEmpty()).toList(),
-                name -> ApiJson.object().put("vhost", name).set("value", ApiJson.map(limits.getOrDefault(name, Map.of()))));
+        return ApiResponse.ofEach(
+                hosts.stream().filter(name -> !limits.getOrDefault(name, Map.of()).isEmpty()).toList(),
+                name -> ApiJson.object().put("vhost", name)
+                        .set("value", ApiJson.map(limits.getOrDefault(name, Map.of()))));
     }
 
     private ApiResponse limitHost(ApiRequest call) {

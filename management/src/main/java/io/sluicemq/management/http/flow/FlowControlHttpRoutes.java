@@ -8,7 +8,6 @@ import io.sluicemq.api.admin.ClusterUnavailableException;
 import io.sluicemq.api.admin.ResourceAlarmView;
 import io.sluicemq.api.admin.ResourceHolderView;
 import io.sluicemq.api.admin.ServerAdmin;
-import io.sluicemq.api.admin.ServerAdmin.ReloadView;
 import io.sluicemq.api.users.AdminRole;
 import io.sluicemq.management.http.route.ApiException;
 import io.sluicemq.management.http.route.ApiJson;
@@ -26,6 +25,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.Predicate;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.node.ArrayNode;
 import tools.jackson.databind.node.ObjectNode;
@@ -53,10 +53,11 @@ public record FlowControlHttpRoutes(
     public List<HttpRoute> routes() {
         return List.of(
                 HttpRoute.get("/api/addresses", AdminRole.MONITOR,
-                        "The usage, limits, blocked producers and consumers of all addresses", this::addresses).paged(),
+                        "The usage, limits, blocked producers and consumers of all addresses",
+                        call -> addresses(call, call.login().user()::canAccess)).paged(),
                 HttpRoute
                         .get("/api/addresses/{vhost}", AdminRole.MONITOR, "The addresses of a virtual host",
-                                this::ofHost)
+                                call -> addresses(call, call.existingVirtualHost()::equals))
                         .paged(),
                 HttpRoute.get("/api/addresses/{vhost}/{name}", AdminRole.MONITOR,
                         "The queue and exchange addresses with this name", this::named),
@@ -76,22 +77,14 @@ public record FlowControlHttpRoutes(
                 HttpRoute.delete("/api/address-settings/{match}", AdminRole.ADMINISTRATOR,
                         "Removes the overrides of an address pattern", this::clearLimits),
                 HttpRoute.post("/api/reload", AdminRole.ADMINISTRATOR, "Reloads the configuration", "empty",
-                        this::reload));
+                        call -> ApiResponse.of(ApiJson.tree(ApiException.call(() -> server.reload(call.actor()))))));
     }
 
     // ---- addresses
 
-    private ApiResponse addresses(ApiRequest call) {
-        List<AddressView> all = snapshots.addresses(call).stream()
-                .filter(each -> call.login().user().canAccess(each.virtualHost()))
-                .toList();
-        return LISTING.respond(call, all, RecordJson::write);
-    }
-
-    private ApiResponse ofHost(ApiRequest call) {
-        String host = call.existingVirtualHost();
+    private ApiResponse addresses(ApiRequest call, Predicate<String> inHost) {
         List<AddressView> all =
-                snapshots.addresses(call).stream().filter(each -> each.virtualHost().equals(host)).toList();
+                snapshots.addresses(call).stream().filter(each -> inHost.test(each.virtualHost())).toList();
         return LISTING.respond(call, all, RecordJson::write);
     }
 
@@ -232,10 +225,5 @@ public record FlowControlHttpRoutes(
             return value.asString();
         }
         throw ApiException.badRequest(name + " is " + value + ": expected a string or a number");
-    }
-
-    private ApiResponse reload(ApiRequest call) {
-        ReloadView reload = ApiException.call(() -> server.reload(call.actor()));
-        return ApiResponse.of(ApiJson.tree(reload));
     }
 }

@@ -334,7 +334,8 @@ public final class QueueHttpRoutes {
         return move(call, queue != null
                 ? new MoveTarget.ToExchange("", queue)
                 : new MoveTarget.ToExchange(
-                        ExchangeHttpRoutes.resolveName(Objects.requireNonNull(exchange)), call.text("routing_key", "")));
+                        ExchangeHttpRoutes.resolveName(Objects.requireNonNull(exchange)),
+                        call.text("routing_key", "")));
     }
 
     private ApiResponse move(ApiRequest call, MoveTarget to) {

@@ -288,6 +288,7 @@ public final class ApiRequest {
 
     /** Returns whether the user may see data that spans all virtual hosts. */
     public boolean seesWholeBroker() {
-        return login().hasRole(AdminRole.ADMINISTRATOR) || virtualHosts.get().stream().allMatch(login().user()::canAccess);
+        return login().hasRole(AdminRole.ADMINISTRATOR)
+                || virtualHosts.get().stream().allMatch(login().user()::canAccess);
     }
 }

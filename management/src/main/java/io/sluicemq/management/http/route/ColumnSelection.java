@@ -5,17 +5,14 @@ import java.util.List;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.node.ObjectNode;
 
-/** The {@code columns} query parameter: the fields to return, as dot-separated paths. Immutable. */
-public final class ColumnSelection {
+/**
+ * The {@code columns} query parameter: the fields to return, as dot-separated paths. Immutable.
+ *
+ * @param paths empty selects all fields
+ */
+public record ColumnSelection(List<String[]> paths) {
 
     private static final int MAX_COLUMNS = 100;
-
-    /** Empty selects all fields. */
-    private final List<String[]> paths;
-
-    private ColumnSelection(List<String[]> paths) {
-        this.paths = paths;
-    }
 
     public static ColumnSelection of(ApiRequest call) {
         String text = call.query("columns");

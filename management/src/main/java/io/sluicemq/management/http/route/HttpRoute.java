@@ -71,11 +71,6 @@ public record HttpRoute(
                 .with("columns", "string", "comma-separated columns to return");
     }
 
-    /** Returns whether the route is accessible without authentication. */
-    public boolean isOpen() {
-        return anonymous;
-    }
-
     /** Returns a copy that also serves requests without credentials. A user who logs in still needs the role. */
     public HttpRoute allowingAnonymous() {
         return new HttpRoute(method, path, role, true, summary, query, body, handler);

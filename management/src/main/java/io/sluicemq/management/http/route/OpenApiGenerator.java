@@ -49,9 +49,9 @@ public final class OpenApiGenerator {
 
     private static void describe(ObjectNode operation, HttpRoute route) {
         operation.put("summary", route.summary());
-        operation.put("x-role", route.isOpen() ? "none" : Objects.requireNonNull(route.role()).label());
+        operation.put("x-role", route.anonymous() ? "none" : Objects.requireNonNull(route.role()).label());
         ArrayNode security = operation.putArray("security");
-        if (!route.isOpen()) {
+        if (!route.anonymous()) {
             security.addObject().putArray("basic");
         }
         ArrayNode parameters = operation.putArray("parameters");
