@@ -2,6 +2,7 @@ package io.sluicemq.api;
 
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
+import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -20,6 +21,16 @@ public abstract class Completion implements Runnable {
 
     protected Completion(Loop loop) {
         this.loop = loop;
+    }
+
+    /** Returns a completion that passes its first error, or null, to {@code action}. */
+    public static Completion of(Loop loop, Consumer<@Nullable BrokerError> action) {
+        return new Completion(loop) {
+            @Override
+            protected void complete(@Nullable BrokerError error) {
+                action.accept(error);
+            }
+        };
     }
 
     public final Loop loop() {

@@ -3,4 +3,7 @@
  * {@code confirm}, and slow consumers are detected under {@code queue}. See docs/internals/threading.md for the
  * layering.
  */
+@NullMarked
 package io.sluicemq.broker;
+
+import org.jspecify.annotations.NullMarked;

@@ -20,7 +20,7 @@ public interface AddressOperations {
     String TOPIC_EXCHANGE = "amq.topic";
 
     /** The arguments of queues that no client declares: they support the JMS priorities 0 to 9. */
-    Map<String, Object> WITH_PRIORITIES = Map.of("x-max-priority", 9);
+    Map<String, @Nullable Object> WITH_PRIORITIES = Map.of("x-max-priority", 9);
 
     /**
      * How a topic maps to an exchange.

@@ -41,8 +41,8 @@ public record SubscriptionInfo(
     }
 
     /** Returns the queue arguments in a new, mutable map. */
-    public Map<String, Object> arguments() {
-        Map<String, Object> arguments = new HashMap<>(AddressOperations.WITH_PRIORITIES);
+    public Map<String, @Nullable Object> arguments() {
+        Map<String, @Nullable Object> arguments = new HashMap<>(AddressOperations.WITH_PRIORITIES);
         put(arguments, TOPIC, topic);
         put(arguments, KEY, key);
         put(arguments, FILTER, selector);
@@ -51,7 +51,7 @@ public record SubscriptionInfo(
         return arguments;
     }
 
-    private static void put(Map<String, Object> arguments, String name, @Nullable Object value) {
+    private static void put(Map<String, @Nullable Object> arguments, String name, @Nullable Object value) {
         if (value != null) {
             arguments.put(name, value);
         }

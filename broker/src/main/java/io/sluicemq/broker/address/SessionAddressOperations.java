@@ -22,6 +22,7 @@ import java.util.Set;
 import java.util.function.BiFunction;
 import java.util.function.Consumer;
 import java.util.function.Predicate;
+import org.jspecify.annotations.Nullable;
 
 /** Changes the topology only through its session, which authorizes each step. */
 @LoopOwned
@@ -63,7 +64,7 @@ public final class SessionAddressOperations implements AddressOperations {
     }
 
     @Override
-    public QualifiedQueueName qualifiedName(String name, boolean topic) {
+    public @Nullable QualifiedQueueName qualifiedName(String name, boolean topic) {
         int at = name.indexOf(SEPARATOR);
         if (at <= 0 || name.endsWith(SEPARATOR) || queueExists(name) || host.table().exchange(name) != null) {
             return null;
@@ -98,7 +99,7 @@ public final class SessionAddressOperations implements AddressOperations {
     }
 
     @Override
-    public void deleteTemporary(String name, Callback<Void> callback) {
+    public void deleteTemporary(String name, Callback<@Nullable Void> callback) {
         Consumer<BrokerError> failed = error -> {
             if (error instanceof BrokerError.NotFound) {
                 callback.onSuccess(null);
@@ -107,7 +108,7 @@ public final class SessionAddressOperations implements AddressOperations {
             }
         };
         if (temporaryTopics.remove(name)) {
-            session.topology().deleteExchange(name, false, Callback.of(callback::onSuccess, failed));
+            session.topology().deleteExchange(name, false, Callback.then(() -> callback.onSuccess(null), failed));
         } else {
             session.topology().deleteQueue(name, false, false, Callback.of(count -> callback.onSuccess(null), failed));
         }
@@ -119,16 +120,16 @@ public final class SessionAddressOperations implements AddressOperations {
     }
 
     @Override
-    public void autoCreateQueue(String name, Callback<Void> callback) {
+    public void autoCreateQueue(String name, Callback<@Nullable Void> callback) {
         autoCreate(name, WITH_PRIORITIES, callback);
     }
 
-    private void autoCreate(String name, Map<String, Object> given, Callback<Void> callback) {
+    private void autoCreate(String name, Map<String, @Nullable Object> given, Callback<@Nullable Void> callback) {
         if (name.startsWith(RESERVED_PREFIX)) {
             callback.onFailure(host.noQueue(name));
             return;
         }
-        Map<String, Object> arguments = new HashMap<>(given);
+        Map<String, @Nullable Object> arguments = new HashMap<>(given);
         arguments.put(QueueSpec.AUTO_CREATED, true);
         session.topology().declareQueue(new QueueSpec(name, true, false, false, arguments), Callback.of(
                 status -> callback.onSuccess(null),
@@ -143,7 +144,7 @@ public final class SessionAddressOperations implements AddressOperations {
     }
 
     @Override
-    public void findTopicQueue(String topic, String queue, boolean autoCreate, Callback<Void> callback) {
+    public void findTopicQueue(String topic, String queue, boolean autoCreate, Callback<@Nullable Void> callback) {
         TopicRoute route = topic(topic);
         QueueProxy found = host.table().queue(queue);
         if (found == null && autoCreate) {
@@ -198,7 +199,7 @@ public final class SessionAddressOperations implements AddressOperations {
     }
 
     @Override
-    public QueueSpec queueSpec(String name) {
+    public @Nullable QueueSpec queueSpec(String name) {
         QueueProxy found = host.table().queue(name);
         return found == null ? null : found.queue().spec();
     }

@@ -38,12 +38,13 @@ import java.util.function.Predicate;
 import java.util.function.Supplier;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Collects the usage, blocked producers and consumers of addresses, reading each value on the loop that owns it.
  * Consumers are sampled twice to measure their rate.
  */
-public final class AddressStateCollector {
+public record AddressStateCollector(Collection<VirtualHost> hosts, LoopContext[] contexts, SessionRegistry[] sessions) {
 
     private static final long SAMPLE_INTERVAL_NANOS = TimeUnit.MILLISECONDS.toNanos(250);
     private static final int MAX_QUEUES_PER_HOST = 5;
@@ -51,18 +52,8 @@ public final class AddressStateCollector {
     /** At this fraction of a limit, most messages no longer fit. */
     private static final double FULL_RATIO = 0.95;
 
-    private final Collection<VirtualHost> hosts;
-    private final LoopContext[] contexts;
-    private final SessionRegistry[] sessions;
-
-    public AddressStateCollector(Collection<VirtualHost> hosts, LoopContext[] contexts, SessionRegistry[] sessions) {
-        this.hosts = hosts;
-        this.contexts = contexts;
-        this.sessions = sessions;
-    }
-
     /** Selects addresses; a null virtual host or name matches all. */
-    public record AddressFilter(String virtualHost, String name, boolean blockedOnly) {
+    public record AddressFilter(@Nullable String virtualHost, @Nullable String name, boolean blockedOnly) {
 
         boolean includes(CapacityAccount account) {
             return (virtualHost == null || virtualHost.equals(account.virtualHost()))
@@ -79,20 +70,22 @@ public final class AddressStateCollector {
     }
 
     private record AccountSample(CapacityAccount account, List<CapacityRequest> tickets, List<QueueSample> queues,
-            long nowNanos) {}
+            long nowNanos) {
+
+        static AccountSample of(Queue queue) {
+            return new AccountSample(queue.account(), queue.account().gate().tickets(), List.of(QueueSample.of(queue)),
+                    queue.loop().nanoTime());
+        }
+    }
 
     public <T> CompletableFuture<List<T>> collect(
             AddressFilter filter,
             Function<AddressState, T> mapper) {
         List<CompletableFuture<List<AccountSample>>> parts = new ArrayList<>();
-        if (filter.name() != null) {
-            parts.add(named(filter));
-        } else {
-            for (LoopContext context : contexts) {
-                parts.add(queues(context).thenCompose(queues -> BatchedLoopQuery.query(
-                        context.loop, queues, BatchedLoopQuery.QUEUES, queue -> queueAccount(context, queue, filter))));
-            }
-        }
+        parts.add(filter.name() != null
+                ? named(filter.name(), filter)
+                : BatchedLoopQuery.concat(contexts, context -> BatchedLoopQuery.queryAll(
+                        context.loop, () -> context.queues, BatchedLoopQuery.QUEUES, queue -> queueAccount(queue, filter))));
         for (VirtualHost host : hosts) {
             parts.add(sharedAccounts(host, filter::includes));
         }
@@ -152,19 +145,15 @@ public final class AddressStateCollector {
     CompletableFuture<BackpressureView> pressure(int max) {
         List<CompletableFuture<List<PressureCandidates>>> parts = new ArrayList<>();
         for (LoopContext context : contexts) {
-            parts.add(queues(context).thenCompose(queues -> {
-                Map<String, PressureCandidates> found = new HashMap<>();
-                return BatchedLoopQuery.query(context.loop, queues, BatchedLoopQuery.QUEUES, queue -> {
-                    CapacityAccount account = queue.account();
-                    if (!queue.isRemoved() && isUnderPressure(account)) {
-                        found.computeIfAbsent(account.virtualHost(), name -> new PressureCandidates(name, max))
-                                .add(account, () -> new AccountSample(
-                                        account, account.gate().tickets(), List.of(QueueSample.of(queue)),
-                                        context.loop.nanoTime()));
-                    }
-                    return null;
-                }).thenApply(ignored -> List.copyOf(found.values()));
-            }));
+            Map<String, PressureCandidates> found = new HashMap<>();
+            parts.add(BatchedLoopQuery.queryAll(context.loop, () -> context.queues, BatchedLoopQuery.QUEUES, queue -> {
+                CapacityAccount account = queue.account();
+                if (!queue.isRemoved() && isUnderPressure(account)) {
+                    found.computeIfAbsent(account.virtualHost(), name -> new PressureCandidates(name, max))
+                            .add(account, () -> AccountSample.of(queue));
+                }
+                return null;
+            }).thenApply(ignored -> List.copyOf(found.values())));
         }
         for (VirtualHost host : hosts) {
             parts.add(sharedAccounts(host, AddressStateCollector::isUnderPressure).thenApply(samples -> {
@@ -246,9 +235,9 @@ public final class AddressStateCollector {
     // ---- accounts
 
     /** Samples the queue with the filter's name in each virtual host. */
-    private CompletableFuture<List<AccountSample>> named(AddressFilter filter) {
+    private CompletableFuture<List<AccountSample>> named(String name, AddressFilter filter) {
         return BatchedLoopQuery.concat(List.copyOf(hosts).stream()
-                .map(host -> host.table().queue(filter.name()))
+                .map(host -> host.table().queue(name))
                 .filter(Objects::nonNull)
                 .map(proxy -> named(proxy, filter))
                 .toList());
@@ -257,25 +246,17 @@ public final class AddressStateCollector {
     private static CompletableFuture<List<AccountSample>> named(QueueProxy proxy, AddressFilter filter) {
         return BatchedLoopQuery.query(
                 proxy.home().loop, List.of(proxy.queue()), BatchedLoopQuery.QUEUES,
-                queue -> queueAccount(proxy.home(), queue, filter));
-    }
-
-    private static CompletableFuture<List<Queue>> queues(LoopContext context) {
-        return BatchedLoopQuery.query(context.loop, () -> List.copyOf(context.queues));
+                queue -> queueAccount(queue, filter));
     }
 
     /** Returns null if the queue is filtered out or deleted. */
-    private static AccountSample queueAccount(LoopContext context, Queue queue, AddressFilter filter) {
-        return queue.isRemoved() || !filter.includes(queue.account())
-                ? null
-                : new AccountSample(
-                        queue.account(), queue.account().gate().tickets(), List.of(QueueSample.of(queue)),
-                        context.loop.nanoTime());
+    private static @Nullable AccountSample queueAccount(Queue queue, AddressFilter filter) {
+        return queue.isRemoved() || !filter.includes(queue.account()) ? null : AccountSample.of(queue);
     }
 
     /** A sample of an exchange's or virtual host's account. */
     private record SharedAccountSample(CapacityAccount account, List<CapacityRequest> tickets, long nowNanos,
-            Set<String> bound) {
+            @Nullable Set<String> bound) {
 
         AccountSample with(List<QueueSample> queues) {
             return new AccountSample(account, tickets, queues, nowNanos);
@@ -317,46 +298,38 @@ public final class AddressStateCollector {
                 }
             }
         }
-        List<CompletableFuture<List<QueueSample>>> parts = new ArrayList<>();
-        for (LoopContext context : contexts) {
-            CompletableFuture<List<Queue>> queues = other.bound() == null
-                    ? queues(context)
-                    : CompletableFuture.completedFuture(bound.getOrDefault(context, List.of()));
-            parts.add(queues.thenCompose(all -> {
-                PriorityQueue<Queue> largest =
-                        new PriorityQueue<>(Comparator.comparingLong((Queue each) -> each.account().usedBytes()));
-                return BatchedLoopQuery.query(context.loop, all, BatchedLoopQuery.QUEUES, queue -> {
-                    if (!queue.isRemoved() && queue.account().virtualHost().equals(host.name())) {
-                        largest.add(queue);
-                        if (largest.size() > max) {
-                            largest.remove();
-                        }
+        return BatchedLoopQuery.concat(contexts, context -> {
+            Collection<Queue> queues = other.bound() == null ? context.queues : bound.getOrDefault(context, List.of());
+            PriorityQueue<Queue> largest =
+                    new PriorityQueue<>(Comparator.comparingLong((Queue each) -> each.account().usedBytes()));
+            return BatchedLoopQuery.queryAll(context.loop, () -> queues, BatchedLoopQuery.QUEUES, queue -> {
+                if (!queue.isRemoved() && queue.account().virtualHost().equals(host.name())) {
+                    largest.add(queue);
+                    if (largest.size() > max) {
+                        largest.remove();
                     }
-                    return null;
-                }).thenCompose(ignored -> BatchedLoopQuery.query(
-                        context.loop, List.copyOf(largest), BatchedLoopQuery.QUEUES, QueueSample::of));
-            }));
-        }
-        return BatchedLoopQuery.concat(parts).thenApply(all -> all.stream()
+                }
+                return null;
+            }).thenCompose(ignored -> BatchedLoopQuery.query(
+                    context.loop, List.copyOf(largest), BatchedLoopQuery.QUEUES, QueueSample::of));
+        }).thenApply(all -> all.stream()
                 .sorted(Comparator.comparingLong(each -> -each.queue().account().usedBytes()))
                 .limit(max)
                 .toList());
     }
-
-    private record SampleComparison(QueueSample before, QueueState state) {}
 
     private static CompletableFuture<Map<QueueSample, QueueState>> compare(List<AccountSample> samples) {
         Map<Loop, Set<QueueSample>> byLoop = new IdentityHashMap<>();
         samples.forEach(sample -> sample.queues().forEach(queue -> byLoop
                 .computeIfAbsent(queue.queue().loop(), loop -> Collections.newSetFromMap(new IdentityHashMap<>()))
                 .add(queue)));
-        List<CompletableFuture<List<SampleComparison>>> parts = new ArrayList<>();
+        List<CompletableFuture<List<Map.Entry<QueueSample, QueueState>>>> parts = new ArrayList<>();
         byLoop.forEach((loop, queues) -> parts.add(BatchedLoopQuery.query(
                 loop, List.copyOf(queues), BatchedLoopQuery.QUEUES,
-                before -> new SampleComparison(before, compare(before)))));
+                before -> Map.entry(before, compare(before)))));
         return BatchedLoopQuery.concat(parts).thenApply(all -> {
             Map<QueueSample, QueueState> states = new IdentityHashMap<>();
-            all.forEach(each -> states.put(each.before(), each.state()));
+            all.forEach(each -> states.put(each.getKey(), each.getValue()));
             return states;
         });
     }
@@ -368,10 +341,8 @@ public final class AddressStateCollector {
         CompletableFuture<List<BlockedProducer>> waiting = BatchedLoopQuery.concat(blockedProducers(sample));
         CompletableFuture<List<long[]>> credit = account.creditHolders() == 0
                 ? CompletableFuture.completedFuture(List.of())
-                : BatchedLoopQuery.concat(List.of(contexts).stream()
-                        .map(context -> BatchedLoopQuery.query(context.loop,
-                                () -> List.of(sessions[context.loop.index()].credits().reservedIn(account))))
-                        .toList());
+                : BatchedLoopQuery.onLoops(
+                        contexts, context -> sessions[context.loop.index()].credits().reservedIn(account));
         return waiting.thenCombine(credit, (producers, reserved) -> new AddressState(
                 account.virtualHost(), account.name(), account.kind().label(), account.baseLimits(),
                 account.usedBytes(), account.usedMessages(), account.peakBytes(),
@@ -414,7 +385,7 @@ public final class AddressStateCollector {
                 queue.consumers().isPausedByOperator());
     }
 
-    private static ConsumerLag measure(ConsumerSample sample) {
+    private static @Nullable ConsumerLag measure(ConsumerSample sample) {
         SlowConsumerEvent.LagMeasurement measure = sample.lag();
         return measure == null
                 ? null

@@ -1,14 +1,12 @@
 package io.sluicemq.broker.admin;
 
+import static java.util.Objects.requireNonNull;
+
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.Callback;
 import io.sluicemq.api.Completion;
 import io.sluicemq.api.admin.AdminCaller;
 import io.sluicemq.api.admin.AdminPublishRequest;
-import io.sluicemq.api.admin.BrokerAdmin.GetMode;
-import io.sluicemq.api.admin.MessageMoveResult;
-import io.sluicemq.api.admin.MessageView;
-import io.sluicemq.api.admin.MoveTarget;
 import io.sluicemq.api.admin.OperationRejectedException;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.message.MessageFilter;
@@ -21,10 +19,12 @@ import io.sluicemq.base.Loop;
 import io.sluicemq.broker.eventloop.LoopContext;
 import io.sluicemq.broker.eventloop.RoutingResult;
 import io.sluicemq.broker.session.ServerSession;
-import java.util.List;
+import io.sluicemq.broker.session.SessionTopology;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.function.BiConsumer;
+import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Runs each admin action in its own short-lived session, with the requesting user's permissions. Immutable; may be
@@ -32,41 +32,31 @@ import java.util.function.BiConsumer;
  *
  * <p>Invariant: the session is closed exactly once, when the action's future completes or is cancelled.
  */
-final class AdminActions {
+record AdminActions(Broker engine, LoopContext[] contexts, AdminMessageFactory messageFactory) {
 
     /** The protocol name of admin sessions. */
     private static final String PROTOCOL = "HTTP";
 
     private static final long BLOCK_TIMEOUT_NANOS = TimeUnit.SECONDS.toNanos(10);
 
-    private final Broker engine;
-    private final LoopContext[] contexts;
-    private final AdminMessageFactory messageFactory;
-
-    AdminActions(Broker engine, LoopContext[] contexts, AdminMessageFactory messageFactory) {
-        this.engine = engine;
-        this.contexts = contexts;
-        this.messageFactory = messageFactory;
-    }
-
     /** One action in progress. */
-    static final class AdminAction<T> implements ServerSession.AdminListener {
+    static final class AdminAction<T extends @Nullable Object> implements ServerSession.AdminListener {
 
         private final CompletableFuture<T> future;
         /** The reason of the resource alarm that blocks the session, or null. */
-        private String alarm;
-        private ServerSession session;
+        private @Nullable String alarm;
+        private @Nullable ServerSession session;
 
         AdminAction(CompletableFuture<T> future) {
             this.future = future;
         }
 
         ServerSession session() {
-            return session;
+            return requireNonNull(session);
         }
 
         Loop loop() {
-            return session.loop();
+            return session().loop();
         }
 
         boolean isDone() {
@@ -81,6 +71,15 @@ final class AdminActions {
             future.completeExceptionally(new OperationRejectedException(error));
         }
 
+        /** Fails if {@code error} is not null; otherwise succeeds with {@code result}. */
+        void complete(@Nullable BrokerError error, T result) {
+            if (error != null) {
+                failed(error);
+            } else {
+                done(result);
+            }
+        }
+
         /** Runs a step; an unexpected exception fails the action. */
         void guarded(Runnable step) {
             try {
@@ -91,21 +90,11 @@ final class AdminActions {
         }
 
         /** Returns a callback that continues with {@code next} on success. */
-        <R> Callback<R> then(java.util.function.Consumer<R> next) {
-            return new Callback<>() {
-                @Override
-                public void onSuccess(R result) {
-                    guarded(() -> next.accept(result));
-                }
-
-                @Override
-                public void onFailure(BrokerError error) {
-                    AdminAction.this.failed(error);
-                }
-            };
+        <R extends @Nullable Object> Callback<R> then(Consumer<R> next) {
+            return Callback.of(result -> guarded(() -> next.accept(result)), this::failed);
         }
 
-        String alarm() {
+        @Nullable String alarm() {
             return alarm;
         }
 
@@ -132,55 +121,35 @@ final class AdminActions {
         }
     }
 
-    <T> CompletableFuture<T> runAs(AdminCaller actor, String virtualHost,
-            BiConsumer<BrokerSession, Callback<T>> operation) {
-        return begin(actor, virtualHost, action -> operation.accept(action.session(), action.then(action::done)));
+    <T extends @Nullable Object> CompletableFuture<T> runAs(AdminCaller actor, String virtualHost,
+            BiConsumer<SessionTopology, Callback<T>> operation) {
+        return begin(actor, virtualHost,
+                action -> operation.accept(action.session().topology(), action.then(action::done)));
     }
 
-    private <T> CompletableFuture<T> begin(
-            AdminCaller actor, String virtualHost, java.util.function.Consumer<AdminAction<T>> operation) {
+    <T extends @Nullable Object> CompletableFuture<T> begin(
+            AdminCaller actor, String virtualHost, Consumer<AdminAction<T>> operation) {
         CompletableFuture<T> future = new CompletableFuture<>();
         AdminAction<T> action = new AdminAction<>(future);
         LoopContext context = contexts[Math.floorMod(actor.peer().hashCode(), contexts.length)];
         SessionSpec spec = new SessionSpec(
                 virtualHost, actor.user(), PROTOCOL + " " + actor.peer(), PROTOCOL, "", action);
-        context.loop.execute(() -> action.guarded(() -> engine.connect(spec, context.loop, new Callback<>() {
-            @Override
-            public void onSuccess(BrokerSession session) {
-                action.session = (ServerSession) session;
-                future.whenComplete((result, failure) -> context.loop.execute(() -> end(action.session)));
-                if (!action.isDone()) {
-                    action.guarded(() -> operation.accept(action));
-                }
+        Callback<BrokerSession> connected = Callback.of(opened -> {
+            ServerSession session = (ServerSession) opened;
+            action.session = session;
+            future.whenComplete((result, failure) -> context.loop.execute(() -> end(session)));
+            if (!action.isDone()) {
+                action.guarded(() -> operation.accept(action));
             }
-
-            @Override
-            public void onFailure(BrokerError error) {
-                action.failed(error);
-            }
-        })));
+        }, action::failed);
+        context.loop.execute(() -> action.guarded(() -> engine.connect(spec, context.loop, connected)));
         return future;
     }
 
     /** Rejecting blocked publishes is safe here: the caller never received a confirm for them. */
     private static void end(ServerSession session) {
         session.producers().admission().rejectBlocked(0);
-        session.close(ignoreResult());
-    }
-
-    private static Callback<Void> ignoreResult() {
-        return new Callback<>() {
-            @Override
-            public void onSuccess(Void result) {}
-
-            @Override
-            public void onFailure(BrokerError error) {}
-        };
-    }
-
-    CompletableFuture<Void> pause(AdminCaller actor, String virtualHost, String queue, boolean paused) {
-        return begin(actor, virtualHost,
-                action -> action.session().topology().pauseQueue(queue, paused, action.then(action::done)));
+        session.close(Callback.always(() -> {}));
     }
 
     CompletableFuture<Integer> publish(AdminCaller actor, String virtualHost, AdminPublishRequest publication) {
@@ -202,22 +171,16 @@ final class AdminActions {
             int[] reached = new int[1];
             Loop.Timer timeout = action.loop().schedule(BLOCK_TIMEOUT_NANOS,
                     () -> action.session().producers().admission().rejectBlocked(BLOCK_TIMEOUT_NANOS));
-            Completion stored = new Completion(action.loop()) {
-                @Override
-                protected void complete(BrokerError rejection) {
-                    timeout.cancel();
-                    if (rejection == null) {
-                        action.done(reached[0]);
-                    } else {
-                        action.failed(rejection);
-                    }
-                }
-            };
+            Completion stored = Completion.of(action.loop(), rejection -> {
+                timeout.cancel();
+                action.complete(rejection, reached[0]);
+            });
             PublishResult result = action.session().producers().publish(message, stored, null);
             reached[0] = result.queueCount();
             if (result instanceof PublishRefusal refusal) {
                 action.failed(refusal == PublishRefusal.NO_ACCESS
-                        ? action.session().producers().checkPublishAccess(publication.exchange(), publication.routingKey())
+                        ? requireNonNull(action.session().producers()
+                                .checkPublishAccess(publication.exchange(), publication.routingKey()))
                         : publishError(publication.exchange(), virtualHost, refusal));
             }
             stored.seal();
@@ -232,20 +195,5 @@ final class AdminActions {
                 ? new BrokerError.NotFound(BrokerError.Kind.EXCHANGE, exchange, virtualHost)
                 : new BrokerError.NotAllowed(
                         BrokerError.Kind.EXCHANGE, exchange, virtualHost, "cannot publish to an internal exchange");
-    }
-
-    CompletableFuture<List<MessageView>> get(
-            AdminCaller actor, String virtualHost, String queue, int max, GetMode mode, int maxBodyBytes) {
-        return begin(actor, virtualHost, action -> new GetOperation(action, queue, max, mode, maxBodyBytes).next());
-    }
-
-    CompletableFuture<List<MessageView>> browse(
-            AdminCaller actor, String virtualHost, String queue, int max, int maxBodyBytes) {
-        return begin(actor, virtualHost, action -> new BrowseOperation(action, queue, max, maxBodyBytes).start());
-    }
-
-    CompletableFuture<MessageMoveResult> move(AdminCaller actor, String virtualHost, String queue, long max,
-            MoveTarget to) {
-        return begin(actor, virtualHost, action -> new MoveOperation(action, queue, max, to).start());
     }
 }

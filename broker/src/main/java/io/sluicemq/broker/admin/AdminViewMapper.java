@@ -1,28 +1,29 @@
 package io.sluicemq.broker.admin;
 
 import io.sluicemq.api.admin.AddressView;
+import io.sluicemq.api.admin.BrokerOverview.LoopView;
 import io.sluicemq.api.admin.ConsumerView;
 import io.sluicemq.api.admin.ExchangeView;
 import io.sluicemq.api.admin.LimitsView;
 import io.sluicemq.api.admin.QueueDescriptor;
 import io.sluicemq.api.admin.QueueView;
 import io.sluicemq.api.admin.ResourceAlarmView;
-import io.sluicemq.api.topology.TopologyOperations.BindingSpec;
-import io.sluicemq.api.topology.TopologyOperations.ExchangeSpec;
 import io.sluicemq.broker.capacity.AddressState;
 import io.sluicemq.broker.capacity.CapacityAccount;
+import io.sluicemq.broker.eventloop.LoopContext;
 import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.memory.ResourceAlarm;
 import io.sluicemq.broker.queue.Queue;
 import io.sluicemq.broker.queue.QueueGauges.ConsumerSample;
 import io.sluicemq.broker.queue.QueueStatistics;
 import io.sluicemq.broker.queue.entry.QueueConsumer;
-import io.sluicemq.broker.routing.Binding;
 import io.sluicemq.broker.routing.Exchange;
 import io.sluicemq.broker.session.ServerSession;
+import io.sluicemq.broker.session.SessionRegistry;
 import io.sluicemq.broker.settings.AddressLimits;
 import io.sluicemq.broker.settings.SlowConsumerSettings;
 import java.util.Locale;
+import org.jspecify.annotations.Nullable;
 
 /** Converts broker state to admin API views. Queue statistics must be read on the queue's loop. */
 final class AdminViewMapper {
@@ -30,19 +31,12 @@ final class AdminViewMapper {
     private AdminViewMapper() {}
 
     static ExchangeView exchange(String virtualHost, Exchange<QueueProxy> exchange) {
-        var spec = exchange.spec();
-        return new ExchangeView(
-                virtualHost,
-                new ExchangeSpec(
-                        spec.name(), spec.type().label(), spec.durable(), spec.autoDelete(), spec.internal(),
-                        spec.arguments().asMap()),
-                exchange.bindingCount());
+        return new ExchangeView(virtualHost, exchange.spec().toDeclaration(), exchange.bindingCount());
     }
 
-    static BindingSpec binding(Binding binding) {
-        return new BindingSpec(
-                binding.source(), binding.destination(), binding.kind() == Binding.Kind.EXCHANGE, binding.routingKey(),
-                binding.arguments().asMap());
+    static LoopView loop(LoopContext context, SessionRegistry sessions, long requestedNanos) {
+        return new LoopView(context.loop.index(), context.queues.size(), sessions.all().size(),
+                Math.max(0, context.loop.nanoTime() - requestedNanos));
     }
 
     static QueueDescriptor info(String virtualHost, QueueProxy proxy) {
@@ -110,7 +104,7 @@ final class AdminViewMapper {
                 rule(queue.consumerRule()));
     }
 
-    private static AddressView.SlowConsumerRule rule(SlowConsumerSettings rule) {
+    private static AddressView.@Nullable SlowConsumerRule rule(@Nullable SlowConsumerSettings rule) {
         return rule == null
                 ? null
                 : new AddressView.SlowConsumerRule(
@@ -118,7 +112,7 @@ final class AdminViewMapper {
                         rule.policy().name().toLowerCase(Locale.ROOT));
     }
 
-    private static AddressView.ConsumerLag measure(AddressState.ConsumerLag measure) {
+    private static AddressView.@Nullable ConsumerLag measure(AddressState.@Nullable ConsumerLag measure) {
         return measure == null
                 ? null
                 : new AddressView.ConsumerLag(

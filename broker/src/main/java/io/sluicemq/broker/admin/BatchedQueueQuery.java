@@ -20,7 +20,7 @@ import java.util.function.Function;
  * Queries many queues on their loops in batches, so that both querying and merging take bounded time per iteration.
  * Each step runs on the loop that responded last; steps never overlap.
  */
-public final class BatchedQueueQuery<T> {
+public final class BatchedQueueQuery {
 
     public static final int BATCH_SIZE = 4 * BatchedLoopQuery.QUEUES;
 
@@ -28,21 +28,7 @@ public final class BatchedQueueQuery<T> {
 
     private record IndexedResult<T>(int index, T result) {}
 
-    private final List<QueueDescriptor> selected;
-    private final Function<String, RoutingTable<QueueProxy>> tables;
-    private final BiFunction<QueueDescriptor, Queue, T> query;
-    private final Consumer<List<T>> collector;
-    private final CompletableFuture<Void> done = new CompletableFuture<>();
-    private int next;
-
-    private BatchedQueueQuery(
-            List<QueueDescriptor> selected, Function<String, RoutingTable<QueueProxy>> tables,
-            BiFunction<QueueDescriptor, Queue, T> query, Consumer<List<T>> collector) {
-        this.selected = selected;
-        this.tables = tables;
-        this.query = query;
-        this.collector = collector;
-    }
+    private BatchedQueueQuery() {}
 
     /**
      * Queries each queue that still exists; completes after the last batch.
@@ -53,29 +39,21 @@ public final class BatchedQueueQuery<T> {
     public static <T> CompletableFuture<Void> of(
             List<QueueDescriptor> selected, Function<String, RoutingTable<QueueProxy>> tables,
             BiFunction<QueueDescriptor, Queue, T> query, Consumer<List<T>> collector) {
-        BatchedQueueQuery<T> batched = new BatchedQueueQuery<>(selected, tables, query, collector);
-        batched.nextBatch();
-        return batched.done;
-    }
-
-    private void nextBatch() {
-        if (next == selected.size()) {
-            done.complete(null);
-            return;
+        // The first batch starts in this call, so that an unknown virtual host is thrown to the caller.
+        CompletableFuture<Void> done = queryBatch(batch(selected, 0), tables, query).thenAccept(collector);
+        for (int from = BATCH_SIZE; from < selected.size(); from += BATCH_SIZE) {
+            List<QueueDescriptor> batch = batch(selected, from);
+            done = done.thenCompose(_ -> queryBatch(batch, tables, query)).thenAccept(collector);
         }
-        List<QueueDescriptor> batch = selected.subList(next, Math.min(selected.size(), next + BATCH_SIZE));
-        next += batch.size();
-        queryBatch(batch).whenComplete((results, failure) -> {
-            if (failure != null) {
-                done.completeExceptionally(failure);
-            } else {
-                collector.accept(results);
-                nextBatch();
-            }
-        });
+        return done;
     }
 
-    private CompletableFuture<List<T>> queryBatch(List<QueueDescriptor> batch) {
+    private static List<QueueDescriptor> batch(List<QueueDescriptor> selected, int from) {
+        return selected.subList(from, Math.min(selected.size(), from + BATCH_SIZE));
+    }
+
+    private static <T> CompletableFuture<List<T>> queryBatch(List<QueueDescriptor> batch,
+            Function<String, RoutingTable<QueueProxy>> tables, BiFunction<QueueDescriptor, Queue, T> query) {
         Map<LoopContext, List<IndexedQueue>> byLoop = new HashMap<>();
         int index = 0;
         for (QueueDescriptor info : batch) {

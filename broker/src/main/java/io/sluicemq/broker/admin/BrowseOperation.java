@@ -1,7 +1,8 @@
 package io.sluicemq.broker.admin;
 
+import static java.util.Objects.requireNonNull;
+
 import io.sluicemq.api.BrokerError;
-import io.sluicemq.api.Callback;
 import io.sluicemq.api.admin.MessageView;
 import io.sluicemq.api.consumer.ConsumerHandle;
 import io.sluicemq.api.consumer.ConsumerSpec;
@@ -12,6 +13,7 @@ import io.sluicemq.broker.queue.entry.QueueConsumer;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import org.jspecify.annotations.Nullable;
 
 /** Reads a queue's first messages for an admin request without removing them. Owned by the session's loop. */
 @LoopOwned
@@ -22,7 +24,7 @@ final class BrowseOperation implements ConsumerTarget {
     private final int max;
     private final int maxBodyBytes;
     private final List<MessageView> views = new ArrayList<>();
-    private ConsumerHandle consumer;
+    private @Nullable ConsumerHandle consumer;
     private long bytes;
 
     BrowseOperation(AdminActions.AdminAction<List<MessageView>> action, String queue, int max, int maxBodyBytes) {
@@ -38,23 +40,9 @@ final class BrowseOperation implements ConsumerTarget {
                 Map.of(QueueConsumer.ADMIN_ARGUMENT, true));
         action.session().consumers().subscribe(spec, this, action.then(subscribed -> {
             consumer = subscribed;
-            consumer.limit(max);
-            consumer.drain(action.then(all -> end()));
+            subscribed.limit(max);
+            subscribed.drain(action.then(_ -> subscribed.cancel(action.then(_ -> action.done(List.copyOf(views))))));
         }));
-    }
-
-    private void end() {
-        consumer.cancel(new Callback<>() {
-            @Override
-            public void onSuccess(Void result) {
-                action.done(List.copyOf(views));
-            }
-
-            @Override
-            public void onFailure(BrokerError error) {
-                action.failed(error);
-            }
-        });
     }
 
     @Override
@@ -69,7 +57,7 @@ final class BrowseOperation implements ConsumerTarget {
             }
         });
         if (!action.isDone()) {
-            consumer.written(delivery.windowBytes());
+            requireNonNull(consumer).written(delivery.windowBytes());
         }
     }
 

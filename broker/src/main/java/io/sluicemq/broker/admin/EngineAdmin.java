@@ -47,6 +47,7 @@ import io.sluicemq.broker.history.TrafficHistory;
 import io.sluicemq.broker.memory.LargestHolders;
 import io.sluicemq.broker.metrics.BrokerCounters;
 import io.sluicemq.broker.queue.Queue;
+import io.sluicemq.broker.routing.Binding;
 import io.sluicemq.broker.routing.RoutingTable;
 import io.sluicemq.broker.session.SessionRegistry;
 import io.sluicemq.broker.settings.AddressLimits;
@@ -62,6 +63,7 @@ import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.BiFunction;
 import java.util.function.Function;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Implements the admin API. Immutable; may be called from any thread. Topology is read from the published routing
@@ -73,13 +75,13 @@ public final class EngineAdmin implements BrokerAdmin {
     private final Map<String, VirtualHost> hosts;
     private final LoopContext[] contexts;
     private final Quota topologyMemory;
-    private final Function<String, MessageFilter> filters;
+    private final @Nullable Function<String, @Nullable MessageFilter> filters;
     private final AdminActions actions;
     private final AddressStateCollector addresses;
 
     public EngineAdmin(
             Broker engine, Map<String, VirtualHost> hosts, LoopContext[] contexts, SessionRegistry[] sessions,
-            AdminMessageFactory messageFactory, Quota topologyMemory, Function<String, MessageFilter> filters) {
+            AdminMessageFactory messageFactory, Quota topologyMemory, @Nullable Function<String, @Nullable MessageFilter> filters) {
         this.filters = filters;
         this.sessions = sessions;
         this.hosts = hosts;
@@ -102,13 +104,9 @@ public final class EngineAdmin implements BrokerAdmin {
     @Override
     public CompletableFuture<BrokerOverview> overview() {
         long requestedNanos = contexts[0].loop.nanoTime();
-        List<CompletableFuture<List<LoopOverview>>> parts = new ArrayList<>();
-        for (LoopContext context : contexts) {
-            parts.add(BatchedLoopQuery.query(
-                    context.loop,
-                    () -> List.of(LoopOverview.of(context, sessions[context.loop.index()], requestedNanos))));
-        }
-        return BatchedLoopQuery.concat(parts).thenCombine(contexts[0].alarms.query(), (all, alarm) -> {
+        CompletableFuture<List<LoopOverview>> parts = BatchedLoopQuery.onLoops(
+                contexts, context -> LoopOverview.of(context, sessions[context.loop.index()], requestedNanos));
+        return parts.thenCombine(contexts[0].alarms.query(), (all, alarm) -> {
             BrokerCounters counters = BrokerCounters.ZERO;
             MessageRates rates = MessageRates.NONE;
             List<LoopView> loops = new ArrayList<>();
@@ -127,16 +125,13 @@ public final class EngineAdmin implements BrokerAdmin {
     public CompletableFuture<MetricsSnapshot> metrics() {
         List<QueueDescriptor> all = new ArrayList<>();
         hosts.keySet().forEach(name -> all.addAll(queues(name)));
-        return new MetricsCollector(hosts.values(), contexts, sessions, topologyMemory).collect(all, this::onQueues);
+        return new MetricsCollector(hosts.values(), contexts, sessions, topologyMemory)
+                .collect(() -> onQueues(all, MetricsCollector.QueueSample::of));
     }
 
     @Override
-    public CompletableFuture<Void> pingLoops() {
-        List<CompletableFuture<?>> all = new ArrayList<>();
-        for (LoopContext context : contexts) {
-            all.add(BatchedLoopQuery.query(context.loop, () -> true));
-        }
-        return CompletableFuture.allOf(all.toArray(CompletableFuture<?>[]::new));
+    public CompletableFuture<@Nullable Void> pingLoops() {
+        return BatchedLoopQuery.onLoops(contexts, _ -> true).<@Nullable Void>thenApply(_ -> null);
     }
 
     private record LoopOverview(BrokerCounters counters, MessageRates rates, LoopView view) {
@@ -144,9 +139,7 @@ public final class EngineAdmin implements BrokerAdmin {
         static LoopOverview of(LoopContext context, SessionRegistry sessions, long requestedNanos) {
             return new LoopOverview(
                     context.metrics.snapshot(), context.metrics.rates(),
-                    new LoopView(
-                            context.loop.index(), context.queues.size(), sessions.all().size(),
-                            Math.max(0, context.loop.nanoTime() - requestedNanos)));
+                    AdminViewMapper.loop(context, sessions, requestedNanos));
         }
     }
 
@@ -207,7 +200,7 @@ public final class EngineAdmin implements BrokerAdmin {
     public List<BindingSpec> bindings(String virtualHost) {
         return host(virtualHost).table().exchanges().stream()
                 .flatMap(exchange -> exchange.bindings().stream())
-                .map(AdminViewMapper::binding)
+                .map(Binding::toSpec)
                 .toList();
     }
 
@@ -215,7 +208,7 @@ public final class EngineAdmin implements BrokerAdmin {
     public List<BindingSpec> bindingsTo(String virtualHost, String destination, boolean toExchange) {
         RoutingTable<QueueProxy> table = host(virtualHost).table();
         return (toExchange ? table.bindingsToExchange(destination) : table.bindingsToQueue(destination)).stream()
-                .map(AdminViewMapper::binding)
+                .map(Binding::toSpec)
                 .toList();
     }
 
@@ -269,19 +262,16 @@ public final class EngineAdmin implements BrokerAdmin {
 
     @Override
     public CompletableFuture<List<ConnectionView>> connections() {
-        List<CompletableFuture<List<ConnectionView>>> parts = new ArrayList<>();
-        for (LoopContext context : contexts) {
+        return BatchedLoopQuery.concat(contexts, context -> {
             SessionRegistry registry = sessions[context.loop.index()];
-            parts.add(BatchedLoopQuery.query(context.loop, () -> List.copyOf(registry.all()))
-                    .thenCompose(clients -> BatchedLoopQuery.query(
-                            context.loop, clients, BatchedLoopQuery.CONNECTIONS,
-                            session -> registry.all().contains(session) ? session.view() : null)));
-        }
-        return BatchedLoopQuery.concat(parts);
+            return BatchedLoopQuery.queryAll(context.loop, registry::all, BatchedLoopQuery.CONNECTIONS,
+                    session -> registry.all().contains(session) ? session.view() : null);
+        });
     }
 
     @Override
-    public CompletableFuture<List<AddressView>> addresses(String virtualHost, String name, boolean waitingOnly) {
+    public CompletableFuture<List<AddressView>> addresses(
+            @Nullable String virtualHost, @Nullable String name, boolean waitingOnly) {
         return addresses.collect(
                 new AddressStateCollector.AddressFilter(virtualHost, name, waitingOnly),
                 AdminViewMapper::address);
@@ -304,7 +294,7 @@ public final class EngineAdmin implements BrokerAdmin {
 
     static CompletableFuture<List<ResourceHolderView>> largestHolders(
             LoopContext[] contexts, Function<LoopContext, List<ResourceHolderView>> query) {
-        return onLoops(List.of(contexts), query).thenApply(all -> {
+        return BatchedLoopQuery.onLoops(contexts, query).thenApply(all -> {
             LargestHolders largest = new LargestHolders();
             all.forEach(largest::addAll);
             return largest.list();
@@ -320,29 +310,26 @@ public final class EngineAdmin implements BrokerAdmin {
 
     @Override
     public CompletableFuture<List<BrokerEvent>> events() {
-        List<CompletableFuture<List<BrokerEvent>>> parts = new ArrayList<>();
-        for (LoopContext context : contexts) {
-            parts.add(BatchedLoopQuery.query(context.loop, context.metrics.events::all));
-        }
-        return BatchedLoopQuery.concat(parts).thenApply(all -> all.stream()
+        return BatchedLoopQuery.onLoops(contexts, context -> context.metrics.events.all()).thenApply(all -> all.stream()
+                .flatMap(List::stream)
                 .sorted(Comparator.comparingLong(BrokerEvent::atMillis).reversed())
                 .toList());
     }
 
     @Override
     public CompletableFuture<BlockingHistory> blockingHistory() {
-        return onLoops(List.of(contexts), context -> context.metrics.episodes.snapshot())
+        return BatchedLoopQuery.onLoops(contexts, context -> context.metrics.episodes.snapshot())
                 .thenApply(all -> all.stream().reduce(BlockingHistory.NONE, BlockingHistory::plus));
     }
 
     @Override
     public CompletableFuture<List<TrafficSample>> trafficHistory() {
-        return traffic(List.of(contexts), TrafficHistory::ofLoop);
+        return traffic(contexts, TrafficHistory::ofLoop);
     }
 
     @Override
     public CompletableFuture<List<TrafficSample>> trafficHistory(List<String> virtualHosts) {
-        return traffic(List.of(contexts), history -> history.ofVirtualHosts(virtualHosts));
+        return traffic(contexts, history -> history.ofVirtualHosts(virtualHosts));
     }
 
     @Override
@@ -351,19 +338,13 @@ public final class EngineAdmin implements BrokerAdmin {
         if (proxy == null) {
             throw new OperationRejectedException(host(virtualHost).noQueue(queue));
         }
-        return traffic(List.of(proxy.home()), history -> history.ofQueue(proxy.queue().gauges().traffic()));
+        return traffic(new LoopContext[] {proxy.home()}, history -> history.ofQueue(proxy.queue().gauges().traffic()));
     }
 
     private CompletableFuture<List<TrafficSample>> traffic(
-            List<LoopContext> loops, Function<TrafficHistory, List<TrafficSample>> query) {
-        return onLoops(loops, context -> query.apply(context.metrics.history)).thenCompose(
+            LoopContext[] loops, Function<TrafficHistory, List<TrafficSample>> query) {
+        return BatchedLoopQuery.onLoops(loops, context -> query.apply(context.metrics.history)).thenCompose(
                 parts -> BatchedLoopQuery.query(contexts[0].loop, () -> contexts[0].metrics.history.sum(parts)));
-    }
-
-    private static <T> CompletableFuture<List<T>> onLoops(List<LoopContext> loops, Function<LoopContext, T> query) {
-        return BatchedLoopQuery.concat(loops.stream()
-                .map(context -> BatchedLoopQuery.query(context.loop, () -> List.of(query.apply(context))))
-                .toList());
     }
 
     @Override
@@ -388,7 +369,7 @@ public final class EngineAdmin implements BrokerAdmin {
     @Override
     public CompletableFuture<QueueStatus> declareQueue(AdminCaller actor, String virtualHost, QueueSpec spec) {
         return audited(actor, virtualHost, spec.name(), "declared the queue",
-                actions.runAs(actor, virtualHost, (session, callback) -> session.topology().declareQueue(spec, callback)));
+                actions.runAs(actor, virtualHost, (topology, callback) -> topology.declareQueue(spec, callback)));
     }
 
     @Override
@@ -396,39 +377,39 @@ public final class EngineAdmin implements BrokerAdmin {
             AdminCaller actor, String virtualHost, String name, boolean ifUnused, boolean ifEmpty) {
         return audited(actor, virtualHost, name, "deleted the queue",
                 actions.runAs(actor, virtualHost,
-                        (session, callback) -> session.topology().deleteQueue(name, ifUnused, ifEmpty, callback)));
+                        (topology, callback) -> topology.deleteQueue(name, ifUnused, ifEmpty, callback)));
     }
 
     @Override
     public CompletableFuture<Long> purge(AdminCaller actor, String virtualHost, String queue) {
         return audited(actor, virtualHost, queue, "purged the queue",
-                actions.runAs(actor, virtualHost, (session, callback) -> session.topology().purgeQueue(queue, callback)));
+                actions.runAs(actor, virtualHost, (topology, callback) -> topology.purgeQueue(queue, callback)));
     }
 
     @Override
-    public CompletableFuture<Void> declareExchange(AdminCaller actor, String virtualHost, ExchangeSpec spec) {
+    public CompletableFuture<@Nullable Void> declareExchange(AdminCaller actor, String virtualHost, ExchangeSpec spec) {
         return audited(actor, virtualHost, spec.name(), "declared the exchange",
-                actions.runAs(actor, virtualHost, (session, callback) -> session.topology().declareExchange(spec, callback)));
+                actions.runAs(actor, virtualHost, (topology, callback) -> topology.declareExchange(spec, callback)));
     }
 
     @Override
-    public CompletableFuture<Void> deleteExchange(AdminCaller actor, String virtualHost, String name,
+    public CompletableFuture<@Nullable Void> deleteExchange(AdminCaller actor, String virtualHost, String name,
             boolean ifUnused) {
         return audited(actor, virtualHost, name, "deleted the exchange",
                 actions.runAs(actor, virtualHost,
-                        (session, callback) -> session.topology().deleteExchange(name, ifUnused, callback)));
+                        (topology, callback) -> topology.deleteExchange(name, ifUnused, callback)));
     }
 
     @Override
-    public CompletableFuture<Void> bind(AdminCaller actor, String virtualHost, BindingSpec binding) {
+    public CompletableFuture<@Nullable Void> bind(AdminCaller actor, String virtualHost, BindingSpec binding) {
         return audited(actor, virtualHost, binding.destination(), "bound to exchange '" + binding.source() + "'",
-                actions.runAs(actor, virtualHost, (session, callback) -> session.topology().bind(binding, callback)));
+                actions.runAs(actor, virtualHost, (topology, callback) -> topology.bind(binding, callback)));
     }
 
     @Override
-    public CompletableFuture<Void> unbind(AdminCaller actor, String virtualHost, BindingSpec binding) {
+    public CompletableFuture<@Nullable Void> unbind(AdminCaller actor, String virtualHost, BindingSpec binding) {
         return audited(actor, virtualHost, binding.destination(), "unbound from exchange '" + binding.source() + "'",
-                actions.runAs(actor, virtualHost, (session, callback) -> session.topology().unbind(binding, callback)));
+                actions.runAs(actor, virtualHost, (topology, callback) -> topology.unbind(binding, callback)));
     }
 
     @Override
@@ -439,7 +420,8 @@ public final class EngineAdmin implements BrokerAdmin {
     @Override
     public CompletableFuture<List<MessageView>> get(
             AdminCaller actor, String virtualHost, String queue, int max, GetMode mode, int maxBodyBytes) {
-        CompletableFuture<List<MessageView>> result = actions.get(actor, virtualHost, queue, max, mode, maxBodyBytes);
+        CompletableFuture<List<MessageView>> result = 
+                actions.begin(actor, virtualHost, action -> new GetOperation(action, queue, max, mode, maxBodyBytes).next());
         return switch (mode) {
             case REQUEUE -> result;
             case ACCEPT -> audited(actor, virtualHost, queue, "consumed messages from the queue", result);
@@ -450,30 +432,27 @@ public final class EngineAdmin implements BrokerAdmin {
     @Override
     public CompletableFuture<List<MessageView>> browse(
             AdminCaller actor, String virtualHost, String queue, int max, int maxBodyBytes) {
-        return actions.browse(actor, virtualHost, queue, max, maxBodyBytes);
+        return actions.begin(actor, virtualHost, action -> new BrowseOperation(action, queue, max, maxBodyBytes).start());
     }
 
     @Override
     public CompletableFuture<MessageMoveResult> move(
             AdminCaller actor, String virtualHost, String queue, long max, MoveTarget to) {
         return audited(actor, virtualHost, queue, "moved messages from the queue",
-                actions.move(actor, virtualHost, queue, max, to));
+                actions.begin(actor, virtualHost, action -> new MoveOperation(action, queue, max, to).start()));
     }
 
     @Override
-    public CompletableFuture<Void> pause(AdminCaller actor, String virtualHost, String queue, boolean paused) {
+    public CompletableFuture<@Nullable Void> pause(AdminCaller actor, String virtualHost, String queue, boolean paused) {
         return audited(actor, virtualHost, queue, paused ? "paused the queue" : "resumed the queue",
-                actions.pause(actor, virtualHost, queue, paused));
+                actions.runAs(actor, virtualHost, (topology, callback) -> topology.pauseQueue(queue, paused, callback)));
     }
 
     @Override
     public CompletableFuture<Boolean> closeConnection(AdminCaller actor, String name, String reason) {
-        List<CompletableFuture<List<Boolean>>> parts = new ArrayList<>();
-        for (LoopContext context : contexts) {
-            SessionRegistry registry = sessions[context.loop.index()];
-            parts.add(BatchedLoopQuery.query(context.loop, () -> List.of(registry.forceClose(name, actor, reason))));
-        }
-        return BatchedLoopQuery.concat(parts).thenApply(found -> {
+        CompletableFuture<List<Boolean>> results = BatchedLoopQuery.onLoops(
+                contexts, context -> sessions[context.loop.index()].forceClose(name, actor, reason));
+        return results.thenApply(found -> {
             boolean closed = found.contains(true);
             if (closed) {
                 AuditLogger.logChange(LogEvent.CONNECTION_CLOSED_BY_OPERATOR, actor.toString(),
@@ -484,7 +463,7 @@ public final class EngineAdmin implements BrokerAdmin {
     }
 
     /** Records an event and an audit log line if the action succeeds, before its caller can see the result. */
-    private <T> CompletableFuture<T> audited(
+    private <T extends @Nullable Object> CompletableFuture<T> audited(
             AdminCaller actor, String virtualHost, String subject, String description, CompletableFuture<T> action) {
         CompletableFuture<T> recorded = action.thenApply(result -> {
             recordEvent(BrokerEvent.Kind.ADMIN_ACTION, virtualHost, subject, actor + " " + description);

@@ -1,6 +1,5 @@
 package io.sluicemq.broker.admin;
 
-import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.Callback;
 import io.sluicemq.api.Completion;
 import io.sluicemq.api.admin.BrokerAdmin.GetMode;
@@ -9,6 +8,7 @@ import io.sluicemq.api.consumer.Delivery;
 import io.sluicemq.base.LoopOwned;
 import java.util.ArrayList;
 import java.util.List;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Gets messages from a queue one by one for an admin request and settles them together. Owned by the session's loop.
@@ -37,21 +37,13 @@ final class GetOperation {
     }
 
     void next() {
-        action.session().consumers().get(queue, false, new Callback<>() {
-            @Override
-            public void onSuccess(Delivery delivery) {
-                onDelivery(delivery);
-            }
-
-            @Override
-            public void onFailure(BrokerError error) {
-                release();
-                action.failed(error);
-            }
-        });
+        action.session().consumers().get(queue, false, Callback.<@Nullable Delivery>of(this::onDelivery, error -> {
+            release();
+            action.failed(error);
+        }));
     }
 
-    private void onDelivery(Delivery delivery) {
+    private void onDelivery(@Nullable Delivery delivery) {
         if (delivery != null) {
             taken.add(delivery);
         }
@@ -97,16 +89,7 @@ final class GetOperation {
             case REQUEUE -> Delivery.Outcome.REQUEUED;
             case REJECT -> Delivery.Outcome.REJECTED;
         };
-        Completion settled = new Completion(action.loop()) {
-            @Override
-            protected void complete(BrokerError rejection) {
-                if (rejection == null) {
-                    action.done(List.copyOf(views));
-                } else {
-                    action.failed(rejection);
-                }
-            }
-        };
+        Completion settled = Completion.of(action.loop(), rejection -> action.complete(rejection, List.copyOf(views)));
         // Reverse order saves the queue a search for each requeue position.
         for (Delivery each : taken.reversed()) {
             settled.addPending();

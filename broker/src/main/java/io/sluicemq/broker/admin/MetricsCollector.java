@@ -8,6 +8,7 @@ import io.sluicemq.api.admin.QueueDescriptor;
 import io.sluicemq.api.admin.QueueView;
 import io.sluicemq.base.HistogramData;
 import io.sluicemq.base.Quota;
+import io.sluicemq.broker.admission.credit.CreditRegistry;
 import io.sluicemq.broker.capacity.CapacityAccount;
 import io.sluicemq.broker.capacity.CapacityRequest;
 import io.sluicemq.broker.eventloop.BatchedLoopQuery;
@@ -29,15 +30,11 @@ import java.util.Optional;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
-import java.util.function.BiFunction;
+import java.util.function.Supplier;
 
 /** Collects a metrics snapshot, reading each value on its own loop. Immutable; may be called from any thread. */
-final class MetricsCollector {
-
-    interface QueueSampler {
-        CompletableFuture<List<QueueSample>> sample(
-                Collection<QueueDescriptor> selected, BiFunction<QueueDescriptor, Queue, QueueSample> query);
-    }
+record MetricsCollector(
+        Collection<VirtualHost> hosts, LoopContext[] contexts, SessionRegistry[] sessions, Quota topologyMemory) {
 
     /** The account is present only if it has limits, blocked producers, drops or rejections. */
     record QueueSample(QueueView view, Optional<AccountSample> account) {
@@ -67,7 +64,8 @@ final class MetricsCollector {
                     : Optional.empty();
         }
 
-        AddressMetrics with(long[] credit) {
+        AddressMetrics with(Map<CapacityAccount, long[]> reserved) {
+            long[] credit = reserved.getOrDefault(account, new long[2]);
             return new AddressMetrics(
                     account.virtualHost(), account.name(), account.kind().label(),
                     AdminViewMapper.limits(account.limits()), account.usedBytes(), account.usedMessages(), credit[0],
@@ -94,39 +92,22 @@ final class MetricsCollector {
             }
             return new LoopSample(
                     context.metrics.snapshot(),
-                    new LoopView(
-                            context.loop.index(), context.queues.size(), sessions.all().size(),
-                            Math.max(0, context.loop.nanoTime() - requestedNanos)),
+                    AdminViewMapper.loop(context, sessions, requestedNanos),
                     protocols, slow, context.alarms.totalNanos(), context.metrics.confirmMetrics.latencyNanos(),
                     context.metrics.blockedNanos.snapshot(), sessions.credits().size());
         }
     }
 
-    private final SessionRegistry[] sessions;
-    private final Collection<VirtualHost> hosts;
-    private final LoopContext[] contexts;
-    private final Quota topologyMemory;
-
-    MetricsCollector(Collection<VirtualHost> hosts, LoopContext[] contexts, SessionRegistry[] sessions,
-            Quota topologyMemory) {
-        this.sessions = sessions;
-        this.hosts = hosts;
-        this.contexts = contexts;
-        this.topologyMemory = topologyMemory;
-    }
-
-    CompletableFuture<MetricsSnapshot> collect(Collection<QueueDescriptor> info, QueueSampler sampler) {
+    CompletableFuture<MetricsSnapshot> collect(Supplier<CompletableFuture<List<QueueSample>>> sampleQueues) {
         CompletableFuture<List<LoopSample>> loops = loops();
-        CompletableFuture<List<QueueSample>> queues = sampler.sample(info, QueueSample::of);
+        CompletableFuture<List<QueueSample>> queues = sampleQueues.get();
         CompletableFuture<List<AccountSample>> others = BatchedLoopQuery.concat(
                 List.copyOf(hosts).stream().map(this::sharedAccounts).toList());
-        CompletableFuture<List<ReservedCredit>> reserved = BatchedLoopQuery.concat(List.of(contexts).stream()
-                .map(context -> BatchedLoopQuery.query(context.loop, sessions[context.loop.index()].credits()::accounts)
-                        .thenCompose(accounts -> BatchedLoopQuery.query(
-                                context.loop, accounts, BatchedLoopQuery.QUEUES,
-                                account -> new ReservedCredit(account,
-                                        sessions[context.loop.index()].credits().reservedIn(account)))))
-                .toList());
+        CompletableFuture<List<ReservedCredit>> reserved = BatchedLoopQuery.concat(contexts, context -> {
+            CreditRegistry credits = sessions[context.loop.index()].credits();
+            return BatchedLoopQuery.queryAll(context.loop, credits::accounts, BatchedLoopQuery.QUEUES,
+                    account -> new ReservedCredit(account, credits.reservedIn(account)));
+        });
         return CompletableFuture.allOf(queues, others, reserved, loops)
                 .thenCombine(contexts[0].alarms.query(), (ignored, alarm) -> {
                     Map<CapacityAccount, long[]> credit = new IdentityHashMap<>();
@@ -135,28 +116,21 @@ final class MetricsCollector {
                     }
                     List<AddressMetrics> addresses = new ArrayList<>();
                     queues.resultNow().forEach(queue -> queue.account()
-                            .ifPresent(sample -> addresses.add(with(sample, credit))));
-                    others.resultNow().forEach(sample -> addresses.add(with(sample, credit)));
+                            .ifPresent(sample -> addresses.add(sample.with(credit))));
+                    others.resultNow().forEach(sample -> addresses.add(sample.with(credit)));
                     return sum(
                             loops.resultNow(), alarm,
                             queues.resultNow().stream().map(QueueSample::view).toList(), addresses);
                 });
     }
 
-    private static AddressMetrics with(AccountSample sample, Map<CapacityAccount, long[]> credit) {
-        return sample.with(credit.getOrDefault(sample.account(), new long[2]));
-    }
-
     /** Must be the first query, so that the measured loop latency excludes the other queries. */
     private CompletableFuture<List<LoopSample>> loops() {
-        List<CompletableFuture<List<LoopSample>>> parts = new ArrayList<>();
-        for (LoopContext context : contexts) {
+        return BatchedLoopQuery.concat(contexts, context -> {
             long requestedNanos = context.loop.nanoTime();
-            parts.add(BatchedLoopQuery.query(
-                    context.loop,
-                    () -> List.of(LoopSample.of(context, sessions[context.loop.index()], requestedNanos))));
-        }
-        return BatchedLoopQuery.concat(parts);
+            return BatchedLoopQuery.query(context.loop,
+                    () -> List.of(LoopSample.of(context, sessions[context.loop.index()], requestedNanos)));
+        });
     }
 
     /** The exchange and virtual host accounts. */
@@ -176,14 +150,12 @@ final class MetricsCollector {
         BrokerCounters counters = BrokerCounters.ZERO;
         Map<String, ProtocolMetrics> protocols = new TreeMap<>();
         Map<String, Long> slow = new LinkedHashMap<>();
-        HistogramData confirmNanos = null;
-        HistogramData blockedNanos = null;
+        HistogramData confirmNanos = loops.stream().map(LoopSample::confirmNanos).reduce(HistogramData::plus).orElseThrow();
+        HistogramData blockedNanos = loops.stream().map(LoopSample::blockedNanos).reduce(HistogramData::plus).orElseThrow();
         for (LoopSample each : loops) {
             counters = counters.plus(each.counters());
             each.protocols().forEach((name, counts) -> protocols.merge(name, counts, ProtocolMetrics::plus));
             each.slow().forEach((action, count) -> slow.merge(action, count, Long::sum));
-            confirmNanos = confirmNanos == null ? each.confirmNanos() : confirmNanos.plus(each.confirmNanos());
-            blockedNanos = blockedNanos == null ? each.blockedNanos() : blockedNanos.plus(each.blockedNanos());
         }
         return new MetricsSnapshot(
                 counters.values(), counters.removals(), contexts[0].memory.budget().budgetBytes(),

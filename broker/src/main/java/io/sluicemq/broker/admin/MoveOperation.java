@@ -8,12 +8,12 @@ import io.sluicemq.api.consumer.Delivery;
 import io.sluicemq.api.message.DeadLetterEvent;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.session.BrokerSession;
-import io.sluicemq.api.topology.TopologyOperations.QueueStatus;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Moves messages out of a queue for an admin request. Each batch is one transaction, so a message is always in either
@@ -89,20 +89,11 @@ final class MoveOperation {
             commit();
             return;
         }
-        action.session().consumers().get(queue, false, new Callback<>() {
-            @Override
-            public void onSuccess(Delivery delivery) {
-                action.guarded(() -> onDelivery(delivery));
-            }
-
-            @Override
-            public void onFailure(BrokerError error) {
-                end(describe(error), error);
-            }
-        });
+        action.session().consumers().get(queue, false, Callback.<@Nullable Delivery>of(
+                delivery -> action.guarded(() -> onDelivery(delivery)), error -> end(describe(error), error)));
     }
 
-    private void onDelivery(Delivery delivery) {
+    private void onDelivery(@Nullable Delivery delivery) {
         if (delivery == null) {
             limit = moved + skipped.size() + batch.size(); // other consumers took the rest
             take();
@@ -160,28 +151,26 @@ final class MoveOperation {
         Loop.Timer timeout =
                 action.loop().schedule(BLOCK_TIMEOUT_NANOS,
                         () -> action.session().producers().admission().rejectBlocked(BLOCK_TIMEOUT_NANOS));
-        transaction.commit(new Callback<>() {
-            @Override
-            public void onSuccess(Void result) {
-                timeout.cancel();
-                moved += batch.size();
-                batch.clear();
-                batchBytes = 0;
-                if (moved + skipped.size() >= limit) {
-                    end("", null);
-                } else if (action.loop().nanoTime() - startNanos >= TIMEOUT_NANOS) {
-                    end("the move timed out; repeat the request for the remaining messages", null);
-                } else {
-                    action.loop().execute(() -> action.guarded(MoveOperation.this::take));
-                }
-            }
+        transaction.commit(Callback.then(() -> {
+            timeout.cancel();
+            onCommitted();
+        }, error -> {
+            timeout.cancel();
+            end(describe(error), error);
+        }));
+    }
 
-            @Override
-            public void onFailure(BrokerError error) {
-                timeout.cancel();
-                end(describe(error), error);
-            }
-        });
+    private void onCommitted() {
+        moved += batch.size();
+        batch.clear();
+        batchBytes = 0;
+        if (moved + skipped.size() >= limit) {
+            end("", null);
+        } else if (action.loop().nanoTime() - startNanos >= TIMEOUT_NANOS) {
+            end("the move timed out; repeat the request for the remaining messages", null);
+        } else {
+            action.loop().execute(() -> action.guarded(this::take));
+        }
     }
 
     private boolean publish(BrokerSession.Transaction transaction, Message message) {
@@ -209,32 +198,17 @@ final class MoveOperation {
     }
 
     /** @param error the failure to report if no message was moved, or null */
-    private void end(String stopReason, BrokerError error) {
+    private void end(String stopReason, @Nullable BrokerError error) {
         ended = true;
         release();
         if (action.isDone()) {
             return;
         }
+        BrokerError failure = moved == 0 ? error : null;
         // This lookup follows the releases to the queue's loop, so the messages are back before the response.
-        action.session().topology().findQueue(queue, new Callback<>() {
-            @Override
-            public void onSuccess(QueueStatus status) {
-                respond(status.readyMessages());
-            }
-
-            @Override
-            public void onFailure(BrokerError gone) {
-                respond(0);
-            }
-
-            private void respond(long remaining) {
-                if (moved == 0 && error != null) {
-                    action.failed(error);
-                } else {
-                    action.done(new MessageMoveResult(moved, remaining, stopReason));
-                }
-            }
-        });
+        action.session().topology().findQueue(queue, Callback.of(
+                status -> action.complete(failure, new MessageMoveResult(moved, status.readyMessages(), stopReason)),
+                _ -> action.complete(failure, new MessageMoveResult(moved, 0, stopReason))));
     }
 
     private void release() {

@@ -38,7 +38,7 @@ public final class PublishDeferrer {
     final long delayNanos;
 
     private final AdmissionController admission;
-    private final Function<String, QueueProxy> queues;
+    private final Function<String, @Nullable QueueProxy> queues;
     private final BiConsumer<QueueSpec, Runnable> declare;
 
     /** The queues that accept messages although they are empty. Their declaration has just postponed their expiry. */
@@ -48,7 +48,7 @@ public final class PublishDeferrer {
 
     /** @param declare runs its second argument on this loop when the declaration has succeeded or failed */
     public PublishDeferrer(
-            AdmissionController admission, long delayNanos, Function<String, QueueProxy> queues,
+            AdmissionController admission, long delayNanos, Function<String, @Nullable QueueProxy> queues,
             BiConsumer<QueueSpec, Runnable> declare) {
         this.admission = admission;
         this.delayNanos = delayNanos;

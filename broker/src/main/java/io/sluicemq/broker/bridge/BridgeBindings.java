@@ -5,7 +5,6 @@ import static java.util.Objects.requireNonNull;
 import io.sluicemq.api.bridge.BridgeInterest;
 import io.sluicemq.api.bridge.BridgeQueueSpec;
 import io.sluicemq.api.topology.AddressOperations;
-import io.sluicemq.api.topology.TopologyOperations;
 import io.sluicemq.base.WildcardPattern;
 import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.routing.Binding;
@@ -66,10 +65,5 @@ final class BridgeBindings {
                 && WildcardPattern.validate(pattern).isEmpty()
                 && !WildcardPattern.of(key).overlaps(WildcardPattern.of(pattern));
         return disjoint ? null : pattern;
-    }
-
-    static TopologyOperations.BindingSpec toSpec(Binding binding) {
-        return new TopologyOperations.BindingSpec(
-                binding.source(), binding.destination(), false, binding.routingKey(), binding.arguments().asMap());
     }
 }

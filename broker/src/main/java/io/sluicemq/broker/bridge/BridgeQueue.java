@@ -26,7 +26,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
-import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /** Keeps the routes to one link queue equal to the peer's interests. Owned by the virtual host's home loop. */
@@ -35,19 +34,6 @@ final class BridgeQueue {
 
     /** Bounds the work per iteration. Each change requests another pass. */
     private static final int MAX_CHANGES = 1024;
-
-    private record Continuation<T extends @Nullable Object>(Runnable success,
-            Consumer<BrokerError> failure) implements Callback<T> {
-        @Override
-        public void onSuccess(T result) {
-            success.run();
-        }
-
-        @Override
-        public void onFailure(BrokerError error) {
-            failure.accept(error);
-        }
-    }
 
     private final VirtualHost host;
     private final Loop loop;
@@ -87,8 +73,8 @@ final class BridgeQueue {
         if (wanted != null && from == session) {
             interests = wanted;
         }
-        declare(new Continuation<>(
-                () -> {
+        declare(Callback.of(
+                _ -> {
                     sync();
                     // An outdated interest must not prevent the attach that replaces it.
                     response.complete(loop, wanted == null && !interests.isEmpty() ? null : error, null);
@@ -141,7 +127,7 @@ final class BridgeQueue {
         // Bind first, so that no message falls between two versions of a binding.
         missing.stream()
                 .limit(MAX_CHANGES)
-                .forEach(each -> host.topology().bind(session(), BridgeBindings.toSpec(each), recordError()));
+                .forEach(each -> host.topology().bind(session(), each.toSpec(), recordError()));
         if (missing.size() <= MAX_CHANGES || error != null) {
             surplus.stream().limit(MAX_CHANGES).forEach(this::unbind);
         }
@@ -164,7 +150,7 @@ final class BridgeQueue {
         interests.forEach(interest -> wanted.add(BridgeBindings.toBinding(name, interest)));
         if (spec().always()) {
             for (Exchange<QueueProxy> exchange : host.table().exchanges()) {
-                String key = BridgeBindings.isTopicExchange(exchange.name()) ? spec().pattern() : "#";
+                String key = BridgeBindings.isTopicExchange(exchange.name()) ? requireNonNull(spec().pattern()) : "#";
                 wanted.add(Binding.toQueue(exchange.name(), name, key));
             }
         }
@@ -194,12 +180,12 @@ final class BridgeQueue {
     }
 
     private void unbind(Binding binding) {
-        host.topology().unbind(session(), BridgeBindings.toSpec(binding), recordError());
+        host.topology().unbind(session(), binding.toSpec(), recordError());
     }
 
     /** The topology reports a failure before it returns. */
     private CrossLoopCallback<@Nullable Void> recordError() {
-        return new CrossLoopCallback<>(loop, new Continuation<>(() -> {}, failure -> error = failure));
+        return new CrossLoopCallback<>(loop, Callback.then(() -> {}, failure -> error = failure));
     }
 
     /** Drops the transient interests when the link's session ends; returns true if the queue was deleted. */

@@ -1,6 +1,5 @@
 package io.sluicemq.broker.bridge;
 
-import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.Completion;
 import io.sluicemq.api.admin.Counter;
 import io.sluicemq.api.bridge.BridgeQueueSpec;
@@ -9,7 +8,6 @@ import io.sluicemq.api.message.Message;
 import io.sluicemq.api.producer.Producer;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.eventloop.RoutingResult;
-import org.jspecify.annotations.Nullable;
 
 /**
  * Publishes a peer's replies. All requesters share one link, so no reply waits for another: the replies to a full
@@ -39,14 +37,11 @@ record ReplyReceiver(BridgeSession session) implements InboundStream {
             countDrop();
             return;
         }
-        Completion enqueued = new Completion(session.loop()) {
-            @Override
-            protected void complete(@Nullable BrokerError error) {
-                if (error != null) {
-                    countDrop();
-                }
+        Completion enqueued = Completion.of(session.loop(), error -> {
+            if (error != null) {
+                countDrop();
             }
-        };
+        });
         if (session.producers().publish(message, enqueued, producer).queueCount() == 0) {
             countDrop();
         }

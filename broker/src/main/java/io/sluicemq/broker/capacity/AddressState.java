@@ -3,6 +3,7 @@ package io.sluicemq.broker.capacity;
 import io.sluicemq.broker.settings.AddressLimits;
 import io.sluicemq.broker.settings.SlowConsumerSettings;
 import java.util.List;
+import org.jspecify.annotations.Nullable;
 
 /**
  * A snapshot of an address: its usage, blocked producers and consumers.
@@ -61,7 +62,7 @@ public record AddressState(
      */
     public record QueueState(
             String name, long readyMessages, long delayedMessages, long unsettledMessages,
-            SlowConsumerSettings consumerRule,
+            @Nullable SlowConsumerSettings consumerRule,
             List<ConsumerState> consumers, boolean paused) {}
 
     /**
@@ -71,7 +72,7 @@ public record AddressState(
      * @param measure null if the queue has no slow-consumer settings
      */
     public record ConsumerState(
-            String connection, String tag, long unsettledMessages, double settledPerSecond, ConsumerLag measure) {}
+            String connection, String tag, long unsettledMessages, double settledPerSecond, @Nullable ConsumerLag measure) {}
 
     /**
      * The values compared with the slow-consumer thresholds.

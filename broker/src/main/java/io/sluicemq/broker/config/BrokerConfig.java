@@ -35,7 +35,7 @@ public record BrokerConfig(
         List<MessageFormat> formats,
         AddressSettings addressSettings,
         Map<String, AddressLimits> virtualHostLimits,
-        Function<String, @Nullable MessageFilter> filters) {
+        @Nullable Function<String, @Nullable MessageFilter> filters) {
 
     public BrokerConfig {
         virtualHosts = List.copyOf(virtualHosts);
@@ -81,7 +81,7 @@ public record BrokerConfig(
     }
 
     /** Returns the named format, or null. */
-    public MessageFormat format(String name) {
+    public @Nullable MessageFormat format(String name) {
         for (MessageFormat format : formats) {
             if (format.name().equals(name)) {
                 return format;

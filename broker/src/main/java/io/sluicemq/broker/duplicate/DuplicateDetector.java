@@ -1,5 +1,7 @@
 package io.sluicemq.broker.duplicate;
 
+import static java.util.Objects.requireNonNull;
+
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.Completion;
 import io.sluicemq.api.admin.Counter;
@@ -13,6 +15,7 @@ import io.sluicemq.broker.eventloop.RoutingResult;
 import io.sluicemq.broker.journal.StreamCompletion;
 import io.sluicemq.broker.journal.StreamSequence;
 import java.util.concurrent.CompletableFuture;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Detects the duplicates among one session's publishes. The check follows admission, so a publish that is blocked on a
@@ -24,7 +27,7 @@ public final class DuplicateDetector {
     private final String virtualHost;
 
     private int virtualHostHash;
-    private String lastAddress;
+    private @Nullable String lastAddress;
     private long lastAddressHash;
 
     public DuplicateDetector(LoopContext context, String virtualHost) {
@@ -48,7 +51,7 @@ public final class DuplicateDetector {
             lastAddress = address;
             lastAddressHash = DuplicateId.of(address).high();
         }
-        message.duplicateId(message.duplicateId().within(virtualHostHash, lastAddressHash));
+        message.duplicateId(requireNonNull(message.duplicateId()).within(virtualHostHash, lastAddressHash));
     }
 
     /** Queues have no IDs in a broker without a journal. */
@@ -63,8 +66,9 @@ public final class DuplicateDetector {
      * @param completion receives the result, which for a duplicate is that of the original; may be null
      * @return the completion with which to store the message, and which the caller seals; null for a duplicate
      */
-    public Completion claim(Message message, RoutingResult route, boolean[] reserved, Completion completion) {
-        DuplicateId id = message.duplicateId();
+    public @Nullable Completion claim(Message message, RoutingResult route, boolean @Nullable [] reserved,
+            @Nullable Completion completion) {
+        DuplicateId id = requireNonNull(message.duplicateId());
         if (completion != null) {
             completion.addPending();
         }
@@ -92,7 +96,7 @@ public final class DuplicateDetector {
         return new BrokerError.Unavailable("a concurrent publish with the same duplicate ID was rejected");
     }
 
-    private void finish(Completion completion, BrokerError error) {
+    private void finish(Completion completion, @Nullable BrokerError error) {
         if (error == null) {
             completion.succeed(context.loop);
         } else {
@@ -104,14 +108,14 @@ public final class DuplicateDetector {
     private final class FirstPublish extends StreamCompletion {
         private final DuplicateId id;
         private final RecentIdCache<DuplicateId> cache;
-        private final Completion completion;
+        private final @Nullable Completion completion;
         private final boolean durable;
         /** Null once stored, so that waiting for the disk does not retain the content. */
-        private Message message;
+        private @Nullable Message message;
         /** A length limit rejects after the append, so the message's own record must not contain the ID. */
         private final boolean mayBeRejected;
 
-        FirstPublish(DuplicateId id, Message message, RoutingResult route, Completion completion) {
+        FirstPublish(DuplicateId id, Message message, RoutingResult route, @Nullable Completion completion) {
             super(context.loop);
             this.id = id;
             this.cache = context.duplicateIds.cacheFor(id);
@@ -122,7 +126,7 @@ public final class DuplicateDetector {
         }
 
         @Override
-        public StreamSequence sequence() {
+        public @Nullable StreamSequence sequence() {
             return null;
         }
 
@@ -138,7 +142,7 @@ public final class DuplicateDetector {
 
         @Override
         public void onStored(int queues) {
-            message.duplicateId(null);
+            requireNonNull(message).duplicateId(null);
             message = null;
             if (!mayBeRejected) {
                 cache.add(id, durable); // in the task of the append, so that a checkpoint's barrier covers it
@@ -146,11 +150,11 @@ public final class DuplicateDetector {
         }
 
         @Override
-        protected void complete(BrokerError error) {
+        protected void complete(@Nullable BrokerError error) {
             if (mayBeRejected && error == null) {
                 cache.add(id, durable);
                 if (durable) {
-                    context.journal().append(id);
+                    context.requireJournal().append(id);
                     context.whenDurable(() -> release(null));
                     return;
                 }
@@ -158,7 +162,7 @@ public final class DuplicateDetector {
             release(error);
         }
 
-        private void release(BrokerError error) {
+        private void release(@Nullable BrokerError error) {
             cache.release(id, error == null);
             if (completion != null) {
                 finish(completion, error);

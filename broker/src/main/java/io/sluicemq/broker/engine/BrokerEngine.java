@@ -363,12 +363,8 @@ public final class BrokerEngine implements BridgeBroker {
 
     /** Sums the counters of all loops. The result is not an atomic snapshot. */
     public CompletableFuture<BrokerCounters> counters() {
-        CompletableFuture<BrokerCounters> sum = CompletableFuture.completedFuture(BrokerCounters.ZERO);
-        for (LoopContext context : contexts) {
-            sum = sum.thenCombine(
-                    BatchedLoopQuery.query(context.loop, context.metrics::snapshot), BrokerCounters::plus);
-        }
-        return sum;
+        return BatchedLoopQuery.onLoops(contexts, context -> context.metrics.snapshot())
+                .thenApply(all -> all.stream().reduce(BrokerCounters.ZERO, BrokerCounters::plus));
     }
 
     /** Returns the active resource alarm, if any. May be called from any thread. */

@@ -2,7 +2,9 @@ package io.sluicemq.broker.eventloop;
 
 import io.sluicemq.base.Loop;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.Collection;
+import java.util.Iterator;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Function;
@@ -39,20 +41,33 @@ public final class BatchedLoopQuery {
         if (items.isEmpty()) {
             return CompletableFuture.completedFuture(List.of());
         }
-        BatchTask<S, T> task = new BatchTask<>(loop, items, batchSize, query);
-        loop.execute(task);
-        return task.results;
+        CompletableFuture<List<T>> results = new CompletableFuture<>();
+        loop.execute(new BatchTask<>(loop, items.iterator(), batchSize, query, new ArrayList<>(), results));
+        return results;
+    }
+
+    /** Queries the items that {@code items} returns on the loop. */
+    public static <S, T> CompletableFuture<List<T>> queryAll(Loop loop, Supplier<Collection<S>> items, int batchSize,
+            Function<S, @Nullable T> query) {
+        return query(loop, () -> List.copyOf(items.get())).thenCompose(all -> query(loop, all, batchSize, query));
+    }
+
+    /** Queries each loop once, and returns the results in the order of the loops. */
+    public static <T> CompletableFuture<List<T>> onLoops(LoopContext[] contexts, Function<LoopContext, T> query) {
+        return concat(contexts, context -> query(context.loop, () -> List.of(query.apply(context))));
+    }
+
+    /** Starts one query for each loop, and joins their results. */
+    public static <T> CompletableFuture<List<T>> concat(
+            LoopContext[] contexts, Function<LoopContext, CompletableFuture<List<T>>> part) {
+        return concat(Arrays.stream(contexts).map(part).toList());
     }
 
     /** Isolates a query: on failure, returns null and rethrows in a separate task on the loop. */
     public static <T> @Nullable T guarded(Loop loop, Supplier<@Nullable T> query) {
         try {
             return query.get();
-        } catch (RuntimeException e) {
-            loop.execute(() -> {
-                throw e;
-            });
-        } catch (Error e) {
+        } catch (RuntimeException | Error e) {
             loop.execute(() -> {
                 throw e;
             });
@@ -68,29 +83,14 @@ public final class BatchedLoopQuery {
         });
     }
 
-    private static final class BatchTask<S, T> implements Runnable {
-
-        private final Loop loop;
-        private final List<S> items;
-        private final int batchSize;
-        private final Function<S, @Nullable T> query;
-        private final List<T> found = new ArrayList<>();
-        private final CompletableFuture<List<T>> results = new CompletableFuture<>();
-        private int next;
-
-        BatchTask(Loop loop, List<S> items, int batchSize, Function<S, @Nullable T> query) {
-            this.loop = loop;
-            this.items = items;
-            this.batchSize = batchSize;
-            this.query = query;
-        }
+    private record BatchTask<S, T>(Loop loop, Iterator<S> items, int batchSize, Function<S, @Nullable T> query,
+            List<T> found, CompletableFuture<List<T>> results) implements Runnable {
 
         @Override
         public void run() {
             try {
-                int end = Math.min(items.size(), next + batchSize);
-                for (; next < end; next++) {
-                    T result = query.apply(items.get(next));
+                for (int left = batchSize; left > 0 && items.hasNext(); left--) {
+                    T result = query.apply(items.next());
                     if (result != null) {
                         found.add(result);
                     }
@@ -99,7 +99,7 @@ public final class BatchedLoopQuery {
                 results.completeExceptionally(e);
                 return;
             }
-            if (next < items.size()) {
+            if (items.hasNext()) {
                 loop.execute(this);
             } else {
                 results.complete(found);

@@ -38,22 +38,9 @@ public final class PeriodicTaskScheduler {
     /** Whether {@link #runDue} is queued or running. */
     private boolean runPending;
 
-    private static final class PeriodicTask implements Comparable<PeriodicTask> {
-        final Object subject;
-        final Runnable work;
-        final long periodNanos;
-        /** Breaks ties between equal due times. */
-        final long number;
-
-        long dueNanos;
-
-        PeriodicTask(Object subject, Runnable work, long periodNanos, long dueNanos, long number) {
-            this.number = number;
-            this.subject = subject;
-            this.work = work;
-            this.periodNanos = periodNanos;
-            this.dueNanos = dueNanos;
-        }
+    /** @param number breaks ties between equal due times */
+    private record PeriodicTask(Object subject, Runnable work, long periodNanos, long dueNanos, long number)
+            implements Comparable<PeriodicTask> {
 
         @Override
         public int compareTo(PeriodicTask other) {
@@ -75,10 +62,13 @@ public final class PeriodicTaskScheduler {
             return;
         }
         cancel(subject);
-        PeriodicTask task = new PeriodicTask(subject, work, periodNanos, loop.nanoTime() + periodNanos, ++lastNumber);
-        tasks.put(subject, task);
-        order.add(task);
+        add(new PeriodicTask(subject, work, periodNanos, loop.nanoTime() + periodNanos, ++lastNumber));
         arm();
+    }
+
+    private void add(PeriodicTask task) {
+        tasks.put(task.subject, task);
+        order.add(task);
     }
 
     public void cancel(Object subject) {
@@ -117,8 +107,7 @@ public final class PeriodicTaskScheduler {
             }
             order.remove(task);
             // Fixed delay, not fixed rate: a check that measures a period needs a full one.
-            task.dueNanos = now + task.periodNanos;
-            order.add(task);
+            add(new PeriodicTask(task.subject, task.work, task.periodNanos, now + task.periodNanos, task.number));
             run(task);
         }
         PeriodicTask next = order.isEmpty() ? null : order.first();

@@ -18,6 +18,7 @@ import java.util.Set;
 import java.util.TreeMap;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Samples one loop's totals, virtual hosts and queues at a fixed interval. A queue reports its first change in each
@@ -191,7 +192,7 @@ public final class TrafficHistory {
     }
 
     /** @param queue null for a queue that has never changed */
-    public List<TrafficSample> ofQueue(TrafficSeries queue) {
+    public List<TrafficSample> ofQueue(@Nullable TrafficSeries queue) {
         return read(queue == null ? List.of() : List.of(queue));
     }
 

@@ -1,8 +1,11 @@
 package io.sluicemq.broker.history;
 
+import static java.util.Objects.requireNonNull;
+
 import io.sluicemq.base.LoopOwned;
 import java.util.Arrays;
 import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The history of one queue, virtual host or loop. It needs a ring buffer only while it has changed within the last
@@ -27,7 +30,7 @@ public final class TrafficSeries {
     int lastInterval;
     /** The recent peak of traffic and depth, which decides which series keep their ring buffers. */
     float weight;
-    private int[] ring;
+    private int @Nullable [] ring;
 
     /** @param totals returns the current value of each column in a new array */
     public TrafficSeries(String virtualHost, Supplier<int[]> totals) {
@@ -62,7 +65,7 @@ public final class TrafficSeries {
     void write(int interval, int[] row) {
         int[] unchanged = rowOf(last);
         for (int each = Math.max(lastInterval, interval - ROWS) + 1; each <= interval; each++) {
-            System.arraycopy(each == interval ? row : unchanged, 0, ring, offset(each), COLUMNS);
+            System.arraycopy(each == interval ? row : unchanged, 0, requireNonNull(ring), offset(each), COLUMNS);
         }
         lastInterval = interval;
     }

@@ -387,7 +387,7 @@ public final class MessageRecord {
      * @param formats looks up a format by name, returning null if unknown
      * @throws MalformedRecordException if the payload is malformed or its format is unknown
      */
-    public static Message decode(ByteBuffer p, Function<String, MessageFormat> formats)
+    public static Message decode(ByteBuffer p, Function<String, @Nullable MessageFormat> formats)
             throws MalformedRecordException {
         int start = p.position();
         try {
@@ -397,7 +397,7 @@ public final class MessageRecord {
         }
     }
 
-    private static Message read(ByteBuffer p, Function<String, MessageFormat> formats) throws MalformedRecordException {
+    private static Message read(ByteBuffer p, Function<String, @Nullable MessageFormat> formats) throws MalformedRecordException {
         check(p);
         int flags = p.get(p.position());
         int bodyBytes = bodyBytes(p);

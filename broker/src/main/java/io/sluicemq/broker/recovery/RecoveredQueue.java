@@ -15,7 +15,7 @@ public record RecoveredQueue(String host, long id, QueueSpec spec, @Nullable Str
     static final Function<String, @Nullable MessageFilter> NO_FILTER_YET = text -> null;
 
     /** @throws IllegalArgumentException if the queue's selector cannot be parsed */
-    public QueueOptions optionsWith(Function<String, @Nullable MessageFilter> filters) {
+    public QueueOptions optionsWith(@Nullable Function<String, @Nullable MessageFilter> filters) {
         try {
             return QueueOptions.parse(spec, host, filters);
         } catch (QueueOptions.InvalidQueueArgumentException e) {

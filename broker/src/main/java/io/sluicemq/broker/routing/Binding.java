@@ -1,5 +1,6 @@
 package io.sluicemq.broker.routing;
 
+import io.sluicemq.api.topology.TopologyOperations.BindingSpec;
 import java.util.Objects;
 
 /**
@@ -38,6 +39,10 @@ public record Binding(String source, Kind kind, String destination, String routi
 
     public static Binding toExchange(String source, String destination, String routingKey) {
         return toExchange(source, destination, routingKey, RoutingArguments.NONE);
+    }
+
+    public BindingSpec toSpec() {
+        return new BindingSpec(source, destination, kind == Kind.EXCHANGE, routingKey, arguments.asMap());
     }
 
     boolean isFiltered() {

@@ -6,6 +6,7 @@ import io.sluicemq.api.message.MessageFilter;
 import java.lang.ref.WeakReference;
 import java.util.List;
 import java.util.Map;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The conditions of a Qpid binding in addition to its key. Immutable.
@@ -13,7 +14,7 @@ import java.util.Map;
  * @param selector the compiled {@value #SELECTOR}, or null
  * @param excluded the connection that last declared the binding with {@value #NO_LOCAL}, or null
  */
-public record BindingFilter(MessageFilter selector, WeakReference<ConnectionIdentity> excluded) {
+public record BindingFilter(@Nullable MessageFilter selector, @Nullable WeakReference<ConnectionIdentity> excluded) {
 
     public static final String SELECTOR = "x-filter-jms-selector";
     public static final String NO_LOCAL = "x-qpid-no-local";
@@ -24,16 +25,16 @@ public record BindingFilter(MessageFilter selector, WeakReference<ConnectionIden
     private static final long MAX_ROUTING_COST = 64 * MessageFilter.INLINE_COST;
 
     /** Returns the selector text, or an empty string. Qpid JMS sends an empty selector when there is none. */
-    public static String selectorOf(Map<String, Object> arguments) {
+    public static String selectorOf(Map<String, @Nullable Object> arguments) {
         return arguments.get(SELECTOR) instanceof CharSequence text ? text.toString().strip() : "";
     }
 
-    public static boolean isNoLocal(Map<String, Object> arguments) {
+    public static boolean isNoLocal(Map<String, @Nullable Object> arguments) {
         return Boolean.parseBoolean(String.valueOf(arguments.get(NO_LOCAL)));
     }
 
     /** Returns whether a binding with these arguments filters messages. */
-    public static boolean isRequested(Map<String, Object> arguments) {
+    public static boolean isRequested(Map<String, @Nullable Object> arguments) {
         return isNoLocal(arguments) || !selectorOf(arguments).isEmpty();
     }
 
@@ -44,7 +45,7 @@ public record BindingFilter(MessageFilter selector, WeakReference<ConnectionIden
      * @param filters null if the queue was reached unconditionally
      * @param queues the number of queues that the message reaches, which share the work allowed for it
      */
-    public static boolean anyAccepts(List<BindingFilter> filters, Message message, int queues) {
+    public static boolean anyAccepts(@Nullable List<BindingFilter> filters, Message message, int queues) {
         if (filters == null) {
             return true;
         }

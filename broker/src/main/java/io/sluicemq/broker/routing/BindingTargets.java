@@ -1,18 +1,14 @@
 package io.sluicemq.broker.routing;
 
+import static java.util.Objects.requireNonNull;
+
+import org.jspecify.annotations.Nullable;
+
 /** The distinct destination queues and exchanges of bindings that share a match condition. Immutable. */
-final class BindingTargets<Q> {
+record BindingTargets<Q>(ImmutableMultiset<Q> queues, ImmutableMultiset<String> exchanges) {
 
     private static final BindingTargets<?> NONE =
             new BindingTargets<>(ImmutableMultiset.empty(), ImmutableMultiset.empty());
-
-    final ImmutableMultiset<Q> queues;
-    final ImmutableMultiset<String> exchanges;
-
-    private BindingTargets(ImmutableMultiset<Q> queues, ImmutableMultiset<String> exchanges) {
-        this.queues = queues;
-        this.exchanges = exchanges;
-    }
 
     @SuppressWarnings("unchecked") // the instance is empty
     static <Q> BindingTargets<Q> none() {
@@ -23,16 +19,16 @@ final class BindingTargets<Q> {
         return queues.isEmpty() && exchanges.isEmpty();
     }
 
-    BindingTargets<Q> with(Binding binding, Q queue) {
+    BindingTargets<Q> with(Binding binding, @Nullable Q queue) {
         return switch (binding.kind()) {
-            case QUEUE -> new BindingTargets<>(queues.with(queue), exchanges);
+            case QUEUE -> new BindingTargets<>(queues.with(requireNonNull(queue)), exchanges);
             case EXCHANGE -> new BindingTargets<>(queues, exchanges.with(binding.destination()));
         };
     }
 
-    BindingTargets<Q> without(Binding binding, Q queue) {
+    BindingTargets<Q> without(Binding binding, @Nullable Q queue) {
         BindingTargets<Q> rest = switch (binding.kind()) {
-            case QUEUE -> new BindingTargets<>(queues.without(queue), exchanges);
+            case QUEUE -> new BindingTargets<>(queues.without(requireNonNull(queue)), exchanges);
             case EXCHANGE -> new BindingTargets<>(queues, exchanges.without(binding.destination()));
         };
         return rest.isEmpty() ? none() : rest;

@@ -25,26 +25,21 @@ final class CascadingTopologyRemoval<Q> {
     private final List<Exchange<Q>> deletedExchanges = new ArrayList<>();
     private final List<Binding> removedBindings = new ArrayList<>();
 
-    CascadingTopologyRemoval(
-            HashMap<String, Exchange<Q>> exchanges,
-            HashMap<String, Q> queues,
-            HashMap<String, HashSet<Binding>> toQueues,
-            HashMap<String, HashSet<Binding>> toExchanges,
-            Object queuesStamp) {
-        this.exchanges = exchanges;
-        this.queues = queues;
-        this.toQueues = toQueues;
-        this.toExchanges = toExchanges;
-        this.queuesStamp = queuesStamp;
+    CascadingTopologyRemoval(RoutingTable<Q> table) {
+        this.exchanges = table.exchanges;
+        this.queues = table.queues;
+        this.toQueues = table.toQueues;
+        this.toExchanges = table.toExchanges;
+        this.queuesStamp = table.queuesStamp;
     }
 
-    void removeBinding(Binding binding) {
+    RoutingTableUpdateResult<Q> removeBinding(Binding binding) {
         removeTo(binding);
         removeFrom(binding);
-        deletePending();
+        return cascade();
     }
 
-    void removeQueue(String name) {
+    RoutingTableUpdateResult<Q> removeQueue(String name) {
         HashSet<Binding> bindings = toQueues.getOrElse(name, HashSet.empty());
         toQueues = toQueues.remove(name);
         for (Binding binding : bindings) {
@@ -52,28 +47,22 @@ final class CascadingTopologyRemoval<Q> {
         }
         queues = queues.remove(name);
         queuesStamp = new Object();
-        deletePending();
+        return cascade();
     }
 
-    void removeExchange(String name) {
+    RoutingTableUpdateResult<Q> removeExchange(String name) {
         toDelete.add(name);
-        deletePending();
+        return cascade();
     }
 
-    RoutingTableUpdateResult<Q> applied() {
+    private RoutingTableUpdateResult<Q> cascade() {
+        for (String name = toDelete.poll(); name != null; name = toDelete.poll()) {
+            exchanges.get(name).forEach(this::delete);
+        }
         return new RoutingTableUpdateResult.Applied<>(
                 new RoutingTable<>(exchanges, queues, toQueues, toExchanges, queuesStamp),
                 List.copyOf(deletedExchanges),
                 List.copyOf(removedBindings));
-    }
-
-    private void deletePending() {
-        for (String name = toDelete.poll(); name != null; name = toDelete.poll()) {
-            Exchange<Q> exchange = exchanges.getOrElse(name, null);
-            if (exchange != null) {
-                delete(exchange);
-            }
-        }
     }
 
     private void delete(Exchange<Q> exchange) {
@@ -107,11 +96,7 @@ final class CascadingTopologyRemoval<Q> {
     /** Removes a binding from its source exchange, which must exist. */
     private void removeFrom(Binding binding) {
         Exchange<Q> source = exchanges.get(binding.source()).get();
-        Q queue =
-                switch (binding.kind()) {
-                    case QUEUE -> queues.get(binding.destination()).get();
-                    case EXCHANGE -> null;
-                };
+        Q queue = binding.kind() == Binding.Kind.QUEUE ? queues.get(binding.destination()).get() : null;
         Exchange<Q> rest = source.without(binding, queue);
         exchanges = exchanges.put(rest.name(), rest);
         removedBindings.add(binding);

@@ -1,7 +1,10 @@
 package io.sluicemq.broker.routing;
 
+import static java.util.Objects.requireNonNull;
+
 import io.vavr.collection.HashSet;
 import java.util.List;
+import org.jspecify.annotations.Nullable;
 
 /** An exchange and its outgoing bindings. Immutable; successive routing tables share unchanged instances. */
 public final class Exchange<Q> {
@@ -14,15 +17,15 @@ public final class Exchange<Q> {
 
     private final BindingIndex<Q> index;
     /** The bindings with a {@link BindingFilter}; null until there is one. */
-    private final BindingIndex<FilteredTarget<Q>> filtered;
+    private final @Nullable BindingIndex<FilteredTarget<Q>> filtered;
 
     /** The declared alternate exchange, or else that of a policy; null if there is none. */
-    private final String alternate;
+    private final @Nullable String alternate;
 
     private final Object stamp = new Object();
 
     private Exchange(ExchangeSpec spec, HashSet<Binding> bindings, int exchangeBindings, BindingIndex<Q> index,
-            BindingIndex<FilteredTarget<Q>> filtered, String alternate) {
+            @Nullable BindingIndex<FilteredTarget<Q>> filtered, @Nullable String alternate) {
         this.alternate = alternate;
         this.spec = spec;
         this.bindings = bindings;
@@ -35,11 +38,11 @@ public final class Exchange<Q> {
         return new Exchange<>(spec, HashSet.empty(), 0, spec.type().emptyIndex(), null, spec.alternate());
     }
 
-    Exchange<Q> withAlternate(String other) {
+    Exchange<Q> withAlternate(@Nullable String other) {
         return new Exchange<>(spec, bindings, exchangeBindings, index, filtered, other);
     }
 
-    String alternate() {
+    @Nullable String alternate() {
         return alternate;
     }
 
@@ -82,21 +85,21 @@ public final class Exchange<Q> {
         return bindings;
     }
 
-    Exchange<Q> with(Binding binding, Q queue) {
+    Exchange<Q> with(Binding binding, @Nullable Q queue) {
         if (binding.isFiltered()) {
             BindingIndex<FilteredTarget<Q>> before = filtered == null ? spec.type().emptyIndex() : filtered;
             return new Exchange<>(spec, bindings.add(binding), exchangeBindings, index,
-                    before.with(binding, new FilteredTarget<>(queue, binding)), alternate);
+                    before.with(binding, new FilteredTarget<>(requireNonNull(queue), binding)), alternate);
         }
         int more = binding.kind() == Binding.Kind.EXCHANGE ? 1 : 0;
         return new Exchange<>(
                 spec, bindings.add(binding), exchangeBindings + more, index.with(binding, queue), filtered, alternate);
     }
 
-    Exchange<Q> without(Binding binding, Q queue) {
+    Exchange<Q> without(Binding binding, @Nullable Q queue) {
         if (binding.isFiltered()) {
             return new Exchange<>(spec, bindings.remove(binding), exchangeBindings, index,
-                    filtered.without(binding, new FilteredTarget<>(queue, binding)), alternate);
+                    requireNonNull(filtered).without(binding, new FilteredTarget<>(requireNonNull(queue), binding)), alternate);
         }
         int fewer = binding.kind() == Binding.Kind.EXCHANGE ? 1 : 0;
         return new Exchange<>(
@@ -120,7 +123,7 @@ public final class Exchange<Q> {
     }
 
     /** See {@link RoutingTable#routeStamp}. Not valid for the default exchange. */
-    Object stamp() {
+    @Nullable Object stamp() {
         return spec.type() == ExchangeType.HEADERS || alternate != null || exchangeBindings > 0 ? null : stamp;
     }
 

@@ -1,6 +1,8 @@
 package io.sluicemq.broker.routing;
 
+import io.sluicemq.api.topology.TopologyOperations;
 import java.util.Objects;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The declared properties of an exchange.
@@ -16,13 +18,17 @@ public record ExchangeSpec(
         boolean durable,
         boolean autoDelete,
         boolean internal,
-        String alternate,
+        @Nullable String alternate,
         RoutingArguments arguments) {
 
     public ExchangeSpec {
         Objects.requireNonNull(name);
         Objects.requireNonNull(type);
         Objects.requireNonNull(arguments);
+    }
+
+    public TopologyOperations.ExchangeSpec toDeclaration() {
+        return new TopologyOperations.ExchangeSpec(name, type.label(), durable, autoDelete, internal, arguments.asMap());
     }
 
     public static ExchangeSpec durable(String name, ExchangeType type) {
@@ -33,7 +39,7 @@ public record ExchangeSpec(
      * Returns the first conflict with a redeclaration, or null. As in RabbitMQ, the alternate exchange is the only
      * argument compared.
      */
-    RoutingTableUpdateError.Inequivalent differenceTo(ExchangeSpec requested) {
+    RoutingTableUpdateError.@Nullable Inequivalent differenceTo(ExchangeSpec requested) {
         if (type != requested.type) {
             return new RoutingTableUpdateError.Inequivalent(name, "type", type.label(), requested.type.label());
         }

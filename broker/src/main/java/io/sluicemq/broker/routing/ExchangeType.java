@@ -1,66 +1,46 @@
 package io.sluicemq.broker.routing;
 
+import io.vavr.collection.HashMap;
+import java.util.Locale;
+import org.jspecify.annotations.Nullable;
+
 /** The matching algorithm of an exchange. */
 public enum ExchangeType {
     /** Matches bindings with an equal routing key. */
-    DIRECT("direct") {
-        @Override
-        <Q> BindingIndex<Q> emptyIndex() {
-            return DirectBindingIndex.empty();
-        }
-    },
+    DIRECT,
     /** Matches every binding. */
-    FANOUT("fanout") {
-        @Override
-        <Q> BindingIndex<Q> emptyIndex() {
-            return FanoutBindingIndex.empty();
-        }
-    },
+    FANOUT,
     /** Matches the routing key against wildcard patterns. */
-    TOPIC("topic") {
-        @Override
-        <Q> BindingIndex<Q> emptyIndex() {
-            return TopicBindingIndex.empty();
-        }
-    },
+    TOPIC,
     /** Matches message headers against binding arguments. */
-    HEADERS("headers") {
-        @Override
-        <Q> BindingIndex<Q> emptyIndex() {
-            return HeadersBindingIndex.empty();
-        }
-
-        @Override
-        RoutingTableUpdateError validate(RoutingArguments bindingArguments) {
-            return HeaderCriteria.validate(bindingArguments);
-        }
-    };
-
-    private final String label;
-
-    ExchangeType(String label) {
-        this.label = label;
-    }
+    HEADERS;
 
     /** The type's name in the protocols. */
     public String label() {
-        return label;
+        return name().toLowerCase(Locale.ROOT);
     }
 
     /** Returns the type with this protocol name, or null. */
-    public static ExchangeType fromLabel(String label) {
+    public static @Nullable ExchangeType fromLabel(String label) {
         for (ExchangeType type : values()) {
-            if (type.label.equals(label)) {
+            if (type.label().equals(label)) {
                 return type;
             }
         }
         return null;
     }
 
-    abstract <Q> BindingIndex<Q> emptyIndex();
+    <Q> BindingIndex<Q> emptyIndex() {
+        return switch (this) {
+            case DIRECT -> new DirectBindingIndex<>(HashMap.empty());
+            case FANOUT -> new FanoutBindingIndex<>(BindingTargets.none());
+            case TOPIC -> new TopicBindingIndex<>(TopicTrieNode.empty());
+            case HEADERS -> new HeadersBindingIndex<>(BindingTargets.none(), HashMap.empty());
+        };
+    }
 
     /** Returns null if the binding arguments are valid for this type. */
-    RoutingTableUpdateError validate(RoutingArguments bindingArguments) {
-        return null;
+    @Nullable RoutingTableUpdateError validate(RoutingArguments bindingArguments) {
+        return this == HEADERS ? HeaderCriteria.validate(bindingArguments) : null;
     }
 }

@@ -1,28 +1,17 @@
 package io.sluicemq.broker.routing;
 
+import org.jspecify.annotations.Nullable;
+
 /** The bindings of a fanout exchange. */
-final class FanoutBindingIndex<Q> implements BindingIndex<Q> {
-
-    private static final FanoutBindingIndex<?> EMPTY = new FanoutBindingIndex<>(BindingTargets.none());
-
-    private final BindingTargets<Q> targets;
-
-    private FanoutBindingIndex(BindingTargets<Q> targets) {
-        this.targets = targets;
-    }
-
-    @SuppressWarnings("unchecked") // the instance is empty
-    static <Q> FanoutBindingIndex<Q> empty() {
-        return (FanoutBindingIndex<Q>) EMPTY;
-    }
+record FanoutBindingIndex<Q>(BindingTargets<Q> targets) implements BindingIndex<Q> {
 
     @Override
-    public FanoutBindingIndex<Q> with(Binding binding, Q queue) {
+    public FanoutBindingIndex<Q> with(Binding binding, @Nullable Q queue) {
         return new FanoutBindingIndex<>(targets.with(binding, queue));
     }
 
     @Override
-    public FanoutBindingIndex<Q> without(Binding binding, Q queue) {
+    public FanoutBindingIndex<Q> without(Binding binding, @Nullable Q queue) {
         return new FanoutBindingIndex<>(targets.without(binding, queue));
     }
 

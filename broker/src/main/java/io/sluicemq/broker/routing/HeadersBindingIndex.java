@@ -1,27 +1,24 @@
 package io.sluicemq.broker.routing;
 
+import static java.util.Objects.requireNonNull;
+
 import io.vavr.collection.HashMap;
 import java.util.Map;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The bindings of a headers exchange, indexed by header name and value. An {@code any} binding is indexed under each
  * criterion, an {@code all} binding only under the criterion with the fewest entries.
+ *
+ * @param always targets of the bindings that match every message
+ * @param buckets all other bindings, by header name
  */
-final class HeadersBindingIndex<Q> implements BindingIndex<Q> {
+record HeadersBindingIndex<Q>(BindingTargets<Q> always, HashMap<String, Bucket<Q>> buckets) implements BindingIndex<Q> {
 
-    private static final HeadersBindingIndex<?> EMPTY =
-            new HeadersBindingIndex<>(BindingTargets.none(), HashMap.empty());
-
-    /** Targets of the bindings that match every message. */
-    private final BindingTargets<Q> always;
-
-    /** All other bindings, by header name. */
-    private final HashMap<String, Bucket<Q>> buckets;
-
-    private record Entry<Q>(HeaderCriteria criteria, Binding binding, Q queue) {}
+    record Entry<Q>(HeaderCriteria criteria, Binding binding, @Nullable Q queue) {}
 
     /** The candidate bindings for one header, by presence and by normalized value. */
-    private record Bucket<Q>(
+    record Bucket<Q>(
             HashMap<Binding, Entry<Q>> present, HashMap<Object, HashMap<Binding, Entry<Q>>> byValue) {
 
         static <Q> Bucket<Q> empty() {
@@ -29,11 +26,11 @@ final class HeadersBindingIndex<Q> implements BindingIndex<Q> {
         }
 
         /** A null value selects the presence-only bindings. */
-        HashMap<Binding, Entry<Q>> get(Object value) {
+        HashMap<Binding, Entry<Q>> get(@Nullable Object value) {
             return value == null ? present : byValue.getOrElse(value, HashMap.empty());
         }
 
-        Bucket<Q> with(Object value, HashMap<Binding, Entry<Q>> entries) {
+        Bucket<Q> with(@Nullable Object value, HashMap<Binding, Entry<Q>> entries) {
             if (value == null) {
                 return new Bucket<>(entries, byValue);
             }
@@ -45,18 +42,8 @@ final class HeadersBindingIndex<Q> implements BindingIndex<Q> {
         }
     }
 
-    private HeadersBindingIndex(BindingTargets<Q> always, HashMap<String, Bucket<Q>> buckets) {
-        this.always = always;
-        this.buckets = buckets;
-    }
-
-    @SuppressWarnings("unchecked") // the instance is empty
-    static <Q> HeadersBindingIndex<Q> empty() {
-        return (HeadersBindingIndex<Q>) EMPTY;
-    }
-
     @Override
-    public HeadersBindingIndex<Q> with(Binding binding, Q queue) {
+    public HeadersBindingIndex<Q> with(Binding binding, @Nullable Q queue) {
         HeaderCriteria criteria = HeaderCriteria.of(binding.arguments());
         if (criteria.size() == 0) {
             return criteria.all() ? new HeadersBindingIndex<>(always.with(binding, queue), buckets) : this;
@@ -74,7 +61,7 @@ final class HeadersBindingIndex<Q> implements BindingIndex<Q> {
     }
 
     @Override
-    public HeadersBindingIndex<Q> without(Binding binding, Q queue) {
+    public HeadersBindingIndex<Q> without(Binding binding, @Nullable Q queue) {
         HeaderCriteria criteria = HeaderCriteria.of(binding.arguments());
         if (criteria.size() == 0) {
             return criteria.all() ? new HeadersBindingIndex<>(always.without(binding, queue), buckets) : this;
@@ -126,9 +113,9 @@ final class HeadersBindingIndex<Q> implements BindingIndex<Q> {
         if (buckets.isEmpty()) {
             return matched;
         }
-        Map<String, Object> headers = source.headers();
+        Map<String, @Nullable Object> headers = source.headers();
         out.charge(TargetQueueSet.STEP_COST * headers.size());
-        for (Map.Entry<String, Object> header : headers.entrySet()) {
+        for (Map.Entry<String, @Nullable Object> header : headers.entrySet()) {
             Bucket<Q> bucket = buckets.getOrElse(header.getKey(), null);
             if (bucket != null) {
                 matched |= matchEntries(bucket.present, headers, out);
@@ -142,14 +129,14 @@ final class HeadersBindingIndex<Q> implements BindingIndex<Q> {
     }
 
     private static <Q> boolean matchEntries(
-            HashMap<Binding, Entry<Q>> entries, Map<String, Object> headers, TargetQueueSet<Q> out) {
+            HashMap<Binding, Entry<Q>> entries, Map<String, @Nullable Object> headers, TargetQueueSet<Q> out) {
         boolean matched = false;
         for (Entry<Q> entry : entries.values()) {
             out.charge(TargetQueueSet.STEP_COST * (entry.criteria.all() ? 1 + entry.criteria.size() : 2));
             if (!entry.criteria.all() || entry.criteria.allMetBy(headers, out)) {
                 matched = true;
                 switch (entry.binding.kind()) {
-                    case QUEUE -> out.add(entry.queue);
+                    case QUEUE -> out.add(requireNonNull(entry.queue));
                     case EXCHANGE -> out.reach(entry.binding.destination());
                 }
             }

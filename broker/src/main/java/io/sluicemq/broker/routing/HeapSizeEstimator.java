@@ -9,6 +9,7 @@ import java.nio.ByteBuffer;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
+import org.jspecify.annotations.Nullable;
 
 /** Estimates in bytes the heap that definitions and field values use, including their index entries and copies. */
 public final class HeapSizeEstimator {
@@ -30,7 +31,7 @@ public final class HeapSizeEstimator {
     private HeapSizeEstimator() {}
 
     /** @param selector may be null */
-    public static long ofSelector(MessageFilter selector) {
+    public static long ofSelector(@Nullable MessageFilter selector) {
         return selector == null ? 0 : SELECTOR_CHARACTER_BYTES * selector.text().length();
     }
 
@@ -55,7 +56,7 @@ public final class HeapSizeEstimator {
     }
 
     /** Estimates a field value, which may be null or a container. */
-    public static long ofValue(Object value) {
+    public static long ofValue(@Nullable Object value) {
         return VALUE_BYTES + switch (value) {
             case CharSequence text -> CHARACTER_BYTES * text.length();
             case byte[] bytes -> CHARACTER_BYTES * bytes.length;

@@ -2,6 +2,7 @@ package io.sluicemq.broker.routing;
 
 import io.vavr.collection.HashMap;
 import java.util.Arrays;
+import org.jspecify.annotations.Nullable;
 
 /**
  * An unordered, immutable multiset optimized for iterating over its distinct items.
@@ -14,13 +15,15 @@ final class ImmutableMultiset<T> {
     /** The chunk size, and the maximum size of the small representation. */
     static final int CHUNK = 64;
 
-    private static final ImmutableMultiset<?> EMPTY = new ImmutableMultiset<>(new Object[0], null, null, null, 0);
+    private static final Object[] NO_ITEMS = {};
+    private static final Object[][] NO_CHUNKS = {};
+    private static final ImmutableMultiset<?> EMPTY = small(NO_ITEMS, null);
 
     /** Small representation only. */
     private final Object[] items;
 
     /** Small representation only; null if all counts are one. */
-    private final int[] counts;
+    private final int @Nullable [] counts;
 
     /** Large representation only. All chunks but the last are full. */
     private final Object[][] chunks;
@@ -32,7 +35,7 @@ final class ImmutableMultiset<T> {
 
     private record Slot(int position, int count) {}
 
-    private ImmutableMultiset(Object[] items, int[] counts, Object[][] chunks, HashMap<T, Slot> slots, int size) {
+    private ImmutableMultiset(Object[] items, int @Nullable [] counts, Object[][] chunks, HashMap<T, Slot> slots, int size) {
         this.items = items;
         this.counts = counts;
         this.chunks = chunks;
@@ -40,8 +43,8 @@ final class ImmutableMultiset<T> {
         this.size = size;
     }
 
-    private static <T> ImmutableMultiset<T> small(Object[] items, int[] counts) {
-        return new ImmutableMultiset<>(items, counts, null, null, items.length);
+    private static <T> ImmutableMultiset<T> small(Object[] items, int @Nullable [] counts) {
+        return new ImmutableMultiset<>(items, counts, NO_CHUNKS, HashMap.empty(), items.length);
     }
 
     @SuppressWarnings("unchecked") // the instance is empty
@@ -59,20 +62,20 @@ final class ImmutableMultiset<T> {
     }
 
     int chunkCount() {
-        return items != null ? 1 : chunks.length;
+        return chunks.length == 0 ? 1 : chunks.length;
     }
 
     /** Returns an array without empty slots, which must not be modified. */
     Object[] chunk(int index) {
-        return items != null ? items : chunks[index];
+        return chunks.length == 0 ? items : chunks[index];
     }
 
     ImmutableMultiset<T> with(T item) {
-        return items != null ? withInSmall(item) : withInLarge(item);
+        return chunks.length == 0 ? withInSmall(item) : withInLarge(item);
     }
 
     ImmutableMultiset<T> without(T item) {
-        return items != null ? withoutInSmall(item) : withoutInLarge(item);
+        return chunks.length == 0 ? withoutInSmall(item) : withoutInLarge(item);
     }
 
     private ImmutableMultiset<T> withInSmall(T item) {
@@ -109,7 +112,7 @@ final class ImmutableMultiset<T> {
         int[] fewerCounts = counts == null ? null : Arrays.copyOf(counts, last);
         if (at < last) {
             fewer[at] = items[last];
-            if (counts != null) {
+            if (counts != null && fewerCounts != null) {
                 fewerCounts[at] = counts[last];
             }
         }
@@ -125,7 +128,7 @@ final class ImmutableMultiset<T> {
         return -1;
     }
 
-    private int[] countsPlus(int at, int difference) {
+    private int @Nullable [] countsPlus(int at, int difference) {
         int[] changed;
         if (counts == null) {
             changed = new int[size];
@@ -143,7 +146,7 @@ final class ImmutableMultiset<T> {
         for (int i = 0; i < size; i++) {
             positions = positions.put((T) items[i], new Slot(i, counts == null ? 1 : counts[i]));
         }
-        return new ImmutableMultiset<>(null, null, new Object[][] {items}, positions, size);
+        return new ImmutableMultiset<>(NO_ITEMS, null, new Object[][] {items}, positions, size);
     }
 
     private ImmutableMultiset<T> withInLarge(T item) {
@@ -156,7 +159,7 @@ final class ImmutableMultiset<T> {
         Object[][] more = Arrays.copyOf(chunks, chunk + 1);
         more[chunk] = offset == 0 ? new Object[1] : Arrays.copyOf(chunks[chunk], offset + 1);
         more[chunk][offset] = item;
-        return new ImmutableMultiset<>(null, null, more, slots.put(item, new Slot(size, 1)), size + 1);
+        return new ImmutableMultiset<>(NO_ITEMS, null, more, slots.put(item, new Slot(size, 1)), size + 1);
     }
 
     private ImmutableMultiset<T> withoutInLarge(T item) {
@@ -188,10 +191,10 @@ final class ImmutableMultiset<T> {
         } else {
             fewer[lastChunk] = Arrays.copyOf(fewer[lastChunk], last % CHUNK);
         }
-        return new ImmutableMultiset<>(null, null, fewer, positions, last);
+        return new ImmutableMultiset<>(NO_ITEMS, null, fewer, positions, last);
     }
 
     private ImmutableMultiset<T> recounted(T item, Slot slot, int count) {
-        return new ImmutableMultiset<>(null, null, chunks, slots.put(item, new Slot(slot.position, count)), size);
+        return new ImmutableMultiset<>(NO_ITEMS, null, chunks, slots.put(item, new Slot(slot.position, count)), size);
     }
 }

@@ -1,14 +1,15 @@
 package io.sluicemq.broker.routing;
 
 import java.util.Map;
+import org.jspecify.annotations.Nullable;
 
 /** Supplies message headers lazily. Each headers exchange on a route calls it, so cache the decoded result. */
 @FunctionalInterface
 public interface MessageHeaderSupplier {
 
     /** For messages that have no headers. */
-    MessageHeaderSupplier NONE = Map::of;
+    MessageHeaderSupplier NONE = () -> Map.<String, @Nullable Object>of();
 
     /** Never returns null. A null value denotes a header that is present without a value. */
-    Map<String, Object> headers();
+    Map<String, @Nullable Object> headers();
 }

@@ -21,11 +21,11 @@ public final class RoutingArguments {
     public static final RoutingArguments NONE = new RoutingArguments(Map.of(), Map.of(), BindingFilter.NONE);
 
     private final Map<String, @Nullable Object> original;
-    private final Map<String, Object> normalized;
+    private final Map<String, @Nullable Object> normalized;
     private final int hash;
     private final BindingFilter filter;
 
-    private RoutingArguments(Map<String, @Nullable Object> original, Map<String, Object> normalized, BindingFilter filter) {
+    private RoutingArguments(Map<String, @Nullable Object> original, Map<String, @Nullable Object> normalized, BindingFilter filter) {
         this.filter = filter;
         this.original = original;
         this.normalized = normalized;
@@ -37,7 +37,7 @@ public final class RoutingArguments {
         if (original.isEmpty()) {
             return NONE;
         }
-        Map<String, Object> normalized = HashMap.newHashMap(original.size());
+        Map<String, @Nullable Object> normalized = HashMap.newHashMap(original.size());
         original.forEach((key, value) -> normalized.put(key, normalize(value)));
         return new RoutingArguments(Collections.unmodifiableMap(new LinkedHashMap<>(original)), normalized,
                 BindingFilter.NONE);
@@ -57,7 +57,7 @@ public final class RoutingArguments {
         return original;
     }
 
-    Map<String, Object> normalizedMap() {
+    Map<String, @Nullable Object> normalizedMap() {
         return normalized;
     }
 
@@ -69,7 +69,7 @@ public final class RoutingArguments {
      * Normalizes a field value for comparison: integral numbers become {@code Long}, other floats {@code Double} and
      * character sequences {@code String}. Containers are normalized recursively; other types are unchanged.
      */
-    static Object normalize(Object value) {
+    static @Nullable Object normalize(@Nullable Object value) {
         return switch (value) {
             case null -> null;
             case String string -> string;
@@ -83,12 +83,12 @@ public final class RoutingArguments {
             case CharSequence characters -> characters.toString();
             case byte[] bytes -> ByteBuffer.wrap(bytes.clone());
             case List<?> list -> {
-                List<Object> elements = new ArrayList<>(list.size());
+                List<@Nullable Object> elements = new ArrayList<>(list.size());
                 list.forEach(element -> elements.add(normalize(element)));
                 yield elements;
             }
             case Map<?, ?> map -> {
-                Map<Object, Object> entries = HashMap.newHashMap(map.size());
+                Map<@Nullable Object, @Nullable Object> entries = HashMap.newHashMap(map.size());
                 map.forEach((key, element) -> entries.put(normalize(key), normalize(element)));
                 yield entries;
             }
@@ -103,7 +103,7 @@ public final class RoutingArguments {
     }
 
     @Override
-    public boolean equals(Object other) {
+    public boolean equals(@Nullable Object other) {
         return this == other
                 || other instanceof RoutingArguments that && hash == that.hash && normalized.equals(that.normalized);
     }

@@ -1,10 +1,13 @@
 package io.sluicemq.broker.routing;
 
+import static java.util.Objects.requireNonNull;
+
 import io.vavr.collection.HashMap;
 import io.vavr.collection.HashSet;
 import java.util.List;
 import java.util.Objects;
 import java.util.Set;
+import org.jspecify.annotations.Nullable;
 
 /**
  * An immutable snapshot of a virtual host's exchanges, queues and bindings. A single writer derives each table from the
@@ -31,16 +34,16 @@ public final class RoutingTable<Q> {
     private static final Set<String> PREDECLARED_NAMES =
             Set.copyOf(PREDECLARED.stream().map(ExchangeSpec::name).toList());
 
-    private final HashMap<String, Exchange<Q>> exchanges;
-    private final HashMap<String, Q> queues;
+    final HashMap<String, Exchange<Q>> exchanges;
+    final HashMap<String, Q> queues;
 
     /** Incoming bindings by queue name. */
-    private final HashMap<String, HashSet<Binding>> toQueues;
+    final HashMap<String, HashSet<Binding>> toQueues;
 
     /** Incoming bindings by exchange name. */
-    private final HashMap<String, HashSet<Binding>> toExchanges;
+    final HashMap<String, HashSet<Binding>> toExchanges;
     /** Replaced whenever {@link #queues} is. */
-    private final Object queuesStamp;
+    final Object queuesStamp;
     private final Object version = new Object();
 
     RoutingTable(
@@ -71,12 +74,17 @@ public final class RoutingTable<Q> {
     }
 
     /** Returns the named exchange, or null. */
-    public Exchange<Q> exchange(String name) {
+    public @Nullable Exchange<Q> exchange(String name) {
         return exchanges.getOrElse(name, null);
     }
 
+    /** Returns the type of a binding's source, which must exist. */
+    public ExchangeType typeOf(Binding binding) {
+        return requireNonNull(exchange(binding.source())).type();
+    }
+
     /** Returns the named queue, or null. */
-    public Q queue(String name) {
+    public @Nullable Q queue(String name) {
         return queues.getOrElse(name, null);
     }
 
@@ -114,23 +122,20 @@ public final class RoutingTable<Q> {
      * @param queue the queue, or null for any
      * @param routingKey the binding's key, compared as text whatever the exchange's type, or null for any
      */
-    public boolean hasBinding(String exchange, String queue, String routingKey) {
+    public boolean hasBinding(String exchange, @Nullable String queue, @Nullable String routingKey) {
         if (exchange.equals(DEFAULT)) {
             return hasDefaultBinding(queue, routingKey);
         }
-        if (queue != null) {
-            return toQueues.getOrElse(queue, HashSet.empty())
-                    .exists(binding -> binding.source().equals(exchange)
-                            && (routingKey == null || binding.routingKey().equals(routingKey)));
+        if (!(exchange(exchange) instanceof Exchange<Q> source)) {
+            return false;
         }
-        Exchange<Q> source = exchange(exchange);
-        return source != null
-                && source.bindingSet()
-                        .exists(binding -> binding.kind() == Binding.Kind.QUEUE
-                                && (routingKey == null || binding.routingKey().equals(routingKey)));
+        HashSet<Binding> candidates = queue == null ? source.bindingSet() : toQueues.getOrElse(queue, HashSet.empty());
+        return candidates.exists(binding -> binding.kind() == Binding.Kind.QUEUE
+                && binding.source().equals(exchange)
+                && (routingKey == null || binding.routingKey().equals(routingKey)));
     }
 
-    private boolean hasDefaultBinding(String queue, String routingKey) {
+    private boolean hasDefaultBinding(@Nullable String queue, @Nullable String routingKey) {
         if (queue == null) {
             return routingKey == null ? !queues.isEmpty() : queues.containsKey(routingKey);
         }
@@ -197,13 +202,13 @@ public final class RoutingTable<Q> {
      * @return null if routes must not be cached: the exchange matches headers, has an alternate exchange or is bound to
      *     other exchanges
      */
-    public Object routeStamp(Exchange<Q> exchange) {
+    public @Nullable Object routeStamp(Exchange<Q> exchange) {
         return exchange.isDefault() ? queuesStamp : exchange.stamp();
     }
 
     /** Gives an exchange an alternate exchange, or null for none, unless it was declared with one. */
-    public RoutingTable<Q> withDefaultAlternate(String name, String alternate) {
-        Exchange<Q> exchange = exchange(name);
+    public RoutingTable<Q> withDefaultAlternate(String name, @Nullable String alternate) {
+        Exchange<Q> exchange = requireNonNull(exchange(name));
         return exchange.spec().alternate() != null || Objects.equals(exchange.alternate(), alternate)
                 ? this
                 : new RoutingTable<>(exchanges.put(name, exchange.withAlternate(alternate)), queues, toQueues,
@@ -245,9 +250,7 @@ public final class RoutingTable<Q> {
         if (ifUnused && exchange.bindingCount() > 0) {
             return new RoutingTableUpdateResult.Rejected<>(new RoutingTableUpdateError.InUse(name));
         }
-        CascadingTopologyRemoval<Q> removal = removal();
-        removal.removeExchange(name);
-        return removal.applied();
+        return new CascadingTopologyRemoval<>(this).removeExchange(name);
     }
 
     /** Adds a queue. Idempotent; rejected if a different queue has the name. */
@@ -267,9 +270,7 @@ public final class RoutingTable<Q> {
         if (!queues.containsKey(name)) {
             return new RoutingTableUpdateResult.Unchanged<>(this);
         }
-        CascadingTopologyRemoval<Q> removal = removal();
-        removal.removeQueue(name);
-        return removal.applied();
+        return new CascadingTopologyRemoval<>(this).removeQueue(name);
     }
 
     /** Adds a binding. Idempotent; rejects a missing endpoint, the default exchange and invalid arguments. */
@@ -282,21 +283,15 @@ public final class RoutingTable<Q> {
             return new RoutingTableUpdateResult.Rejected<>(
                     new RoutingTableUpdateError.NoSuchExchange(binding.source()));
         }
-        Q queue = null;
-        switch (binding.kind()) {
-            case QUEUE -> {
-                queue = queue(binding.destination());
-                if (queue == null) {
-                    return new RoutingTableUpdateResult.Rejected<>(
-                            new RoutingTableUpdateError.NoSuchQueue(binding.destination()));
-                }
-            }
-            case EXCHANGE -> {
-                if (exchange(binding.destination()) == null) {
-                    return new RoutingTableUpdateResult.Rejected<>(
-                            new RoutingTableUpdateError.NoSuchExchange(binding.destination()));
-                }
-            }
+        boolean toQueue = binding.kind() == Binding.Kind.QUEUE;
+        Q queue = toQueue ? queue(binding.destination()) : null;
+        if (toQueue && queue == null) {
+            return new RoutingTableUpdateResult.Rejected<>(
+                    new RoutingTableUpdateError.NoSuchQueue(binding.destination()));
+        }
+        if (!toQueue && exchange(binding.destination()) == null) {
+            return new RoutingTableUpdateResult.Rejected<>(
+                    new RoutingTableUpdateError.NoSuchExchange(binding.destination()));
         }
         RoutingTableUpdateError error = source.type().validate(binding.arguments());
         if (error != null) {
@@ -305,29 +300,18 @@ public final class RoutingTable<Q> {
         if (source.has(binding)) {
             return new RoutingTableUpdateResult.Unchanged<>(this);
         }
-        return new RoutingTableUpdateResult.Applied<>(
-                switch (binding.kind()) {
-                    case QUEUE ->
-                        new RoutingTable<>(
-                                exchanges.put(binding.source(), source.with(binding, queue)),
-                                queues,
-                                withTo(toQueues, binding),
-                                toExchanges,
-                                queuesStamp);
-                    case EXCHANGE ->
-                        new RoutingTable<>(
-                                exchanges.put(binding.source(), source.with(binding, null)),
-                                queues,
-                                toQueues,
-                                withTo(toExchanges, binding),
-                                queuesStamp);
-                });
+        return new RoutingTableUpdateResult.Applied<>(new RoutingTable<>(
+                exchanges.put(binding.source(), source.with(binding, queue)),
+                queues,
+                toQueue ? withTo(toQueues, binding) : toQueues,
+                toQueue ? toExchanges : withTo(toExchanges, binding),
+                queuesStamp));
     }
 
     /** Replaces the {@link BindingFilter} of an existing binding to a queue. */
     public RoutingTable<Q> withFilterOf(Binding binding) {
         Q queue = queue(binding.destination());
-        Exchange<Q> source = exchange(binding.source()).without(binding, queue).with(binding, queue);
+        Exchange<Q> source = requireNonNull(exchange(binding.source())).without(binding, queue).with(binding, queue);
         return new RoutingTable<>(exchanges.put(binding.source(), source), queues, toQueues, toExchanges, queuesStamp);
     }
 
@@ -346,17 +330,11 @@ public final class RoutingTable<Q> {
         if (source == null || !source.has(binding)) {
             return new RoutingTableUpdateResult.Unchanged<>(this);
         }
-        CascadingTopologyRemoval<Q> removal = removal();
-        removal.removeBinding(binding);
-        return removal.applied();
+        return new CascadingTopologyRemoval<>(this).removeBinding(binding);
     }
 
     private static boolean touchesDefault(Binding binding) {
         return binding.source().equals(DEFAULT)
                 || binding.kind() == Binding.Kind.EXCHANGE && binding.destination().equals(DEFAULT);
-    }
-
-    private CascadingTopologyRemoval<Q> removal() {
-        return new CascadingTopologyRemoval<>(exchanges, queues, toQueues, toExchanges, queuesStamp);
     }
 }

@@ -1,5 +1,7 @@
 package io.sluicemq.broker.routing;
 
+import org.jspecify.annotations.Nullable;
+
 /** The reason a routing table change was rejected. Each protocol maps these to its own errors. */
 public sealed interface RoutingTableUpdateError {
 
@@ -24,11 +26,11 @@ public sealed interface RoutingTableUpdateError {
      * @param property {@code type}, {@code durable}, {@code auto_delete}, {@code internal} or
      *     {@code alternate-exchange}
      */
-    record Inequivalent(String name, String property, Object current, Object requested)
+    record Inequivalent(String name, String property, @Nullable Object current, @Nullable Object requested)
             implements RoutingTableUpdateError {}
 
     /** A binding argument is invalid for the exchange type; {@code expected} describes the valid values. */
-    record InvalidArgument(String argument, Object value, String expected) implements RoutingTableUpdateError {}
+    record InvalidArgument(String argument, @Nullable Object value, String expected) implements RoutingTableUpdateError {}
 
     /** Another queue has this name. */
     record QueueNameTaken(String name) implements RoutingTableUpdateError {}

@@ -5,6 +5,7 @@ import java.util.Arrays;
 import java.util.IdentityHashMap;
 import java.util.List;
 import java.util.Map;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The target queues of a message, deduplicated by identity. Calls to {@link RoutingTable#route} accumulate until
@@ -26,11 +27,11 @@ public final class TargetQueueSet<Q> {
     private final DistinctList<Exchange<Q>> visited = new DistinctList<>();
 
     /** Names of destination exchanges still to be resolved. */
-    private String[] reached = new String[8];
+    private @Nullable String[] reached = new String[8];
 
     private int reachedCount;
     /** The filtered bindings whose key matched; created on first use. */
-    private TargetQueueSet<FilteredTarget<Q>> candidates;
+    private @Nullable TargetQueueSet<FilteredTarget<Q>> candidates;
 
     private final TopicMatcher<Q> topicMatcher = new TopicMatcher<>();
 
@@ -123,12 +124,12 @@ public final class TargetQueueSet<Q> {
     }
 
     void addAll(BindingTargets<Q> targets) {
-        charge(STEP_COST * (targets.queues.size() + targets.exchanges.size()));
-        ImmutableMultiset<Q> all = targets.queues;
+        charge(STEP_COST * (targets.queues().size() + targets.exchanges().size()));
+        ImmutableMultiset<Q> all = targets.queues();
         for (int i = 0; i < all.chunkCount(); i++) {
             queues.addAll(all.chunk(i));
         }
-        ImmutableMultiset<String> exchanges = targets.exchanges;
+        ImmutableMultiset<String> exchanges = targets.exchanges();
         for (int i = 0; i < exchanges.chunkCount(); i++) {
             for (Object name : exchanges.chunk(i)) {
                 reach((String) name);
@@ -144,7 +145,7 @@ public final class TargetQueueSet<Q> {
     }
 
     /** Removes and returns an unresolved exchange name, or null. */
-    String pollExchange() {
+    @Nullable String pollExchange() {
         if (reachedCount == 0) {
             return null;
         }

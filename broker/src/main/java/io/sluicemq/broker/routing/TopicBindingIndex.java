@@ -2,6 +2,8 @@ package io.sluicemq.broker.routing;
 
 import java.util.ArrayList;
 import java.util.List;
+import java.util.function.UnaryOperator;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The bindings of a topic exchange, stored in a trie of dot-separated words.
@@ -9,35 +11,16 @@ import java.util.List;
  * <p>{@code *} matches one word and {@code #} zero or more (0-9-1 §3.1.3.3). Words may be empty: {@code a..b} has
  * three. The empty key has none, so it matches {@code #} but not {@code *}.
  */
-final class TopicBindingIndex<Q> implements BindingIndex<Q> {
+record TopicBindingIndex<Q>(TopicTrieNode<Q> root) implements BindingIndex<Q> {
 
-    private static final TopicBindingIndex<?> EMPTY = new TopicBindingIndex<>(TopicTrieNode.empty());
-
-    private final TopicTrieNode<Q> root;
-
-    private TopicBindingIndex(TopicTrieNode<Q> root) {
-        this.root = root;
-    }
-
-    @SuppressWarnings("unchecked") // the instance is empty
-    static <Q> TopicBindingIndex<Q> empty() {
-        return (TopicBindingIndex<Q>) EMPTY;
+    @Override
+    public TopicBindingIndex<Q> with(Binding binding, @Nullable Q queue) {
+        return updated(binding, targets -> targets.with(binding, queue));
     }
 
     @Override
-    public TopicBindingIndex<Q> with(Binding binding, Q queue) {
-        List<String> pattern = patternOf(binding.routingKey());
-        List<TopicTrieNode<Q>> path = path(pattern);
-        TopicTrieNode<Q> end = path.getLast();
-        return new TopicBindingIndex<>(rebuilt(pattern, path, end.withTargets(end.targets.with(binding, queue))));
-    }
-
-    @Override
-    public TopicBindingIndex<Q> without(Binding binding, Q queue) {
-        List<String> pattern = patternOf(binding.routingKey());
-        List<TopicTrieNode<Q>> path = path(pattern);
-        TopicTrieNode<Q> end = path.getLast();
-        return new TopicBindingIndex<>(rebuilt(pattern, path, end.withTargets(end.targets.without(binding, queue))));
+    public TopicBindingIndex<Q> without(Binding binding, @Nullable Q queue) {
+        return updated(binding, targets -> targets.without(binding, queue));
     }
 
     @Override
@@ -55,14 +38,15 @@ final class TopicBindingIndex<Q> implements BindingIndex<Q> {
         return path;
     }
 
-    /** Copies the path with its last node replaced by {@code end}, and returns the new root. */
-    private static <Q> TopicTrieNode<Q> rebuilt(List<String> pattern, List<TopicTrieNode<Q>> path,
-            TopicTrieNode<Q> end) {
-        TopicTrieNode<Q> child = end;
+    /** Copies the path with its last node's targets changed, and returns the index with the new root. */
+    private TopicBindingIndex<Q> updated(Binding binding, UnaryOperator<BindingTargets<Q>> change) {
+        List<String> pattern = patternOf(binding.routingKey());
+        List<TopicTrieNode<Q>> path = path(pattern);
+        TopicTrieNode<Q> child = path.getLast().withTargets(change.apply(path.getLast().targets));
         for (int i = pattern.size() - 1; i >= 0; i--) {
             child = path.get(i).withStep(pattern.get(i), child);
         }
-        return child;
+        return new TopicBindingIndex<>(child);
     }
 
     /** Splits a pattern into words, collapsing consecutive {@code #}. */
@@ -71,15 +55,10 @@ final class TopicBindingIndex<Q> implements BindingIndex<Q> {
         if (key.isEmpty()) {
             return words;
         }
-        int start = 0;
-        while (start <= key.length()) {
-            int dot = key.indexOf('.', start);
-            int end = dot < 0 ? key.length() : dot;
-            String word = key.substring(start, end);
+        for (String word : key.split("\\.", -1)) {
             if (!(word.equals("#") && !words.isEmpty() && words.getLast().equals("#"))) {
                 words.add(word);
             }
-            start = end + 1;
         }
         return words;
     }

@@ -103,7 +103,7 @@ final class TopicMatcher<Q> {
     private void collect(BindingTargets<Q> targets, TargetQueueSet<Q> out) {
         if (!targets.isEmpty()) {
             matched = true;
-            steps += targets.queues.size();
+            steps += targets.queues().size();
             out.addAll(targets);
         }
     }

@@ -2,6 +2,7 @@ package io.sluicemq.broker.routing;
 
 import io.vavr.collection.HashMap;
 import java.util.Arrays;
+import org.jspecify.annotations.Nullable;
 
 /** An immutable trie node with literal, {@code *} and {@code #} edges. Two {@code #} edges are never consecutive. */
 final class TopicTrieNode<Q> {
@@ -12,31 +13,31 @@ final class TopicTrieNode<Q> {
     private static final TopicWord[] NO_WORDS = {};
 
     private static final TopicTrieNode<?> EMPTY =
-            new TopicTrieNode<>(BindingTargets.none(), NO_WORDS, null, null, null, null);
+            new TopicTrieNode<>(BindingTargets.none(), NO_WORDS, array(0), null, null, null);
 
     /** Destinations of the patterns that end here. */
     final BindingTargets<Q> targets;
 
     /** The {@code *} child, or null. */
-    final TopicTrieNode<Q> star;
+    final @Nullable TopicTrieNode<Q> star;
 
     /** The {@code #} child, or null. */
-    final TopicTrieNode<Q> hash;
+    final @Nullable TopicTrieNode<Q> hash;
 
-    /** Parallel to {@link #nodes}; null if {@link #map} is used. */
+    /** Parallel to {@link #nodes}; empty if {@link #map} is used. */
     private final TopicWord[] words;
 
     private final TopicTrieNode<Q>[] nodes;
 
-    private final HashMap<TopicWord, TopicTrieNode<Q>> map;
+    private final @Nullable HashMap<TopicWord, TopicTrieNode<Q>> map;
 
     private TopicTrieNode(
             BindingTargets<Q> targets,
             TopicWord[] words,
             TopicTrieNode<Q>[] nodes,
-            HashMap<TopicWord, TopicTrieNode<Q>> map,
-            TopicTrieNode<Q> star,
-            TopicTrieNode<Q> hash) {
+            @Nullable HashMap<TopicWord, TopicTrieNode<Q>> map,
+            @Nullable TopicTrieNode<Q> star,
+            @Nullable TopicTrieNode<Q> hash) {
         this.targets = targets;
         this.words = words;
         this.nodes = nodes;
@@ -51,20 +52,16 @@ final class TopicTrieNode<Q> {
     }
 
     /** Returns the child for a literal word, or null. */
-    TopicTrieNode<Q> child(TopicWord word) {
-        if (words == null) {
+    @Nullable TopicTrieNode<Q> child(TopicWord word) {
+        if (map != null) {
             return map.getOrElse(word, null);
         }
-        for (int i = 0; i < words.length; i++) {
-            if (words[i].equals(word)) {
-                return nodes[i];
-            }
-        }
-        return null;
+        int at = indexOf(word);
+        return at < 0 ? null : nodes[at];
     }
 
     private boolean isEmpty() {
-        return targets.isEmpty() && words != null && words.length == 0 && star == null && hash == null;
+        return targets.isEmpty() && map == null && words.length == 0 && star == null && hash == null;
     }
 
     /** Returns the child for a literal or wildcard, or an empty node. */
@@ -92,7 +89,7 @@ final class TopicTrieNode<Q> {
     }
 
     private TopicTrieNode<Q> withChild(TopicWord word, TopicTrieNode<Q> child) {
-        if (words == null) {
+        if (map != null) {
             return withMap(map.put(word, child));
         }
         int at = indexOf(word);
@@ -110,13 +107,13 @@ final class TopicTrieNode<Q> {
         }
         TopicWord[] moreWords = Arrays.copyOf(words, words.length + 1);
         moreWords[words.length] = word;
-        TopicTrieNode<Q>[] moreNodes = nodes == null ? array(1) : Arrays.copyOf(nodes, words.length + 1);
+        TopicTrieNode<Q>[] moreNodes = Arrays.copyOf(nodes, words.length + 1);
         moreNodes[words.length] = child;
         return withArray(moreWords, moreNodes);
     }
 
     private TopicTrieNode<Q> withoutChild(TopicWord word) {
-        if (words == null) {
+        if (map != null) {
             HashMap<TopicWord, TopicTrieNode<Q>> rest = map.remove(word);
             if (rest.size() > MAX_LINEAR / 2) {
                 return withMap(rest);
@@ -136,9 +133,6 @@ final class TopicTrieNode<Q> {
             return this;
         }
         int last = words.length - 1;
-        if (last == 0) {
-            return withArray(NO_WORDS, null);
-        }
         TopicWord[] fewerWords = Arrays.copyOf(words, last);
         TopicTrieNode<Q>[] fewerNodes = Arrays.copyOf(nodes, last);
         if (at < last) {
@@ -162,7 +156,7 @@ final class TopicTrieNode<Q> {
     }
 
     private TopicTrieNode<Q> withMap(HashMap<TopicWord, TopicTrieNode<Q>> changed) {
-        return new TopicTrieNode<>(targets, null, null, changed, star, hash);
+        return new TopicTrieNode<>(targets, NO_WORDS, array(0), changed, star, hash);
     }
 
     @SuppressWarnings({"unchecked", "rawtypes"}) // generic array creation

@@ -1,5 +1,7 @@
 package io.sluicemq.broker.routing;
 
+import org.jspecify.annotations.Nullable;
+
 /** A reusable view of one word of a routing key, compared by content, so lookups allocate no substrings. */
 final class TopicWord {
 
@@ -30,7 +32,7 @@ final class TopicWord {
     }
 
     @Override
-    public boolean equals(Object other) {
+    public boolean equals(@Nullable Object other) {
         return other instanceof TopicWord that
                 && hash == that.hash
                 && length == that.length

@@ -5,4 +5,7 @@
  * <p>To add an exchange type, implement {@code BindingIndex} and add an {@link io.sluicemq.broker.routing.ExchangeType}
  * constant.
  */
+@NullMarked
 package io.sluicemq.broker.routing;
+
+import org.jspecify.annotations.NullMarked;

@@ -110,18 +110,10 @@ final class Authorizer {
                 || !ownTopics.add(exchange.name())) {
             return callback;
         }
-        return new Callback<>() {
-            @Override
-            public void onSuccess(@Nullable Void result) {
-                callback.onSuccess(null);
-            }
-
-            @Override
-            public void onFailure(BrokerError error) {
-                ownTopics.remove(exchange.name());
-                callback.onFailure(error);
-            }
-        };
+        return Callback.<@Nullable Void>of(callback::onSuccess, error -> {
+            ownTopics.remove(exchange.name());
+            callback.onFailure(error);
+        });
     }
 
     @Nullable BrokerError deleteExchange(String name) {

@@ -55,9 +55,7 @@ final class ConsumerProxy implements ConsumerHandle {
     @Override
     public void cancel(Callback<@Nullable Void> callback) {
         session.consumers().removeConsumer(this);
-        CrossLoopCallback<@Nullable Void> response = new CrossLoopCallback<>(session.loop(), callback);
-        proxy.run(session.loop(), () -> {
-            Queue queue = proxy.queue();
+        session.runOn(proxy, callback, (Queue queue, CrossLoopCallback<@Nullable Void> response) -> {
             queue.consumers().cancel(consumer);
             if (queue.isRemoved()) {
                 // The queue was auto-deleted; respond only after the routing table reflects that.
@@ -82,9 +80,7 @@ final class ConsumerProxy implements ConsumerHandle {
     @Override
     public void drain(Callback<@Nullable Void> callback) {
         requireLimit();
-        CrossLoopCallback<@Nullable Void> response = new CrossLoopCallback<>(session.loop(), callback);
-        proxy.run(session.loop(), () -> {
-            Queue queue = proxy.queue();
+        session.runOn(proxy, callback, (Queue queue, CrossLoopCallback<@Nullable Void> response) -> {
             queue.consumers().drain(consumer, () -> consumer.afterDeliveries(() -> response.done(queue.loop(), null)));
         });
     }
@@ -97,9 +93,7 @@ final class ConsumerProxy implements ConsumerHandle {
 
     @Override
     public void exclude(Delivery delivery, Callback<@Nullable Void> callback) {
-        CrossLoopCallback<@Nullable Void> response = new CrossLoopCallback<>(session.loop(), callback);
-        proxy.run(session.loop(), () -> {
-            Queue queue = proxy.queue();
+        session.runOn(proxy, callback, (Queue queue, CrossLoopCallback<@Nullable Void> response) -> {
             if (delivery.origin() instanceof QueueEntry entry) {
                 queue.consumers().refuse(consumer, entry);
             }

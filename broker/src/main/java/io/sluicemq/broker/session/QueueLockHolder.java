@@ -5,9 +5,7 @@ import io.sluicemq.api.Callback;
 import io.sluicemq.api.Completion;
 import io.sluicemq.api.topology.TopologyOperations.QueueLocks;
 import io.sluicemq.base.LoopOwned;
-import io.sluicemq.broker.eventloop.CrossLoopCallback;
 import io.sluicemq.broker.eventloop.QueueProxy;
-import io.sluicemq.broker.queue.Queue;
 import java.util.HashSet;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
@@ -41,9 +39,7 @@ final class QueueLockHolder implements QueueLocks {
             callback.onFailure(error);
         } else if (session.topology().accessibleQueue(name, callback) instanceof QueueProxy proxy) {
             names.add(name);
-            CrossLoopCallback<@Nullable Void> response = new CrossLoopCallback<>(session.loop(), callback);
-            proxy.run(session.loop(), () -> {
-                Queue queue = proxy.queue();
+            session.runOn(proxy, callback, (queue, response) -> {
                 if (session.topology().checkLock(queue) instanceof BrokerError locked) {
                     response.failed(queue.loop(), locked);
                 } else {
@@ -67,12 +63,7 @@ final class QueueLockHolder implements QueueLocks {
 
     @Override
     public void release(Runnable done) {
-        Completion released = new Completion(session.loop()) {
-            @Override
-            protected void complete(@Nullable BrokerError error) {
-                done.run();
-            }
-        };
+        Completion released = Completion.of(session.loop(), _ -> done.run());
         for (String name : names) {
             if (session.host().table().queue(name) instanceof QueueProxy proxy) {
                 released.addPending();

@@ -28,6 +28,7 @@ import io.sluicemq.broker.eventloop.LoopContext;
 import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.memory.UnsentMessageBudget;
 import io.sluicemq.broker.metrics.ProtocolCounters;
+import io.sluicemq.broker.queue.Queue;
 import io.sluicemq.broker.transaction.LocalTransaction;
 import io.sluicemq.broker.transaction.ServerXaSession;
 import io.sluicemq.broker.vhost.VirtualHost;
@@ -35,6 +36,7 @@ import java.lang.ref.WeakReference;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Set;
+import java.util.function.BiConsumer;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
@@ -216,6 +218,13 @@ public final class ServerSession implements BridgeSession, UnsentMessageBudget.R
         return new CrossLoopCallback<>(context.loop, callback);
     }
 
+    /** Runs a request on a queue's loop. Its response reaches {@code callback} on the session's loop. */
+    <T extends @Nullable Object> void runOn(
+            QueueProxy proxy, Callback<T> callback, BiConsumer<Queue, CrossLoopCallback<T>> request) {
+        CrossLoopCallback<T> response = crossLoop(callback);
+        proxy.run(context.loop, () -> request.accept(proxy.queue(), response));
+    }
+
     /** Fails the callback and returns true if there is a rejection. */
     static boolean rejectIf(@Nullable BrokerError rejection, Callback<?> callback) {
         if (rejection != null) {
@@ -277,33 +286,17 @@ public final class ServerSession implements BridgeSession, UnsentMessageBudget.R
         recordConnection(-1, BrokerEvent.Kind.CONNECTION_CLOSED, " disconnected");
         producers.close();
         consumers.closeReplyAddresses();
-        Completion ended = new Completion(context.loop) {
-            @Override
-            protected void complete(@Nullable BrokerError rejection) {
-                finishClose(callback);
-            }
-        };
-        Callback<@Nullable Void> met = new Callback<>() {
-            @Override
-            public void onSuccess(@Nullable Void result) {
-                ended.succeed(context.loop);
-            }
-
-            @Override
-            public void onFailure(BrokerError error) {
-                ended.succeed(context.loop);
-            }
-        };
+        Completion ended = Completion.of(context.loop, _ -> finishClose(callback));
+        Callback<@Nullable Void> met = Callback.always(() -> ended.succeed(context.loop));
         for (ConsumerProxy handle : consumers.snapshot()) {
             ended.addPending();
             handle.cancel(met);
         }
         for (QueueProxy owned : List.copyOf(ownedQueues)) {
             ended.addPending();
-            CrossLoopCallback<@Nullable Void> response = new CrossLoopCallback<>(context.loop, met);
-            owned.run(context.loop, () -> {
-                owned.queue().remove();
-                host.respondAfterRemoval(owned.queue().loop(), response, null);
+            runOn(owned, met, (queue, response) -> {
+                queue.remove();
+                host.respondAfterRemoval(queue.loop(), response, null);
             });
         }
         for (String topic : addresses.temporaryTopics()) {

@@ -304,7 +304,7 @@ public final class SessionProducers implements BridgeSession.Producers, CreditRe
 
     @Override
     public long transactionTimeoutMillis() {
-        return host.transactionTimeoutMillis();
+        return host.config().transactionTimeoutMillis();
     }
 
     @Override
@@ -319,7 +319,7 @@ public final class SessionProducers implements BridgeSession.Producers, CreditRe
 
     @Override
     public long maxTransactionBytes() {
-        return host.maxTransactionBytes();
+        return host.config().maxTransactionBytes();
     }
 
     @Override

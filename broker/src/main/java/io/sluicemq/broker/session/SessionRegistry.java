@@ -116,20 +116,12 @@ public final class SessionRegistry {
             return;
         }
         SessionBudget budget = new SessionBudget(this, spec);
-        Callback<@Nullable Void> acquired = new Callback<>() {
-            @Override
-            public void onSuccess(@Nullable Void result) {
-                openSession(spec, host, budget, callback);
-            }
-
-            @Override
-            public void onFailure(BrokerError error) {
-                budget.close();
-                userQuota.release(1);
-                hostQuota.release(1);
-                callback.onFailure(error);
-            }
-        };
+        Callback<@Nullable Void> acquired = Callback.then(() -> openSession(spec, host, budget, callback), error -> {
+            budget.close();
+            userQuota.release(1);
+            hostQuota.release(1);
+            callback.onFailure(error);
+        });
         BrokerError refusal = budget.open();
         if (refusal != null) {
             acquired.onFailure(refusal);
@@ -168,10 +160,8 @@ public final class SessionRegistry {
     /** Rechecks the permissions of all sessions and then their consumers. May be called from any thread. */
     public CompletableFuture<?> accessChanged() {
         Loop loop = context.loop;
-        return BatchedLoopQuery.query(loop, () -> List.copyOf(sessions))
-                .thenCompose(all -> BatchedLoopQuery.query(
-                        loop, all, BatchedLoopQuery.CONNECTIONS,
-                        session -> BatchedLoopQuery.guarded(loop, session::accessChanged)))
+        return BatchedLoopQuery.queryAll(loop, () -> sessions, BatchedLoopQuery.CONNECTIONS,
+                session -> BatchedLoopQuery.guarded(loop, session::accessChanged))
                 .thenCompose(consumers -> BatchedLoopQuery.query(
                         loop, consumers.stream().flatMap(List::stream).toList(), BatchedLoopQuery.CONSUMERS,
                         consumer -> BatchedLoopQuery.guarded(loop, consumer::accessChanged)));

@@ -65,10 +65,7 @@ public final class SessionTopology implements TopologyOperations {
         if (exchange == null) {
             callback.onFailure(host.noExchange(name));
         } else {
-            var spec = exchange.spec();
-            callback.onSuccess(new ExchangeSpec(
-                    name, spec.type().label(), spec.durable(), spec.autoDelete(), spec.internal(),
-                    spec.arguments().asMap()));
+            callback.onSuccess(exchange.spec().toDeclaration());
         }
     }
 
@@ -110,8 +107,7 @@ public final class SessionTopology implements TopologyOperations {
         List<Binding> all = like.toExchange() ? host.table().bindingsToExchange(to) : host.table().bindingsToQueue(to);
         callback.onSuccess(all.stream()
                 .filter(each -> each.source().equals(like.source()) && each.routingKey().equals(like.routingKey()))
-                .map(each -> new BindingSpec(
-                        like.source(), to, like.toExchange(), like.routingKey(), each.arguments().asMap()))
+                .map(Binding::toSpec)
                 .toList());
     }
 
@@ -237,11 +233,8 @@ public final class SessionTopology implements TopologyOperations {
         if (rejectIf(authorizer.deleteQueue(name), callback)) {
             return;
         }
-        QueueProxy proxy = accessibleQueue(name, callback);
-        if (proxy != null) {
-            CrossLoopCallback<Long> response = session.crossLoop(callback);
-            proxy.run(context.loop, () -> {
-                Queue queue = proxy.queue();
+        if (accessibleQueue(name, callback) instanceof QueueProxy proxy) {
+            session.runOn(proxy, callback, (queue, response) -> {
                 long messages = queue.gauges().ready();
                 BrokerError locked = checkLock(queue);
                 BrokerError error = locked != null ? locked : queue.removeIf(ifUnused, ifEmpty);
@@ -259,11 +252,8 @@ public final class SessionTopology implements TopologyOperations {
         if (rejectIf(authorizer.read(name), callback)) {
             return;
         }
-        QueueProxy proxy = accessibleQueue(name, callback);
-        if (proxy != null) {
-            CrossLoopCallback<Long> response = session.crossLoop(callback);
-            proxy.run(context.loop, () -> {
-                Queue queue = proxy.queue();
+        if (accessibleQueue(name, callback) instanceof QueueProxy proxy) {
+            session.runOn(proxy, callback, (queue, response) -> {
                 if (queue.isRemoved()) {
                     response.failed(queue.loop(), host.noQueue(name));
                 } else if (checkLock(queue) instanceof BrokerError locked) {
@@ -277,11 +267,8 @@ public final class SessionTopology implements TopologyOperations {
     }
 
     public void pauseQueue(String name, boolean paused, Callback<@Nullable Void> callback) {
-        QueueProxy proxy = accessibleQueue(name, callback);
-        if (proxy != null) {
-            CrossLoopCallback<@Nullable Void> response = session.crossLoop(callback);
-            proxy.run(context.loop, () -> {
-                Queue queue = proxy.queue();
+        if (accessibleQueue(name, callback) instanceof QueueProxy proxy) {
+            session.runOn(proxy, callback, (queue, response) -> {
                 queue.consumers().pauseDeliveries(paused);
                 response.complete(queue.loop(), queue.isRemoved() ? host.noQueue(name) : null, null);
             });

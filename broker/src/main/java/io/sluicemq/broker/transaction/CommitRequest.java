@@ -22,6 +22,7 @@ import io.sluicemq.broker.queue.entry.QueueEntry;
 import io.sluicemq.broker.settings.DeferralQueue;
 import io.sluicemq.broker.transaction.LocalTransaction.PendingSettlement;
 import java.util.ArrayList;
+import java.util.Collection;
 import java.util.Collections;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -248,24 +249,26 @@ final class CommitRequest extends NetAdmissionRequest implements PublishDeferrer
         return sums;
     }
 
+    /** Fails an admitted commit, returning its capacity and the space that {@code promised} queues keep for it. */
+    void withdraw(Collection<QueueProxy> promised, BrokerError error) {
+        for (QueueProxy proxy : promised) {
+            List<CommittedMessage> messages = messagesFor(proxy);
+            proxy.run(here.loop, () -> proxy.queue().withdraw(messages));
+        }
+        release(here.loop, null);
+        onRejected(error);
+    }
+
     /** Reserves space in each queue whose length limit rejects overflow. */
     private void reserveInQueues() {
         List<QueueProxy> reserved = new ArrayList<>();
-        Completion reservations = new Completion(here.loop) {
-            @Override
-            protected void complete(@Nullable BrokerError rejection) {
-                if (rejection != null) {
-                    for (QueueProxy proxy : reserved) {
-                        proxy.run(here.loop, () -> proxy.queue().withdraw(messagesFor(proxy)));
-                    }
-                    release(here.loop, null);
-                    buffer.discard();
-                    callback.onFailure(rejection);
-                } else {
-                    new CommitTask(CommitRequest.this).start();
-                }
+        Completion reservations = Completion.of(here.loop, rejection -> {
+            if (rejection != null) {
+                withdraw(reserved, rejection);
+            } else {
+                new CommitTask(this).start();
             }
-        };
+        });
         for (QueueProxy proxy : batches.keySet()) {
             if (!proxy.queue().options().rejectsOverflow()) {
                 continue;

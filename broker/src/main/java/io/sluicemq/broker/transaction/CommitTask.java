@@ -1,7 +1,6 @@
 package io.sluicemq.broker.transaction;
 
 import io.sluicemq.api.BrokerError;
-import io.sluicemq.api.Callback;
 import io.sluicemq.api.Completion;
 import io.sluicemq.api.consumer.Delivery;
 import io.sluicemq.base.LoopOwned;
@@ -36,7 +35,6 @@ final class CommitTask implements Runnable {
     private final @Nullable Consumer<AdmittedTransaction> onAdmitted;
     private final List<PendingPublish> all;
     private final List<PendingSettlement> acks;
-    private final Callback<@Nullable Void> callback;
     private final Completion done;
     private final TransactionIds ids;
     private int next;
@@ -50,14 +48,13 @@ final class CommitTask implements Runnable {
         this.ids = new TransactionIds(here, session.host().name());
         this.all = request.all;
         this.acks = request.acks;
-        this.callback = request.callback;
         this.done = new Completion(here.loop) {
             @Override
             protected void complete(@Nullable BrokerError rejection) {
                 request.all.forEach(publish -> publish.onEnqueued(here));
                 ids.release(true);
                 request.buffer.releaseReplies(true);
-                callback.onSuccess(null);
+                request.callback.onSuccess(null);
             }
         };
     }
@@ -116,13 +113,7 @@ final class CommitTask implements Runnable {
     private void reject(BrokerError error) {
         rejected = true;
         ids.release(false);
-        for (QueueProxy proxy : request.batches.keySet()) {
-            List<CommittedMessage> messages = request.messagesFor(proxy);
-            proxy.run(here.loop, () -> proxy.queue().withdraw(messages));
-        }
-        request.release(here.loop, null);
-        request.buffer.discard();
-        callback.onFailure(error);
+        request.withdraw(request.batches.keySet(), error);
     }
 
     /** Journals the commit; returns false if the journal is full or the commit was rejected. */

@@ -205,7 +205,7 @@ final class XaBranch {
             reply.accept(invalid(onePhase ? "commit in one phase" : "prepare"));
         } else {
             busy = true;
-            Completion all = XaBranchRegistry.completion(home.loop, () -> onHeld(onePhase, reply));
+            Completion all = Completion.of(home.loop, _ -> onHeld(onePhase, reply));
             participants.keySet().forEach(each -> prepare(each, onePhase, all));
             all.seal();
         }
@@ -317,7 +317,7 @@ final class XaBranch {
     /** Runs an action on each participant's loop, and {@code done} once its settlements have reached the queues. */
     private void onParticipants(Consumer<XaParticipant> action, Runnable done) {
         List<Queue> affected = acknowledgements == 0 ? List.of() : List.copyOf(queues);
-        Completion all = XaBranchRegistry.completion(home.loop, done);
+        Completion all = Completion.of(home.loop, _ -> done.run());
         for (XaParticipant each : participants.keySet()) {
             all.addPending();
             each.loop.execute(() -> {

@@ -1,6 +1,5 @@
 package io.sluicemq.broker.transaction;
 
-import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.Completion;
 import io.sluicemq.api.admin.Counter;
 import io.sluicemq.api.admin.XaBranchView;
@@ -137,7 +136,7 @@ public final class XaBranchRegistry {
 
     /** Runs an action on each queue's loop, then {@code done} on the calling loop once their records are appended. */
     void onQueues(Loop here, Collection<Queue> queues, Consumer<Queue> action, Runnable done) {
-        Completion all = completion(here, done);
+        Completion all = Completion.of(here, _ -> done.run());
         for (Queue queue : queues) {
             all.addPending();
             here.send(queue.loop(), () -> {
@@ -152,15 +151,6 @@ public final class XaBranchRegistry {
         Consumer<Queue> resolve =
                 queue -> QueueProxy.resolvePrepared(contexts[queue.loop().index()], queue, branch, commit);
         onQueues(home.loop, queues, resolve, done);
-    }
-
-    static Completion completion(Loop loop, Runnable done) {
-        return new Completion(loop) {
-            @Override
-            protected void complete(@Nullable BrokerError error) {
-                done.run();
-            }
-        };
     }
 
     // ---- checkpoints and recovery
@@ -199,8 +189,7 @@ public final class XaBranchRegistry {
     // ---- operators
 
     public CompletableFuture<List<XaBranchView>> views() {
-        return BatchedLoopQuery.query(home.loop, () -> List.copyOf(branches.values()))
-                .thenCompose(all -> BatchedLoopQuery.query(home.loop, all, VIEWS_PER_ITERATION, XaBranch::view));
+        return BatchedLoopQuery.queryAll(home.loop, branches::values, VIEWS_PER_ITERATION, XaBranch::view);
     }
 
     public CompletableFuture<XaResult> resolve(XaId xid, XaBranchView.Action action) {

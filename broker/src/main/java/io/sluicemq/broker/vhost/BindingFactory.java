@@ -1,5 +1,7 @@
 package io.sluicemq.broker.vhost;
 
+import static java.util.Objects.requireNonNull;
+
 import io.sluicemq.api.message.MessageFilter;
 import io.sluicemq.api.topology.TopologyOperations.BindingSpec;
 import io.sluicemq.broker.journal.TopologyRecord;
@@ -37,7 +39,7 @@ final class BindingFactory {
      * @param session the declaring connection; null during recovery
      * @throws IllegalArgumentException if the filter is invalid
      */
-    static Binding compile(BindingSpec spec, Function<String, @Nullable MessageFilter> selectors, @Nullable QueueOwner session) {
+    static Binding compile(BindingSpec spec, @Nullable Function<String, @Nullable MessageFilter> selectors, @Nullable QueueOwner session) {
         Map<String, @Nullable Object> arguments = spec.arguments();
         if (arguments.get(BindingFilter.SELECTOR) instanceof Object value && !(value instanceof CharSequence)) {
             throw new IllegalArgumentException("expected a string, got '" + value + "'");
@@ -53,13 +55,13 @@ final class BindingFactory {
             throw new IllegalArgumentException("selectors are not enabled on this broker");
         }
         BindingFilter filter = new BindingFilter(
-                text.isEmpty() ? null : selectors.apply(text),
+                text.isEmpty() ? null : requireNonNull(selectors).apply(text),
                 session != null && BindingFilter.isNoLocal(arguments) ? session.weakReference() : null);
         return of(spec, RoutingArguments.of(arguments).withFilter(filter));
     }
 
     /** Earlier versions stored selectors without parsing them. An invalid one keeps matching every message. */
-    static Binding restore(TopologyRecord.Bound stored, Function<String, @Nullable MessageFilter> selectors) {
+    static Binding restore(TopologyRecord.Bound stored, @Nullable Function<String, @Nullable MessageFilter> selectors) {
         BindingSpec spec = new BindingSpec(
                 stored.source(), stored.destination(), stored.toExchange(), stored.routingKey(), stored.arguments());
         try {
@@ -83,7 +85,7 @@ final class BindingFactory {
     /** Returns the bindings that a new one replaces: as in Qpid, binding a key again changes its filter. */
     static List<Binding> replacedBy(Binding added, RoutingTable<?> table) {
         if (added.kind() != Binding.Kind.QUEUE || !hasSelectorArgument(added)
-                || table.exchange(added.source()).type() == ExchangeType.HEADERS) {
+                || table.typeOf(added) == ExchangeType.HEADERS) {
             return List.of();
         }
         return table.bindingsToQueue(added.destination()).stream()

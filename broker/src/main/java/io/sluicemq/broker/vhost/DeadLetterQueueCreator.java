@@ -1,10 +1,8 @@
 package io.sluicemq.broker.vhost;
 
-import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.Callback;
 import io.sluicemq.api.topology.DeadLetterSettings;
 import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
-import io.sluicemq.api.topology.TopologyOperations.QueueStatus;
 import io.sluicemq.base.LogEvent;
 import io.sluicemq.base.LogRateLimiter;
 import io.sluicemq.base.Loop;
@@ -50,16 +48,8 @@ final class DeadLetterQueueCreator {
         }
         Loop loop = host.home().loop;
         host.topology().declareQueue(new BrokerQueueOwner(host, "address-settings"), spec, options, null,
-                new CrossLoopCallback<>(loop, new Callback<>() {
-                    @Override
-                    public void onSuccess(QueueStatus status) {}
-
-                    @Override
-                    public void onFailure(BrokerError error) {
-                        LogEvent.DEAD_LETTER_QUEUE_NOT_CREATED.log(LOG, failures, loop.nanoTime(),
-                                "Failed to create dead-letter queue '{}' in virtual host '{}': {}", name, host.name(),
-                                error);
-                    }
-                }));
+                new CrossLoopCallback<>(loop, Callback.of(_ -> {}, error -> LogEvent.DEAD_LETTER_QUEUE_NOT_CREATED.log(
+                        LOG, failures, loop.nanoTime(), "Failed to create dead-letter queue '{}' in virtual host '{}': {}",
+                        name, host.name(), error))));
     }
 }

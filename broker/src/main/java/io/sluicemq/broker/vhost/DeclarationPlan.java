@@ -48,7 +48,7 @@ public final class DeclarationPlan {
     private final String hostName;
     private final RoutingTable<QueueProxy> existing;
     private final VirtualHostPolicies defaults;
-    private final Function<String, @Nullable MessageFilter> filters;
+    private final @Nullable Function<String, @Nullable MessageFilter> filters;
     private final List<Rejection> rejections = new ArrayList<>();
     private final Set<String> rejectedExchanges = new HashSet<>();
     private final Set<String> rejectedQueues = new HashSet<>();
@@ -60,7 +60,7 @@ public final class DeclarationPlan {
     /** @param host null to plan for an empty virtual host, without {@link #apply} */
     public DeclarationPlan(
             TopologyDeclarations wanted, @Nullable VirtualHost host, String defaultQueueType,
-            Function<String, @Nullable MessageFilter> filters) {
+            @Nullable Function<String, @Nullable MessageFilter> filters) {
         this.host = host;
         this.hostName = wanted.virtualHost();
         this.existing = host == null ? RoutingTable.withDefaults() : host.table();

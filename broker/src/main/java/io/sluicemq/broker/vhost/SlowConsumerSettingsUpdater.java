@@ -1,5 +1,7 @@
 package io.sluicemq.broker.vhost;
 
+import static java.util.Objects.requireNonNull;
+
 import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
@@ -68,7 +70,7 @@ final class SlowConsumerSettingsUpdater {
     void bound(Binding binding, RoutingTable<QueueProxy> table) {
         if (topics != null && binding.kind() == Binding.Kind.QUEUE) {
             topics.bound(binding, table);
-            refresh(table.queue(binding.destination()));
+            refresh(requireNonNull(table.queue(binding.destination())));
         }
     }
 

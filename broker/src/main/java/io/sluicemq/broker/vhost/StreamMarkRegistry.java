@@ -52,12 +52,8 @@ public final class StreamMarkRegistry {
         this.host = host;
     }
 
-    /** Adds a recovered mark. Call on the start-up thread. */
+    /** Adds a mark without journaling it. Call on the start-up thread for a recovered one. */
     public void restore(BridgeRecord.Mark mark) {
-        add(mark);
-    }
-
-    private void add(BridgeRecord.Mark mark) {
         streams.put(mark.stream(), new StreamState(mark));
         // A full topology budget must not keep in-doubt messages from being resolved.
         host.topology().budget.restore(sizeBytes(mark.stream()));
@@ -93,7 +89,7 @@ public final class StreamMarkRegistry {
                 return;
             }
             BridgeRecord.Mark mark = new BridgeRecord.Mark(host.newQueueId(), 0, host.name(), name, user);
-            add(mark);
+            restore(mark);
             append(mark);
         }
         StreamState stream = requireNonNull(streams.get(name));

@@ -57,7 +57,7 @@ final class TopicBindingCounter {
 
     /** @param table a table that contains the binding's source exchange */
     void bound(Binding binding, RoutingTable<?> table) {
-        if (isTopicBinding(binding, table)) {
+        if (table.typeOf(binding) == ExchangeType.TOPIC) {
             count(binding);
         }
     }
@@ -65,7 +65,7 @@ final class TopicBindingCounter {
     /** @param before the table before the binding was removed */
     void unbound(Binding binding, RoutingTable<?> before) {
         BindingCounts counts = queues.get(binding.destination());
-        if (counts != null && binding.kind() == Binding.Kind.QUEUE && isTopicBinding(binding, before)) {
+        if (counts != null && binding.kind() == Binding.Kind.QUEUE && before.typeOf(binding) == ExchangeType.TOPIC) {
             counts.add(rules.firstCovering(binding.routingKey()), -1);
             if (counts.all == 0) {
                 queues.remove(binding.destination());
@@ -75,10 +75,6 @@ final class TopicBindingCounter {
 
     void removed(String queue) {
         queues.remove(queue);
-    }
-
-    private static boolean isTopicBinding(Binding binding, RoutingTable<?> table) {
-        return table.exchange(binding.source()).type() == ExchangeType.TOPIC;
     }
 
     /** Whether a queue is bound to any topic exchange. */

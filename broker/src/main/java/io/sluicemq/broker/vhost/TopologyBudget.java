@@ -43,7 +43,7 @@ final class TopologyBudget {
 
     /** The table must contain the binding's source. */
     static long bytesOf(Binding binding, RoutingTable<?> table) {
-        return HeapSizeEstimator.ofBinding(binding, table.exchange(binding.source()).type());
+        return HeapSizeEstimator.ofBinding(binding, table.typeOf(binding));
     }
 
     boolean tryAcquire(QueueOwner session, long bytes) {

@@ -1,5 +1,7 @@
 package io.sluicemq.broker.vhost;
 
+import static java.util.Objects.requireNonNull;
+
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.BrokerError.Kind;
 import io.sluicemq.api.Callback;
@@ -97,9 +99,10 @@ public final class TopologyWriter {
             response.failed(home.loop, invalid);
             return;
         }
-        RoutingTableUpdateResult<QueueProxy> outcome = published.get().declareExchange(routingSpec(spec));
+        var declared = routingSpec(spec);
+        RoutingTableUpdateResult<QueueProxy> outcome = published.get().declareExchange(declared);
         if (outcome instanceof RoutingTableUpdateResult.Applied<QueueProxy> applied) {
-            long bytes = HeapSizeEstimator.ofExchange(applied.table().exchange(spec.name()).spec());
+            long bytes = HeapSizeEstimator.ofExchange(declared);
             if (!charge(session, bytes, spec.name(), response)) {
                 return;
             }
@@ -110,18 +113,18 @@ public final class TopologyWriter {
                     applied.table().withDefaultAlternate(spec.name(), host.policies().alternateOf(spec.name())),
                     List.of(), List.of());
         }
-        TopologyRecord record = spec.durable()
-                ? new TopologyRecord.ExchangeDeclared(
-                        host.name(), spec.name(), spec.type(), true, spec.autoDelete(), spec.internal(),
-                        spec.arguments())
-                : null;
-        apply(outcome, record, false, Kind.EXCHANGE, spec.name(), response);
+        apply(outcome, spec.durable() ? declared(spec) : null, false, Kind.EXCHANGE, spec.name(), response);
+    }
+
+    private TopologyRecord declared(ExchangeSpec spec) {
+        return new TopologyRecord.ExchangeDeclared(
+                host.name(), spec.name(), spec.type(), true, spec.autoDelete(), spec.internal(), spec.arguments());
     }
 
     /** Converts a valid declaration. */
     static io.sluicemq.broker.routing.ExchangeSpec routingSpec(ExchangeSpec spec) {
         return new io.sluicemq.broker.routing.ExchangeSpec(
-                spec.name(), ExchangeType.fromLabel(spec.type()), spec.durable(), spec.autoDelete(), spec.internal(),
+                spec.name(), requireNonNull(ExchangeType.fromLabel(spec.type())), spec.durable(), spec.autoDelete(), spec.internal(),
                 Objects.toString(spec.arguments().get(ALTERNATE), null), RoutingArguments.of(spec.arguments()));
     }
 
@@ -131,12 +134,10 @@ public final class TopologyWriter {
     }
 
     public void bind(QueueOwner session, BindingSpec spec, CrossLoopCallback<@Nullable Void> response) {
-        QueueProxy queue = spec.toExchange() ? null : published.get().queue(spec.destination());
-        if (queue != null && queue.queue().isLockedFor(session)) {
-            response.failed(home.loop, new BrokerError.Locked(spec.destination(), host.name()));
+        BindingSpec effective = effectiveBinding(session, spec, response);
+        if (effective == null) {
             return;
         }
-        BindingSpec effective = queue == null ? spec : BindingFactory.inheritNoLocal(spec, queue.queue());
         Kind kind = spec.toExchange() ? Kind.EXCHANGE : Kind.QUEUE;
         Binding binding;
         try {
@@ -163,6 +164,16 @@ public final class TopologyWriter {
             published.publish(published.get().withFilterOf(binding));
         }
         apply(outcome, record, false, kind, spec.destination(), response);
+    }
+
+    /** Applies the queue's {@code no-local}. Fails the response and returns null if the queue is locked. */
+    private @Nullable BindingSpec effectiveBinding(QueueOwner session, BindingSpec spec, CrossLoopCallback<?> response) {
+        QueueProxy queue = spec.toExchange() ? null : published.get().queue(spec.destination());
+        if (queue != null && queue.queue().isLockedFor(session)) {
+            response.failed(home.loop, new BrokerError.Locked(spec.destination(), host.name()));
+            return null;
+        }
+        return queue == null ? spec : BindingFactory.inheritNoLocal(spec, queue.queue());
     }
 
     private void removeReplacedBy(Binding added) {
@@ -200,20 +211,11 @@ public final class TopologyWriter {
     }
 
     public void unbind(QueueOwner session, BindingSpec spec, CrossLoopCallback<@Nullable Void> response) {
-        QueueProxy queue = spec.toExchange() ? null : published.get().queue(spec.destination());
-        if (queue != null && queue.queue().isLockedFor(session)) {
-            response.failed(home.loop, new BrokerError.Locked(spec.destination(), host.name()));
-            return;
+        if (effectiveBinding(session, spec, response) instanceof BindingSpec effective) {
+            Kind kind = spec.toExchange() ? Kind.EXCHANGE : Kind.QUEUE;
+            // publish() journals the removal.
+            apply(published.get().unbind(BindingFactory.of(effective)), null, true, kind, spec.destination(), response);
         }
-        // publish() journals the removal.
-        apply(
-                published.get().unbind(
-                        BindingFactory.of(queue == null ? spec : BindingFactory.inheritNoLocal(spec, queue.queue()))),
-                null,
-                true,
-                spec.toExchange() ? Kind.EXCHANGE : Kind.QUEUE,
-                spec.destination(),
-                response);
     }
 
     /** @param added the journal record for a durable addition, or null */
@@ -328,17 +330,9 @@ public final class TopologyWriter {
             return;
         }
         if (bound != null) {
-            bind(session, bound.binding(name), new CrossLoopCallback<>(home.loop, new Callback<>() {
-                @Override
-                public void onSuccess(@Nullable Void result) {
-                    respondWithExisting(session, spec, options, bound, existing, response);
-                }
-
-                @Override
-                public void onFailure(BrokerError error) {
-                    response.failed(home.loop, error);
-                }
-            }));
+            bind(session, bound.binding(name), new CrossLoopCallback<>(home.loop, Callback.then(
+                    () -> respondWithExisting(session, spec, options, bound, existing, response),
+                    error -> response.failed(home.loop, error))));
         } else {
             respondWithExisting(session, spec, options, null, existing, response);
         }
@@ -385,15 +379,11 @@ public final class TopologyWriter {
                         ? 0
                         : TopologyBudget.bytesOf(BindingFactory.of(bound.binding(spec.name())), published.get()));
         if (!charge(session, bytes, spec.name(), response)) {
-            host.usage().queues().release(1);
-            host.queuesByUser().release(user.name());
+            releaseQuotas(user.name());
             return;
         }
         boolean owned = options.exclusive() || options.deletedWithConnection();
-        LoopContext context = owned ? session.context() : contexts[nextLoop];
-        if (!owned) {
-            nextLoop = (nextLoop + 1) % contexts.length;
-        }
+        LoopContext context = owned ? session.context() : nextContext();
         long id = home.journal() == null ? 0 : host.newQueueId();
         boolean durable = id != 0 && options.durable() && !owned;
         CapacityAccount account = host.newAccount(spec, context.loop);
@@ -406,8 +396,7 @@ public final class TopologyWriter {
             // Journal the queue before it becomes routable: recovery discards messages for unknown queues.
             if (!home.requireJournal().tryAppend(record)) {
                 budget.release(bytes);
-                host.usage().queues().release(1);
-                host.queuesByUser().release(user.name());
+                releaseQuotas(user.name());
                 if (home.requireJournal().state().isFinal()) {
                     response.failed(home.loop, new BrokerError.Unavailable(home.requireJournal().state().reason()));
                     return;
@@ -417,13 +406,7 @@ public final class TopologyWriter {
             }
         }
         QueueProxy proxy = new QueueProxy(queue, context, user.name());
-        switch (published.get().addQueue(spec.name(), proxy)) {
-            case RoutingTableUpdateResult.Applied<QueueProxy> applied -> publish(applied, null);
-            case RoutingTableUpdateResult.Unchanged<QueueProxy> unchanged ->
-                throw new IllegalStateException("new " + queue + " is already in the routing table");
-            case RoutingTableUpdateResult.Rejected<QueueProxy> refused ->
-                throw new IllegalStateException("routing table rejected " + queue + ": " + refused.reason());
-        }
+        publish(requireApplied(published.get().addQueue(spec.name(), proxy), queue), null);
         home.counters.increment(Counter.QUEUES);
         proxy.run(home.loop, proxy::open);
         host.topologyListeners().forEach(listener -> listener.onQueueAdded(proxy));
@@ -437,20 +420,28 @@ public final class TopologyWriter {
         respond(record != null, response, new QueueStatus(spec.name(), 0, 0));
     }
 
+    private void releaseQuotas(@Nullable String user) {
+        host.usage().queues().release(1);
+        if (user != null) {
+            host.queuesByUser().release(user);
+        }
+    }
+
     private void bind(String queue, InitialBinding bound) {
         BindingSpec spec = bound.binding(queue);
         Binding binding = BindingFactory.of(spec);
-        switch (published.get().bind(binding)) {
-            case RoutingTableUpdateResult.Applied<QueueProxy> applied -> {
-                home.counters.increment(Counter.BINDINGS);
-                publish(applied, isDurable(published.get(), binding) ? bound(spec) : null);
-                host.onBound(binding);
-            }
-            case RoutingTableUpdateResult.Unchanged<QueueProxy> unchanged ->
-                throw new IllegalStateException(binding + " existed before its queue was created");
-            case RoutingTableUpdateResult.Rejected<QueueProxy> refused ->
-                throw new IllegalStateException("routing table rejected " + binding + ": " + refused.reason());
+        RoutingTableUpdateResult.Applied<QueueProxy> applied = requireApplied(published.get().bind(binding), binding);
+        home.counters.increment(Counter.BINDINGS);
+        publish(applied, isDurable(published.get(), binding) ? bound(spec) : null);
+        host.onBound(binding);
+    }
+
+    private static RoutingTableUpdateResult.Applied<QueueProxy> requireApplied(
+            RoutingTableUpdateResult<QueueProxy> outcome, Object added) {
+        if (outcome instanceof RoutingTableUpdateResult.Applied<QueueProxy> applied) {
+            return applied;
         }
+        throw new IllegalStateException("routing table did not add the new " + added + ": " + outcome);
     }
 
     private TopologyRecord declared(Queue queue, @Nullable String by) {
@@ -468,11 +459,8 @@ public final class TopologyWriter {
         List<TopologyRecord> records = new ArrayList<>();
         RoutingTable<QueueProxy> defaults = RoutingTable.withDefaults();
         for (Exchange<QueueProxy> exchange : table.exchanges()) {
-            io.sluicemq.broker.routing.ExchangeSpec spec = exchange.spec();
-            if (spec.durable() && defaults.exchange(exchange.name()) == null) {
-                records.add(new TopologyRecord.ExchangeDeclared(
-                        host.name(), exchange.name(), spec.type().label(), true, spec.autoDelete(), spec.internal(),
-                        spec.arguments().asMap()));
+            if (exchange.spec().durable() && defaults.exchange(exchange.name()) == null) {
+                records.add(declared(exchange.spec().toDeclaration()));
             }
         }
         for (QueueProxy proxy : table.queues()) {
@@ -483,10 +471,7 @@ public final class TopologyWriter {
         for (Exchange<QueueProxy> exchange : table.exchanges()) {
             for (Binding binding : exchange.bindings()) {
                 if (isDurable(table, binding)) {
-                    records.add(new TopologyRecord.Bound(
-                            host.name(), binding.source(), binding.destination(),
-                            binding.kind() == Binding.Kind.EXCHANGE, binding.routingKey(),
-                            binding.arguments().asMap()));
+                    records.add(bound(binding.toSpec()));
                 }
             }
         }
@@ -499,16 +484,13 @@ public final class TopologyWriter {
         int exchanges = 0;
         int bindings = 0;
         for (TopologyRecord.ExchangeDeclared each : recovered.exchanges()) {
-            RoutingTableUpdateResult<QueueProxy> outcome =
-                    table.declareExchange(new io.sluicemq.broker.routing.ExchangeSpec(
-                            each.name(), ExchangeType.fromLabel(each.type()), true, each.autoDelete(), each.internal(),
-                            each.arguments().get(ALTERNATE) == null ? null : each.arguments().get(ALTERNATE).toString(),
-                            RoutingArguments.of(each.arguments())));
-            if (outcome instanceof RoutingTableUpdateResult.Applied<QueueProxy> applied) {
+            var spec = routingSpec(
+                    new ExchangeSpec(each.name(), each.type(), true, each.autoDelete(), each.internal(), each.arguments()));
+            if (table.declareExchange(spec) instanceof RoutingTableUpdateResult.Applied<QueueProxy> applied) {
                 table = applied.table();
                 exchanges++;
                 host.updateExchangeAccount(each.name());
-                budget.restore(HeapSizeEstimator.ofExchange(table.exchange(each.name()).spec()));
+                budget.restore(HeapSizeEstimator.ofExchange(spec));
             }
         }
         table = host.withPolicies(table);
@@ -540,7 +522,7 @@ public final class TopologyWriter {
         accounts.rebuild(host, recovered.queues());
         InheritedQueueLimits queueLimits = host.resolveQueueLimits();
         for (RecoveredQueue each : recovered.queues()) {
-            QueueProxy proxy = table.queue(each.spec().name());
+            QueueProxy proxy = requireNonNull(table.queue(each.spec().name()));
             AddressLimits limits = queueLimits.limitsOf(each.spec());
             proxy.home().loop.execute(() -> {
                 proxy.queue().limits(limits);
@@ -563,9 +545,14 @@ public final class TopologyWriter {
         return restored;
     }
 
-    private QueueProxy recreate(RecoveredQueue each) {
+    private LoopContext nextContext() {
         LoopContext context = contexts[nextLoop];
         nextLoop = (nextLoop + 1) % contexts.length;
+        return context;
+    }
+
+    private QueueProxy recreate(RecoveredQueue each) {
+        LoopContext context = nextContext();
         QueueOptions options = each.optionsWith(host.filters());
         CapacityAccount account = host.newAccount(each.spec(), context.loop);
         Queue queue = new Queue(new QueueDefinition(each.spec(), options, each.id(), true, null, account),
@@ -580,10 +567,7 @@ public final class TopologyWriter {
         if (listed != null && listed.queue() == queue) {
             host.slowConsumerSettings().removed(listed);
             budget.release(TopologyBudget.bytesOf(queue.spec(), queue.options()));
-            host.usage().queues().release(1);
-            if (listed.declaredBy() != null) {
-                host.queuesByUser().release(listed.declaredBy());
-            }
+            releaseQuotas(listed.declaredBy());
             if (published.get()
                     .removeQueue(queue.name()) instanceof RoutingTableUpdateResult.Applied<QueueProxy> applied) {
                 publish(applied, null);

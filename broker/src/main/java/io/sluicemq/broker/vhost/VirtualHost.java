@@ -1,9 +1,10 @@
 package io.sluicemq.broker.vhost;
 
+import static java.util.Objects.requireNonNull;
+
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.auth.ResourceQuotas;
 import io.sluicemq.api.message.MessageFilter;
-import io.sluicemq.api.message.MessageFormat;
 import io.sluicemq.api.topology.AddressOperations;
 import io.sluicemq.api.topology.DeadLetterSettings;
 import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
@@ -24,6 +25,7 @@ import io.sluicemq.broker.queue.Queue;
 import io.sluicemq.broker.queue.options.QueueOptions;
 import io.sluicemq.broker.routing.Binding;
 import io.sluicemq.broker.routing.Exchange;
+import io.sluicemq.broker.routing.MessageHeaderSupplier;
 import io.sluicemq.broker.routing.RoutingTable;
 import io.sluicemq.broker.routing.TargetQueueSet;
 import io.sluicemq.broker.settings.AddressLimits;
@@ -314,7 +316,8 @@ public final class VirtualHost implements RoutingView {
         Set<String> names = new HashSet<>();
         if (address.kind() == CapacityAccount.Kind.TOPIC) {
             TargetQueueSet<QueueProxy> targets = new TargetQueueSet<>();
-            routes.route(routes.exchange(AddressOperations.TOPIC_EXCHANGE), address.name(), Map::of, targets);
+            Exchange<QueueProxy> topics = requireNonNull(routes.exchange(AddressOperations.TOPIC_EXCHANGE));
+            routes.route(topics, address.name(), MessageHeaderSupplier.NONE, targets);
             for (int i = 0; i < targets.size(); i++) {
                 names.add(targets.get(i).queue().name());
             }
@@ -472,21 +475,13 @@ public final class VirtualHost implements RoutingView {
         return queueIds.sum();
     }
 
-    Function<String, MessageFormat> formats() {
-        return config::format;
+    public BrokerConfig config() {
+        return config;
     }
 
     /** The selector parser, or null if selectors are unsupported. */
-    public Function<String, @Nullable MessageFilter> filters() {
+    public @Nullable Function<String, @Nullable MessageFilter> filters() {
         return config.filters();
-    }
-
-    public long maxTransactionBytes() {
-        return config.maxTransactionBytes();
-    }
-
-    public long transactionTimeoutMillis() {
-        return config.transactionTimeoutMillis();
     }
 
     public TopologyWriter topology() {

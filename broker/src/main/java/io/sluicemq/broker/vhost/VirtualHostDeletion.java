@@ -65,11 +65,10 @@ public final class VirtualHostDeletion {
     }
 
     private <T> CompletableFuture<?> forEach(Supplier<Collection<T>> items, Consumer<T> action) {
-        return BatchedLoopQuery.query(home, () -> List.copyOf(items.get()))
-                .thenCompose(all -> BatchedLoopQuery.query(home, all, BATCH_SIZE, item -> {
-                    action.accept(item);
-                    return null;
-                }));
+        return BatchedLoopQuery.queryAll(home, items, BATCH_SIZE, item -> {
+            action.accept(item);
+            return null;
+        });
     }
 
     /** Follows the tasks that the home loop has sent to each loop, and their responses. */

@@ -70,7 +70,7 @@ public final class VirtualHostShard implements QueueHost {
     }
 
     Message decode(ByteBuffer record) throws MalformedRecordException {
-        return MessageRecord.decode(record, host.formats());
+        return MessageRecord.decode(record, host.config()::format);
     }
 
     public AdmissionController admission() {
