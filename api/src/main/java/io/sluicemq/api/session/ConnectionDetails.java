@@ -33,10 +33,6 @@ public record ConnectionDetails(
     public static final ConnectionDetails UNKNOWN =
             new ConnectionDetails("", State.RUNNING, "", 0, 0, Map.of(), 0, 0, 0, List.of());
 
-    public ConnectionDetails {
-        channels = List.copyOf(channels);
-    }
-
     /** The flow-control state of a connection. */
     public enum State {
         RUNNING,
