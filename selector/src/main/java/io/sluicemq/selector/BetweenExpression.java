@@ -27,9 +27,4 @@ record BetweenExpression(SelectorExpression operand, boolean negated, SelectorEx
         }
         return first == null || second == null ? null : second;
     }
-
-    @Override
-    public Type type() {
-        return Type.BOOLEAN;
-    }
 }

@@ -67,9 +67,4 @@ record ComparisonExpression(SelectorExpression left, Operator operator, Selector
     public @Nullable Object evaluate(SelectorInput message) {
         return operator.compare(left.evaluate(message), right.evaluate(message));
     }
-
-    @Override
-    public Type type() {
-        return Type.BOOLEAN;
-    }
 }

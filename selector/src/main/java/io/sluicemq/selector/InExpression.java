@@ -11,9 +11,4 @@ record InExpression(IdentifierExpression identifier, boolean negated, Set<String
     public @Nullable Object evaluate(SelectorInput message) {
         return identifier.evaluate(message) instanceof String string ? strings.contains(string) != negated : null;
     }
-
-    @Override
-    public Type type() {
-        return Type.BOOLEAN;
-    }
 }

@@ -7,9 +7,4 @@ record IsNullExpression(IdentifierExpression identifier, boolean negated) implem
     public Object evaluate(SelectorInput message) {
         return (identifier.evaluate(message) == null) != negated;
     }
-
-    @Override
-    public Type type() {
-        return Type.BOOLEAN;
-    }
 }

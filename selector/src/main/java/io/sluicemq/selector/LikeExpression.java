@@ -17,9 +17,4 @@ record LikeExpression(IdentifierExpression identifier, boolean negated, LikePatt
         }
         return (value instanceof String string && pattern.matches(string)) != negated;
     }
-
-    @Override
-    public Type type() {
-        return Type.BOOLEAN;
-    }
 }

@@ -10,9 +10,4 @@ record NotExpression(SelectorExpression condition) implements SelectorExpression
         Boolean truth = SelectorExpression.asBoolean(condition.evaluate(message));
         return truth == null ? null : !truth;
     }
-
-    @Override
-    public Type type() {
-        return Type.BOOLEAN;
-    }
 }

@@ -4,7 +4,7 @@ import org.jspecify.annotations.Nullable;
 
 /** An immutable node of a selector's syntax tree. */
 sealed interface SelectorExpression permits
-        LiteralExpression, IdentifierExpression, AndExpression, OrExpression, NotExpression, ComparisonExpression,
+        LiteralExpression, IdentifierExpression, JunctionExpression, NotExpression, ComparisonExpression,
         BetweenExpression, InExpression, LikeExpression, IsNullExpression, ArithmeticExpression, UnaryMinusExpression {
 
     /** The type of an expression as known at parse time. */
@@ -29,7 +29,10 @@ sealed interface SelectorExpression permits
     /** Returns a String, Boolean, number, incomparable object, or null for SQL NULL (unknown). Never throws. */
     @Nullable Object evaluate(SelectorInput message);
 
-    Type type();
+    /** A node is a condition unless it overrides this method. */
+    default Type type() {
+        return Type.BOOLEAN;
+    }
 
     /** Returns null (unknown) for a non-boolean value. */
     static @Nullable Boolean asBoolean(@Nullable Object value) {

@@ -81,7 +81,7 @@ final class SelectorParser {
             int position = token.position();
             conditions.add(condition(and(), position));
         }
-        return new OrExpression(conditions.toArray(SelectorExpression[]::new));
+        return new JunctionExpression(conditions.toArray(SelectorExpression[]::new), true);
     }
 
     private SelectorExpression and() throws InvalidSelectorException {
@@ -95,7 +95,7 @@ final class SelectorParser {
             int position = token.position();
             conditions.add(condition(not(), position));
         }
-        return new AndExpression(conditions.toArray(SelectorExpression[]::new));
+        return new JunctionExpression(conditions.toArray(SelectorExpression[]::new), false);
     }
 
     private SelectorExpression not() throws InvalidSelectorException {
