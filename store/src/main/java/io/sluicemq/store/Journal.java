@@ -356,11 +356,6 @@ public final class Journal {
         return writer.syncBytes();
     }
 
-    /** The number of syncs performed by the writer. */
-    public long syncs() {
-        return writer.syncs();
-    }
-
     long claim(int bytes, RecordReservation claim, boolean reserved) {
         JournalState.Kind kind = state.get().kind();
         if (kind == JournalState.Kind.OPEN || reserved && kind == JournalState.Kind.FULL) {
@@ -409,14 +404,14 @@ public final class Journal {
     }
 
     void wakeWriter() {
-        JournalWorkerScheduler.Worker worker = writerWorker;
-        if (worker != null) {
-            worker.wake();
-        }
+        wake(writerWorker);
     }
 
     void wakeHousekeeper() {
-        JournalWorkerScheduler.Worker worker = housekeeperWorker;
+        wake(housekeeperWorker);
+    }
+
+    private static void wake(JournalWorkerScheduler.@Nullable Worker worker) {
         if (worker != null) {
             worker.wake();
         }
@@ -514,9 +509,7 @@ public final class Journal {
         clients.forEach(client -> client.stateChanged(failed));
         wakeWriter();
         wakeHousekeeper();
-        if (checkpointWorker != null) {
-            checkpointWorker.wake();
-        }
+        wake(checkpointWorker);
     }
 
     /** Logs a non-fatal I/O error, rate-limited. */

@@ -74,7 +74,6 @@ final class JournalCompactor {
     private long copiesEnd;
     private @Nullable RecordRelocations moves;
     private boolean diskExhausted;
-    private long bytesCopied;
     private int batchBytes;
 
     JournalCompactor(Journal journal, Disk disk, ActiveSegmentList segments, JournalTail tail, JournalOptions options,
@@ -224,10 +223,7 @@ final class JournalCompactor {
     }
 
     private long scan(JournalSegment segment, SegmentScanner scanner, long now) throws IOException {
-        if (segment.retainedRecords() == 0) {
-            return finishSegment(now);
-        }
-        if (sealed) {
+        if (segment.retainedRecords() == 0 || sealed) {
             return finishSegment(now);
         }
         if (now < notBefore) {
@@ -327,7 +323,6 @@ final class JournalCompactor {
             to[moveCount] = position;
             payloadBytes[moveCount++] = payloads.get(copied).limit();
             copiesEnd = position + bytes;
-            bytesCopied += bytes;
             countCopy(last, position, bytes);
             batchBytes += bytes;
         }
@@ -366,9 +361,5 @@ final class JournalCompactor {
         scanner = null;
         payloads.clear();
         freeWindow();
-    }
-
-    long bytesCopied() {
-        return bytesCopied;
     }
 }

@@ -136,7 +136,7 @@ public final class JournalInspector {
     private int lastUsed(List<Disk.Entry> segments) {
         for (int i = segments.size() - 1; i > 0; i--) {
             try (DiskFile file = disk.openReadOnly(segments.get(i).name())) {
-                SegmentHeader header = header(file);
+                SegmentHeader header = SegmentHeader.read(file, disk.location());
                 JournalSegment segment =
                         new JournalSegment(header.start(), header.start() + segments.get(i).sizeBytes());
                 if (!new SegmentScanner(file, segment, SegmentHeader.maskOf(header.journalId()), 0).isUnused()) {
@@ -149,15 +149,9 @@ public final class JournalInspector {
         return 0;
     }
 
-    private SegmentHeader header(DiskFile file) throws IOException {
-        ByteBuffer block = ByteBuffer.allocate(SegmentHeader.BYTES);
-        file.read(block, 0);
-        return SegmentHeader.decode(block.flip(), disk.location(), file.name());
-    }
-
     private void checkSegment(Disk.Entry entry, boolean mustBeSealed, boolean isSpare) {
         try (DiskFile file = disk.openReadOnly(entry.name())) {
-            SegmentHeader header = header(file);
+            SegmentHeader header = SegmentHeader.read(file, disk.location());
             if (journalId == null) {
                 journalId = header.journalId();
             } else if (!journalId.equals(header.journalId())) {

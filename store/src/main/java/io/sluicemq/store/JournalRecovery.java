@@ -4,7 +4,6 @@ import io.sluicemq.store.disk.Disk;
 import io.sluicemq.store.disk.DiskFile;
 import io.sluicemq.store.disk.DiskFullException;
 import java.io.IOException;
-import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
@@ -128,9 +127,7 @@ final class JournalRecovery {
 
     private SegmentHeader header(JournalSegment segment) throws IOException {
         try (DiskFile file = disk.openReadOnly(segment.fileName())) {
-            ByteBuffer block = ByteBuffer.allocate(SegmentHeader.BYTES);
-            file.read(block, 0);
-            SegmentHeader header = SegmentHeader.decode(block.flip(), disk.location(), segment.fileName());
+            SegmentHeader header = SegmentHeader.read(file, disk.location());
             if (journalId != null && !header.journalId().equals(journalId)) {
                 throw new UnsupportedJournalFormatException(disk.location(),
                         segment.fileName() + " belongs to another journal");

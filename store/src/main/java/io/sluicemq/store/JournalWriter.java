@@ -54,7 +54,6 @@ final class JournalWriter implements JournalWorkerScheduler.Step {
     private long markedSynced = -1;
     private long markEnd;
     private boolean closingMarked;
-    private volatile long syncs;
     private final Histogram syncNanos = Histogram.ofLatencies();
     private final Histogram syncBytes = Histogram.ofSizes();
 
@@ -278,7 +277,6 @@ final class JournalWriter implements JournalWorkerScheduler.Step {
         target.sync();
         syncNanos.record(workers.nanoTime() - began);
         syncBytes.record(bytes);
-        syncs++;
     }
 
     private long close(boolean wrote) throws IOException {
@@ -320,9 +318,5 @@ final class JournalWriter implements JournalWorkerScheduler.Step {
 
     HistogramData syncBytes() {
         return syncBytes.snapshot();
-    }
-
-    long syncs() {
-        return syncs;
     }
 }

@@ -116,4 +116,11 @@ record SegmentHeader(long start, UUID journalId) {
         }
         return new SegmentHeader(start, journalId);
     }
+
+    /** Reads and decodes the header of a segment file. */
+    static SegmentHeader read(DiskFile file, String directory) throws IOException {
+        ByteBuffer block = ByteBuffer.allocate(BYTES);
+        file.read(block, 0);
+        return decode(block.flip(), directory, file.name());
+    }
 }

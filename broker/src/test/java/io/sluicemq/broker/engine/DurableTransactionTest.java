@@ -89,7 +89,7 @@ class DurableTransactionTest {
         assertThat(committed.done).isFalse();
         broker.stepWriter();
         assertThat(committed.done).isTrue();
-        assertThat(broker.store.journal().syncs()).isPositive();
+        assertThat(broker.store.journal().syncNanos().count()).isPositive();
         assertAllOfIt(broker.crashAndReopen(), 5, "");
     }
 

@@ -86,9 +86,7 @@ public final class FileSystemDisk implements Disk {
 
     @Override
     public void syncDirectory() throws IOException {
-        try (FileChannel channel = FileChannel.open(directory, StandardOpenOption.READ)) {
-            channel.force(true);
-        }
+        DurableFiles.sync(directory);
     }
 
     @Override
