@@ -399,10 +399,15 @@ public final class Dispatcher {
     private void returnRetainedCredit() {
         if (creditRetained && !pager.isLoading()) {
             creditRetained = false;
-            for (QueueConsumer consumer : List.copyOf(queue.consumers.all())) {
-                if (!consumer.isScanPending()) {
-                    consumer.returnUnusedCredit(queue.loop());
-                }
+            returnUnusedCredit(List.copyOf(queue.consumers.all()));
+        }
+    }
+
+    /** Returns the unused shared credit of those consumers that do not wait for a scan. */
+    void returnUnusedCredit(List<QueueConsumer> consumers) {
+        for (QueueConsumer consumer : consumers) {
+            if (!consumer.isScanPending()) {
+                consumer.returnUnusedCredit(queue.loop());
             }
         }
     }

@@ -4,13 +4,13 @@ import io.sluicemq.api.message.Message;
 import io.sluicemq.api.message.MessageFilter;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.queue.consumer.QueueConsumers;
-import io.sluicemq.broker.queue.context.QueueJournal;
 import io.sluicemq.broker.queue.entry.ConsumerCursor;
 import io.sluicemq.broker.queue.entry.QueueConsumer;
 import io.sluicemq.broker.queue.entry.QueueEntry;
 import io.sluicemq.broker.queue.index.PagedIndex;
 import io.sluicemq.broker.queue.index.ReadyMessages;
 import io.sluicemq.broker.queue.index.ResidentMessageList;
+import io.sluicemq.broker.queue.paging.PagedBatch;
 import io.sluicemq.broker.queue.paging.QueuePager;
 import io.sluicemq.broker.queue.pending.QueueState;
 import java.io.IOException;
@@ -140,11 +140,7 @@ final class SelectorScanner {
             dispatcher.offer(consumer);
         }
         dispatcher.onScanCompleted();
-        for (QueueConsumer consumer : all) {
-            if (!consumer.isScanPending()) {
-                consumer.returnUnusedCredit(queue.loop());
-            }
-        }
+        dispatcher.returnUnusedCredit(all);
     }
 
     void resetBudget() {
@@ -272,65 +268,31 @@ final class SelectorScanner {
         int level = cursor.readLevel;
         long from = cursor.next(level);
         int max = from < cursor.position(level) ? 1 : cursor.batch;
-        long[] sequences = new long[max];
-        long[] locations = new long[max];
-        int count = ready.hasPaged(level)
-                ? ready.paged(level).peek(from, max, pager.scanBytes(), sequences, locations)
-                : 0;
-        if (count == 0) {
+        ScanBatch next = new ScanBatch(first, level, from, max);
+        if (next.isEmpty()) {
             stopWaiting(first);
             dispatcher.offer(first);
             return true;
         }
-        long[] positions = new long[count];
-        int toRead = 0;
-        for (int i = 0; i < count; i++) {
-            if (locations[i] != PagedIndex.IN_MEMORY) {
-                positions[toRead++] = PagedIndex.position(locations[i]);
-            }
-        }
         cursor.lastRead = ++reads;
-        ScanBatch next = new ScanBatch(first, level, from, sequences, locations, count, positions);
         batch = next;
-        if (toRead == 0) {
-            queue.loop().execute(() -> next.onComplete(0, null));
-        } else {
-            long bytes = ready.paged(level).bytesToRead(sequences[0], sequences[count - 1]);
-            queue.journal.read(positions, toRead, bytes, next);
-        }
+        next.start();
         return false;
     }
 
     /** One read of consecutive paged messages. */
-    private final class ScanBatch implements QueueJournal.MessageReadCallback {
+    private final class ScanBatch extends PagedBatch {
 
         private final QueueConsumer reader;
-        private final int level;
         private final long from;
-        private final long[] sequences;
-        private final long[] locations;
-        private final int count;
-        private final long[] positions;
-        private final List<Message> messages = new ArrayList<>();
         /** Messages above this sequence number are not offered, because an earlier one was requeued. */
         private long end = Long.MAX_VALUE;
         private int offered;
 
-        ScanBatch(
-                QueueConsumer reader, int level, long from, long[] sequences, long[] locations, int count,
-                long[] positions) {
+        ScanBatch(QueueConsumer reader, int level, long from, int maxMessages) {
+            super(queue, level, from, maxMessages, pager.scanBytes());
             this.reader = reader;
-            this.level = level;
             this.from = from;
-            this.sequences = sequences;
-            this.locations = locations;
-            this.count = count;
-            this.positions = positions;
-        }
-
-        @Override
-        public void onMessage(Message message) {
-            messages.add(message);
         }
 
         @Override
@@ -352,11 +314,7 @@ final class SelectorScanner {
                 dispatcher.offer(consumer);
             }
             dispatcher.onScanCompleted();
-            for (QueueConsumer consumer : all) {
-                if (!consumer.isScanPending()) {
-                    consumer.returnUnusedCredit(queue.loop());
-                }
-            }
+            dispatcher.returnUnusedCredit(all);
         }
 
         /** The awaited messages may have been paged in during the read. */

@@ -109,7 +109,8 @@ public final class PagedIndex {
             @Nullable Message message) {
         check(location, share, headerBytes, bodyBytes, message);
         if (last == null || !last.canAppend(sequence)) {
-            linkLast(new PagedIndexChunk(capacityFor(size), false));
+            dropIfEmpty();
+            linkAfter(last, new PagedIndexChunk(capacityFor(size), false));
         }
         nextSequence = Math.max(nextSequence, sequence + 1);
         long before = requireNonNull(last).bytes();
@@ -126,7 +127,8 @@ public final class PagedIndex {
         if (first == null || !first.canPrepend(sequence)) {
             // Prepends are usually few, so chunks grow only after one has been filled.
             int capacity = first != null && first.fillsBackwards ? capacityFor(2 * first.capacity()) : capacityFor(0);
-            linkFirst(new PagedIndexChunk(capacity, true));
+            dropIfEmpty();
+            linkAfter(null, new PagedIndexChunk(capacity, true));
         }
         long before = requireNonNull(first).bytes();
         first.prepend(sequence, location, share, headerBytes, bodyBytes, expiresAtMillis, message);
@@ -281,41 +283,20 @@ public final class PagedIndex {
         return Math.clamp(Integer.highestOneBit(entries), PagedIndexChunk.MIN_ENTRIES, PagedIndexChunk.MAX_ENTRIES);
     }
 
-    private void linkLast(PagedIndexChunk chunk) {
-        dropIfEmpty();
-        chunk.previous = last;
-        if (last == null) {
+    private void linkAfter(@Nullable PagedIndexChunk before, PagedIndexChunk chunk) {
+        chunk.previous = before;
+        if (before == null) {
+            chunk.next = first;
             first = chunk;
         } else {
-            last.next = chunk;
+            chunk.next = before.next;
+            before.next = chunk;
         }
-        last = chunk;
-        chunks++;
-        indexBytes += chunk.bytes();
-    }
-
-    private void linkAfter(PagedIndexChunk before, PagedIndexChunk chunk) {
-        chunk.previous = before;
-        chunk.next = before.next;
-        if (before.next == null) {
+        if (chunk.next == null) {
             last = chunk;
         } else {
-            before.next.previous = chunk;
+            chunk.next.previous = chunk;
         }
-        before.next = chunk;
-        chunks++;
-        indexBytes += chunk.bytes();
-    }
-
-    private void linkFirst(PagedIndexChunk chunk) {
-        dropIfEmpty();
-        chunk.next = first;
-        if (first == null) {
-            last = chunk;
-        } else {
-            first.previous = chunk;
-        }
-        first = chunk;
         chunks++;
         indexBytes += chunk.bytes();
     }
@@ -510,21 +491,6 @@ public final class PagedIndex {
                 }
             }
         }
-    }
-
-    void clear() {
-        first = null;
-        last = null;
-        lastVisited = null;
-        chunks = 0;
-        size = 0;
-        pinned = 0;
-        pinnedBytes = 0;
-        headerBytes = 0;
-        bodyBytes = 0;
-        indexBytes = 0;
-        minExpiresAt = QueueEntry.NEVER;
-        minExpiresStale = false;
     }
 
     /** Reports the positions in {@code [lowest, highest]} that {@code candidate} accepts. */

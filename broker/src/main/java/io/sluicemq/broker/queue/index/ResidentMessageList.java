@@ -4,7 +4,6 @@ import static java.util.Objects.requireNonNull;
 
 import io.sluicemq.broker.queue.entry.QueueConsumer;
 import io.sluicemq.broker.queue.entry.QueueEntry;
-import java.util.Arrays;
 import java.util.Collections;
 import java.util.Iterator;
 import java.util.TreeMap;
@@ -31,10 +30,6 @@ public final class ResidentMessageList {
 
     int size() {
         return inRing + (requeued == null ? 0 : requeued.size());
-    }
-
-    boolean isEmpty() {
-        return inRing == 0 && (requeued == null || requeued.isEmpty());
     }
 
     /** Appends an entry whose sequence number is above all others. */
@@ -225,14 +220,5 @@ public final class ResidentMessageList {
         ring = next;
         head = 0;
         tail = count;
-    }
-
-    void clear() {
-        Arrays.fill(ring, null);
-        ring = NO_RING;
-        requeued = null;
-        head = 0;
-        tail = 0;
-        inRing = 0;
     }
 }

@@ -351,19 +351,22 @@ public final class QueuePager {
 
     /** Starts a page-in if few messages are resident. */
     public void readAhead() {
-        if (loading >= 0 || backingOff) {
-            return;
+        int level = loading >= 0 || backingOff ? NONE : levelToReadAhead();
+        if (level != NONE) {
+            load(level);
         }
+    }
+
+    /** Returns the highest priority level with paged messages if it may be loaded now, and otherwise {@link #NONE}. */
+    private int levelToReadAhead() {
         boolean deliverable = false;
         for (int level = ready.levels() - 1; level >= 0; level--) {
             deliverable |= ready.resident(level) > 0;
             if (ready.hasPaged(level)) {
-                if (mayLoad(level, deliverable)) {
-                    load(level);
-                }
-                return;
+                return mayLoad(level, deliverable) ? level : NONE;
             }
         }
+        return NONE;
     }
 
     /** @param deliverable whether this level or a higher one has resident messages; if not, dispatch is stalled */
@@ -409,26 +412,10 @@ public final class QueuePager {
         long max = low
                 ? Math.min(MIN_BATCH_BYTES, queue.memory.maxResidentBytesWhenLow())
                 : Math.max(MIN_BATCH_BYTES, Math.min(BATCH_BYTES, queue.memory.maxResidentBytes() / 2));
-        int count = Math.clamp(freeMessages(), 1, BATCH);
-        long[] sequences = new long[count];
-        long[] locations = new long[count];
-        count = ready.paged(level)
-                .peek(Long.MIN_VALUE, count, Math.min(max, Math.max(0, freeBytes())), sequences, locations);
-        long[] positions = new long[count];
-        int toRead = 0;
-        for (int i = 0; i < count; i++) {
-            if (locations[i] != PagedIndex.IN_MEMORY) {
-                positions[toRead++] = PagedIndex.position(locations[i]);
-            }
-        }
+        PageInCallback batch = new PageInCallback(
+                level, Math.clamp(freeMessages(), 1, BATCH), Math.min(max, Math.max(0, freeBytes())));
         loading = level;
-        PageInCallback load = new PageInCallback(level, sequences, locations, count, generation, positions);
-        if (toRead == 0) {
-            queue.loop().execute(() -> load.onComplete(0, null));
-        } else {
-            long bytes = ready.paged(level).bytesToRead(sequences[0], sequences[count - 1]);
-            queue.journal.read(positions, toRead, bytes, load);
-        }
+        batch.start();
     }
 
     /** Returns whether a page-in is in flight. */
@@ -446,29 +433,11 @@ public final class QueuePager {
         return loading == level;
     }
 
-    private final class PageInCallback implements QueueJournal.MessageReadCallback {
+    private final class PageInCallback extends PagedBatch {
+        private final int startGeneration = generation;
 
-        private final int level;
-        private final long[] sequences;
-        private final long[] locations;
-        private final int count;
-        private final int startGeneration;
-        private final long[] positions;
-        private final List<Message> messages = new ArrayList<>();
-
-        PageInCallback(int level, long[] sequences, long[] locations, int count, int startGeneration,
-                long[] positions) {
-            this.level = level;
-            this.sequences = sequences;
-            this.locations = locations;
-            this.count = count;
-            this.startGeneration = startGeneration;
-            this.positions = positions;
-        }
-
-        @Override
-        public void onMessage(Message message) {
-            messages.add(message);
+        PageInCallback(int level, int maxMessages, long maxBytes) {
+            super(queue, level, Long.MIN_VALUE, maxMessages, maxBytes);
         }
 
         /** Ignores the failure if the message has since been removed, or moved by compaction. */
@@ -541,33 +510,11 @@ public final class QueuePager {
 
     /** Removes a message from the paged index; {@code read} is its content unless it is pinned. */
     public QueueEntry extract(int level, long sequence, @Nullable Message read) {
-        EntryExtractor extractor = new EntryExtractor(level, sequence, read);
-        ready.paged(level).remove(sequence, extractor);
-        ready.addPagedCount(-1);
-        updateMemoryUsage();
-        return requireNonNull(extractor.entry);
-    }
-
-    private final class EntryExtractor implements PagedIndex.EntryVisitor {
-
-        private final int level;
-        private final long sequence;
-        private final @Nullable Message read;
-        private @Nullable QueueEntry entry;
-
-        EntryExtractor(int level, long sequence, @Nullable Message read) {
-            this.level = level;
-            this.sequence = sequence;
-            this.read = read;
-        }
-
-        @Override
-        public void entry(
-                long location, int share, int headerBytes, int bodyBytes, long expiresAtMillis,
-                @Nullable Message message) {
+        List<QueueEntry> extracted = new ArrayList<>(1);
+        ready.paged(level).remove(sequence, (location, share, headerBytes, bodyBytes, expiresAtMillis, message) -> {
             if (message != null) {
-                entry = mapper.toEntry(message, sequence, PagedIndex.pinnedKey(level, sequence), share,
-                        expiresAtMillis);
+                long key = PagedIndex.pinnedKey(level, sequence);
+                extracted.add(mapper.toEntry(message, sequence, key, share, expiresAtMillis));
                 return;
             }
             requireNonNull(read).charge(charges.take(PagedIndex.position(location)));
@@ -577,8 +524,11 @@ public final class QueuePager {
                 queue.memory.adjust(Message.OVERHEAD_BYTES);
             }
             queue.dequeue.correctSize(read, sizeBytes(headerBytes, bodyBytes));
-            entry = mapper.toEntry(read, sequence, location, share, expiresAtMillis);
-        }
+            extracted.add(mapper.toEntry(read, sequence, location, share, expiresAtMillis));
+        });
+        ready.addPagedCount(-1);
+        updateMemoryUsage();
+        return extracted.getFirst();
     }
 
     /**
@@ -629,17 +579,7 @@ public final class QueuePager {
 
     /** Returns whether a page-in is in flight or would start on demand. */
     public boolean readsAhead() {
-        if (loading >= 0) {
-            return true;
-        }
-        boolean deliverable = false;
-        for (int level = ready.levels() - 1; level >= 0; level--) {
-            deliverable |= ready.resident(level) > 0;
-            if (ready.hasPaged(level)) {
-                return mayLoad(level, deliverable);
-            }
-        }
-        return false;
+        return loading >= 0 || levelToReadAhead() != NONE;
     }
 
     /** Returns whether reads for filtering consumers are currently allowed. */

@@ -16,19 +16,15 @@ public final class RateMeter {
     private long out;
     private long acknowledged;
 
-    private long earlierNanos;
-    private long earlierIn;
-    private long earlierOut;
-    private long earlierAcknowledged;
-    private long laterNanos;
-    private long laterIn;
-    private long laterOut;
-    private long laterAcknowledged;
+    private Totals earlier;
+    private Totals later;
+
+    private record Totals(long nanos, long in, long out, long acknowledged) {}
 
     /** @param nowNanos the loop's current time */
     public RateMeter(long nowNanos) {
-        earlierNanos = nowNanos;
-        laterNanos = nowNanos;
+        earlier = new Totals(nowNanos, 0, 0, 0);
+        later = earlier;
     }
 
     public void countIn() {
@@ -67,22 +63,16 @@ public final class RateMeter {
 
     /** Returns the totals and their rates per second. */
     public MessageRates sample(long nowNanos) {
-        if (nowNanos - laterNanos >= MIN_WINDOW_NANOS) {
-            earlierNanos = laterNanos;
-            earlierIn = laterIn;
-            earlierOut = laterOut;
-            earlierAcknowledged = laterAcknowledged;
-            laterNanos = nowNanos;
-            laterIn = in;
-            laterOut = out;
-            laterAcknowledged = acknowledged;
+        if (nowNanos - later.nanos >= MIN_WINDOW_NANOS) {
+            earlier = later;
+            later = new Totals(nowNanos, in, out, acknowledged);
         }
-        double seconds = (nowNanos - earlierNanos) / 1e9;
+        double seconds = (nowNanos - earlier.nanos) / 1e9;
         if (seconds <= 0) {
             return new MessageRates(in, out, acknowledged, 0, 0, 0);
         }
         return new MessageRates(
-                in, out, acknowledged, (in - earlierIn) / seconds, (out - earlierOut) / seconds,
-                (acknowledged - earlierAcknowledged) / seconds);
+                in, out, acknowledged, (in - earlier.in) / seconds, (out - earlier.out) / seconds,
+                (acknowledged - earlier.acknowledged) / seconds);
     }
 }

@@ -51,8 +51,8 @@ public final class OldestMessageAge {
         long oldest = Long.MAX_VALUE;
         int unknown = 0;
         for (int level = 0; level < ready.levels(); level++) {
-            if (!isHeadPaged(level)) {
-                oldest = Math.min(oldest, firstMillis(level));
+            if (!isHeadPaged(ready, level)) {
+                oldest = Math.min(oldest, firstMillis(ready, level));
             } else if (isKnown(level)) {
                 oldest = Math.min(oldest, knownMillis[level]);
             } else {
@@ -65,13 +65,13 @@ public final class OldestMessageAge {
         return oldest;
     }
 
-    private boolean isHeadPaged(int level) {
+    private static boolean isHeadPaged(ReadyMessages ready, int level) {
         return ready.first(level) == null
                 && ready.hasPaged(level)
                 && ready.paged(level).firstMessage() == null;
     }
 
-    private long firstMillis(int level) {
+    private static long firstMillis(ReadyMessages ready, int level) {
         QueueEntry first = ready.first(level);
         if (first != null) {
             return readySinceMillis(first.message);
@@ -91,7 +91,7 @@ public final class OldestMessageAge {
         HeadReadCallback heads = new HeadReadCallback(count);
         for (int i = 0; i < ready.levels(); i++) {
             int level = (nextLevel + i) % ready.levels();
-            if (isHeadPaged(level) && !isKnown(level)) {
+            if (isHeadPaged(ready, level) && !isKnown(level)) {
                 heads.add(level);
             }
         }
@@ -152,16 +152,10 @@ public final class OldestMessageAge {
     public static long oldestKnownMillis(ReadyMessages ready) {
         long oldest = Long.MAX_VALUE;
         for (int level = 0; level < ready.levels(); level++) {
-            QueueEntry first = ready.first(level);
-            if (first != null) {
-                oldest = Math.min(oldest, readySinceMillis(first.message));
-            } else if (ready.hasPaged(level)) {
-                Message pinned = ready.paged(level).firstMessage();
-                if (pinned == null) {
-                    return Long.MAX_VALUE;
-                }
-                oldest = Math.min(oldest, readySinceMillis(pinned));
+            if (isHeadPaged(ready, level)) {
+                return Long.MAX_VALUE;
             }
+            oldest = Math.min(oldest, firstMillis(ready, level));
         }
         return oldest;
     }

@@ -1,7 +1,8 @@
 package io.sluicemq.broker.queue.slowconsumer;
 
 import io.sluicemq.base.LoopOwned;
-import org.jspecify.annotations.Nullable;
+import io.sluicemq.broker.queue.pending.QueueState;
+import java.util.concurrent.TimeUnit;
 
 /** Counts messages dropped by the {@code cycle} policy for a periodic log line. Each drop is reported once. */
 @LoopOwned
@@ -14,9 +15,6 @@ final class RingDropCounter {
     private long shortfallMessages;
     private long shortfallBytes;
 
-    /** The drops since the previous report, the first of which happened at {@code sinceNanos}. */
-    record DropReport(long messages, long bytes, long sinceNanos, long shortfallMessages, long shortfallBytes) {}
-
     void onDropped(long count, long sizeBytes, long nowNanos) {
         if (messages == 0) {
             sinceNanos = nowNanos;
@@ -27,15 +25,14 @@ final class RingDropCounter {
         shortfallBytes += sizeBytes;
     }
 
-    /** Returns and resets the unreported drops; null if there are none or the interval has not elapsed. */
-    @Nullable DropReport take(long nowNanos, long intervalNanos) {
-        if (messages == 0 || nowNanos - sinceNanos < intervalNanos) {
-            return null;
+    /** Reports and resets the unreported drops, unless there are none or the interval has not elapsed. */
+    void report(QueueState queue, SlowConsumerListener listener, long nowNanos, long intervalNanos) {
+        if (messages > 0 && nowNanos - sinceNanos >= intervalNanos) {
+            long sinceMillis = TimeUnit.NANOSECONDS.toMillis(nowNanos - sinceNanos);
+            listener.onRingDrops(queue, messages, bytes, sinceMillis, shortfallMessages, shortfallBytes);
+            messages = 0;
+            bytes = 0;
         }
-        DropReport report = new DropReport(messages, bytes, sinceNanos, shortfallMessages, shortfallBytes);
-        messages = 0;
-        bytes = 0;
-        return report;
     }
 
     void onQueueEmpty() {

@@ -94,7 +94,7 @@ public final class SlowConsumerDetector {
     }
 
     public void stop(EndReason reason) {
-        reportRingDrops(queue.loop().nanoTime(), 0);
+        ringDrops.report(queue, listener, queue.loop().nanoTime(), 0);
         for (QueueConsumer consumer : queue.consumers.all()) {
             stopTracking(consumer, reason);
         }
@@ -187,7 +187,7 @@ public final class SlowConsumerDetector {
             }
         }
         unblockIfCaughtUp();
-        reportRingDrops(now, DROP_REPORT_INTERVAL_NANOS);
+        ringDrops.report(queue, listener, now, DROP_REPORT_INTERVAL_NANOS);
         if (queue.ready.size() == 0) {
             ringDrops.onQueueEmpty();
         }
@@ -196,15 +196,6 @@ public final class SlowConsumerDetector {
     public void onDropped(long messages, long bytes) {
         if (settings != null && settings.cycles()) {
             ringDrops.onDropped(messages, bytes, queue.loop().nanoTime());
-        }
-    }
-
-    private void reportRingDrops(long now, long intervalNanos) {
-        RingDropCounter.DropReport report = ringDrops.take(now, intervalNanos);
-        if (report != null) {
-            listener.onRingDrops(
-                    queue, report.messages(), report.bytes(), TimeUnit.NANOSECONDS.toMillis(now - report.sinceNanos()),
-                    report.shortfallMessages(), report.shortfallBytes());
         }
     }
 

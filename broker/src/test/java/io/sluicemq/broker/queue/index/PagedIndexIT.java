@@ -72,7 +72,7 @@ class PagedIndexIT {
             case 8 -> snapshots.add(new Taken(backlog.snapshot(), logged()));
             default -> {
                 if (random.nextInt(4) == 0) {
-                    backlog.clear();
+                    backlog = new PagedIndex();
                     model.clear();
                 } else {
                     removeFirst(model.size());
