@@ -8,10 +8,8 @@ import io.sluicemq.base.LogRateLimiter;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.eventloop.LoopContext;
-import io.sluicemq.broker.journal.BridgeRecord;
 import io.sluicemq.broker.journal.DuplicateIdStore;
 import io.sluicemq.broker.journal.TopologyRecord;
-import io.sluicemq.broker.journal.XaRecord;
 import io.sluicemq.broker.queue.Queue;
 import io.sluicemq.broker.queue.checkpoint.QueueSnapshot;
 import io.sluicemq.broker.recovery.CheckpointChunkType;
@@ -276,19 +274,13 @@ public final class CheckpointCoordinator {
         if (chunk != null) {
             chunks.add(chunk.flip());
         }
-        host.xa().records().forEach(branch -> chunks.add(xaChunk(branch)));
-        host.streamMarks().records().forEach(mark -> chunks.add(linkChunk(mark)));
+        host.xa().records().forEach(branch -> chunks.add(chunk(CheckpointChunkType.XA, branch.encode())));
+        host.streamMarks().records().forEach(mark -> chunks.add(chunk(CheckpointChunkType.LINK, mark.encode())));
         return chunks;
     }
 
-    private static ByteBuffer xaChunk(XaRecord record) {
-        byte[] bytes = record.encode();
-        return chunk(1 + bytes.length).put(CheckpointChunkType.XA).put(bytes).flip();
-    }
-
-    private static ByteBuffer linkChunk(BridgeRecord record) {
-        byte[] bytes = record.encode();
-        return chunk(1 + bytes.length).put(CheckpointChunkType.LINK).put(bytes).flip();
+    private static ByteBuffer chunk(byte type, byte[] record) {
+        return chunk(1 + record.length).put(type).put(record).flip();
     }
 
     private static ByteBuffer chunk(int bytes) {
@@ -335,14 +327,15 @@ public final class CheckpointCoordinator {
                     }
                     snapshot = queue.persistence().snapshot();
                     if (snapshot != null && queue.hasPrepared()) {
-                        queue.prepared().snapshot(held -> chunks.add(xaChunk(held)));
+                        queue.prepared().snapshot(held -> chunks.add(chunk(CheckpointChunkType.XA, held.encode())));
                     }
                     if (snapshot != null && queue.persistence().needsTombstone()) {
                         byte[] record = queue.persistence().tombstone().encode();
                         chunks.add(chunk(1 + Integer.BYTES + record.length)
                                 .put(CheckpointChunkType.TOPOLOGY).putInt(record.length).put(record).flip());
                     } else if (snapshot != null && queue.hasBridges()) {
-                        queue.bridges().snapshot(transfers -> chunks.add(linkChunk(transfers)));
+                        queue.bridges().snapshot(
+                                transfers -> chunks.add(chunk(CheckpointChunkType.LINK, transfers.encode())));
                     }
                     continue;
                 }

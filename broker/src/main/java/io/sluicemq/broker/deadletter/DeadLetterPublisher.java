@@ -195,12 +195,8 @@ public final class DeadLetterPublisher {
     }
 
     void drop(SourceMessage source) {
-        countDropped(source.reason());
+        context.counters.addDropped(source.reason());
         removeSource(source, source.charged());
-    }
-
-    private void countDropped(DeadLetterEvent.Reason reason) {
-        context.counters.addDropped(reason);
     }
 
     private final class DeadLetterRequest extends MessageAdmissionRequest {
@@ -390,7 +386,7 @@ public final class DeadLetterPublisher {
                 router.hold(abandon(), host.table(), "a message exceeds the size limit of its target address");
                 return;
             }
-            countDropped(source.reason());
+            context.counters.addDropped(source.reason());
             finish();
         }
 

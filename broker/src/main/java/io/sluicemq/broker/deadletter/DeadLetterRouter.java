@@ -39,7 +39,7 @@ import org.slf4j.LoggerFactory;
  * not evidence of a cycle.
  */
 @LoopOwned
-final class DeadLetterRouter implements HeldDeadLetters.Owner {
+final class DeadLetterRouter {
 
     private static final Logger LOG = LoggerFactory.getLogger(DeadLetterRouter.class);
 
@@ -89,8 +89,8 @@ final class DeadLetterRouter implements HeldDeadLetters.Owner {
         held.values().forEach(HeldDeadLetters::scheduleRetry);
     }
 
-    @Override
-    public void publish(SourceMessage source) {
+    /** Routes a dead letter, and then submits, drops or holds it. */
+    void publish(SourceMessage source) {
         Queue queue = source.queue();
         Message message = source.message();
         DeadLetterEvent.Reason reason = source.reason();
@@ -238,19 +238,17 @@ final class DeadLetterRouter implements HeldDeadLetters.Owner {
         });
     }
 
-    @Override
-    public boolean isYielding(Queue queue) {
+    /** Whether the queue has used up its turn for routing. */
+    boolean isYielding(Queue queue) {
         return yielding.contains(queue);
     }
 
-    @Override
-    public void onHeld(Queue queue, String cause) {
+    void onHeld(Queue queue, String cause) {
         LogEvent.DEAD_LETTERS_HELD.log(LOG, logLimiter, context.loop.nanoTime(), "Holding dead letters of {}: {}",
                 queue, cause);
     }
 
-    @Override
-    public void onDrained(Queue queue) {
+    void onDrained(Queue queue) {
         held.remove(queue);
         routeWatchers.accept(-1);
     }

@@ -24,23 +24,10 @@ final class HeldDeadLetters {
     /** Bounds the work after each topology change. Further dead letters stay in the queue's backlog. */
     private static final int MAX_MESSAGES = 256;
 
-    interface Owner {
-
-        /** Routes a dead letter, and then submits, drops or holds it. */
-        void publish(SourceMessage source);
-
-        /** Whether the queue has used up its turn for routing. */
-        boolean isYielding(Queue queue);
-
-        void onHeld(Queue queue, String cause);
-
-        void onDrained(Queue queue);
-    }
-
     private final Queue queue;
     private final RoutingView host;
     private final LoopContext context;
-    private final Owner owner;
+    private final DeadLetterRouter router;
     private final ArrayDeque<SourceMessage> undeliverable = new ArrayDeque<>();
     private final ArrayDeque<SourceMessage> waiting = new ArrayDeque<>();
     /** The table with which the undeliverable messages were routed; null to force a retry. */
@@ -63,12 +50,14 @@ final class HeldDeadLetters {
         }
     }
 
-    HeldDeadLetters(Queue queue, RoutingView host, RoutingTable<QueueProxy> table, LoopContext context, Owner owner) {
+    HeldDeadLetters(
+            Queue queue, RoutingView host, RoutingTable<QueueProxy> table, LoopContext context,
+            DeadLetterRouter router) {
         this.queue = queue;
         this.host = host;
         this.table = table;
         this.context = context;
-        this.owner = owner;
+        this.router = router;
     }
 
     int size() {
@@ -112,8 +101,8 @@ final class HeldDeadLetters {
         draining = true;
         int before = size();
         try {
-            while (!promising && !owner.isYielding(queue) && hasNext()) {
-                owner.publish(charge(waiting.removeFirst(), -1));
+            while (!promising && !router.isYielding(queue) && hasNext()) {
+                router.publish(charge(waiting.removeFirst(), -1));
             }
         } finally {
             draining = false;
@@ -123,7 +112,7 @@ final class HeldDeadLetters {
         }
         if (size() == 0) {
             closed = true;
-            owner.onDrained(queue);
+            router.onDrained(queue);
         }
     }
 
@@ -163,7 +152,7 @@ final class HeldDeadLetters {
             target.queue().awaitCapacity(message.bodyBytes(), new CapacityWaiter(this, targetLoop));
             targetLoop.send(context.loop, () -> {
                 withdraw(context.loop, message, targets.subList(0, index));
-                owner.onHeld(queue, "queue '" + target.queue().name() + "' is at its length limit");
+                router.onHeld(queue, "queue '" + target.queue().name() + "' is at its length limit");
                 targetFull = true;
                 promising = false;
                 drain();

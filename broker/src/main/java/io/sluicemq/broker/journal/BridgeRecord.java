@@ -2,7 +2,6 @@ package io.sluicemq.broker.journal;
 
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
-import java.util.Arrays;
 import java.util.List;
 
 /**
@@ -40,36 +39,20 @@ public sealed interface BridgeRecord {
     record MarkForgotten(long streamId) implements BridgeRecord {}
 
     default byte[] encode() {
-        ByteBuffer out = switch (this) {
+        ArgumentCodec.Output out = new ArgumentCodec.Output();
+        switch (this) {
             case Transfers each -> {
-                long[] numbers = {each.queueId, each.lastNumber};
-                ByteBuffer buffer = head(1, 1 + 2 * each.changes.size(), numbers, each.link, each.peerNode);
-                NumberCodec.putVarint(buffer, each.changes.size());
-                for (NumberedPosition change : each.changes) {
-                    NumberCodec.putVarint(buffer, change.number);
-                    NumberCodec.putVarint(buffer, change.position + 1);
-                }
-                yield buffer;
+                out.octet(1).varint(each.queueId).varint(each.lastNumber).text(each.link).text(each.peerNode);
+                out.varint(each.changes.size());
+                each.changes.forEach(change -> out.varint(change.number).varint(change.position + 1));
             }
-            case Mark each ->
-                head(2, 0, new long[] {each.streamId, each.highWaterMark}, each.host, each.stream, each.user);
-            case MarkForgotten each -> head(3, 0, new long[] {each.streamId});
-        };
-        return Arrays.copyOf(out.array(), out.position());
-    }
-
-    private static ByteBuffer head(int kind, int moreNumbers, long[] numbers, String... texts) {
-        int textBytes = Arrays.stream(texts).mapToInt(NumberCodec::textBytes).sum();
-        ByteBuffer out =
-                ByteBuffer.allocate(1 + (numbers.length + moreNumbers) * NumberCodec.MAX_VARINT_BYTES + textBytes);
-        out.put((byte) kind);
-        for (long number : numbers) {
-            NumberCodec.putVarint(out, number);
+            case Mark each -> {
+                out.octet(2).varint(each.streamId).varint(each.highWaterMark);
+                out.text(each.host).text(each.stream).text(each.user);
+            }
+            case MarkForgotten each -> out.octet(3).varint(each.streamId);
         }
-        for (String text : texts) {
-            NumberCodec.putText(out, text);
-        }
-        return out;
+        return out.toByteArray();
     }
 
     /** Decodes one record, advancing {@code in}. */

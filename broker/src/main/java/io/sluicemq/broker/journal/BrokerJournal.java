@@ -185,11 +185,7 @@ public final class BrokerJournal implements JournalListener {
                     client.payload(), message, encodedNames, queueIds, queues, publishedMillis, sequence);
             complete = true;
         } finally {
-            if (complete) {
-                client.commit(type);
-            } else {
-                client.abort();
-            }
+            endClaim(type, complete);
         }
         lastLength = length;
         lastQueues = queues;
@@ -350,11 +346,7 @@ public final class BrokerJournal implements JournalListener {
             updates.writeTo(client.payload());
             complete = true;
         } finally {
-            if (complete) {
-                client.commit(JournalRecordType.QUEUE_UPDATE);
-            } else {
-                client.abort();
-            }
+            endClaim(JournalRecordType.QUEUE_UPDATE, complete);
         }
         updates.clear();
         checkEnd(position);
@@ -496,11 +488,7 @@ public final class BrokerJournal implements JournalListener {
             CommitRecord.encode(client.payload(), publishes, settlements);
             complete = true;
         } finally {
-            if (complete) {
-                client.commit(JournalRecordType.COMMIT);
-            } else {
-                client.abort();
-            }
+            endClaim(JournalRecordType.COMMIT, complete);
         }
         checkEnd(position);
         return position;
@@ -604,6 +592,15 @@ public final class BrokerJournal implements JournalListener {
         if (position >= watchedEnd) {
             watchedEnd = Long.MAX_VALUE;
             endReached.run();
+        }
+    }
+
+    /** Commits the claimed record, or aborts it if its encoding failed. */
+    private void endClaim(int type, boolean complete) {
+        if (complete) {
+            client.commit(type);
+        } else {
+            client.abort();
         }
     }
 }

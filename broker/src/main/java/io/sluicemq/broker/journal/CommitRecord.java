@@ -53,15 +53,7 @@ public final class CommitRecord {
             long ttlMillis,
             long notBeforeMillis,
             long[] queueIds,
-            @Nullable DuplicateId duplicateId) {
-
-        public Publish(
-                long position, int payloadBytes, int priority, int bodyBytes, long publishedMillis, long ttlMillis,
-                long notBeforeMillis, long[] queueIds) {
-            this(position, payloadBytes, priority, bodyBytes, publishedMillis, ttlMillis, notBeforeMillis, queueIds,
-                    null);
-        }
-    }
+            @Nullable DuplicateId duplicateId) {}
 
     /** Returns the payload size in bytes. */
     public static int length(List<Publish> publishes, QueueUpdateRecord updates) {

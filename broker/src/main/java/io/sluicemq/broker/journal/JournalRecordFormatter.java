@@ -45,33 +45,9 @@ public final class JournalRecordFormatter {
     }
 
     private static String commit(ByteBuffer payload) throws MalformedRecordException {
-        StringBuilder text = new StringBuilder();
         UpdateCounter counts = new UpdateCounter();
-        CommitRecord.read(payload, new CommitRecord.Visitor() {
-            @Override
-            public void published(CommitRecord.Publish publish) {
-                text.append("publishes ").append(publish.position()).append(" to queue ")
-                        .append(Arrays.stream(publish.queueIds()).mapToObj(Long::toString)
-                                .collect(Collectors.joining(", ")))
-                        .append("; ");
-            }
-
-            @Override
-            public void removed(long queueId, long position) {
-                counts.removed(queueId, position);
-            }
-
-            @Override
-            public void delivered(long queueId, long position) {
-                counts.delivered(queueId, position);
-            }
-
-            @Override
-            public void failed(long queueId, long position, int count) {
-                counts.failed(queueId, position, count);
-            }
-        });
-        return text + counts.text();
+        CommitRecord.read(payload, counts);
+        return counts.text();
     }
 
     private static String updates(ByteBuffer payload) throws MalformedRecordException {
@@ -80,12 +56,21 @@ public final class JournalRecordFormatter {
         return counts.text();
     }
 
-    private static final class UpdateCounter implements QueueUpdateRecord.Visitor {
+    private static final class UpdateCounter implements CommitRecord.Visitor {
+        private final StringBuilder publishes = new StringBuilder();
 
         private final Map<Long, long[]> byQueue = new LinkedHashMap<>();
 
         private long[] of(long queueId) {
             return byQueue.computeIfAbsent(queueId, id -> new long[] {0, -1, 0, -1});
+        }
+
+        @Override
+        public void published(CommitRecord.Publish publish) {
+            publishes.append("publishes ").append(publish.position()).append(" to queue ")
+                    .append(Arrays.stream(publish.queueIds()).mapToObj(Long::toString)
+                            .collect(Collectors.joining(", ")))
+                    .append("; ");
         }
 
         @Override
@@ -106,7 +91,7 @@ public final class JournalRecordFormatter {
         }
 
         String text() {
-            return byQueue.entrySet().stream().map(each -> text(each.getKey(), each.getValue()))
+            return publishes + byQueue.entrySet().stream().map(each -> text(each.getKey(), each.getValue()))
                     .collect(Collectors.joining("; "));
         }
 
@@ -128,19 +113,15 @@ public final class JournalRecordFormatter {
                     + "' in vhost '" + exchange.host() + "' declared" + arguments(exchange.arguments());
             case TopologyRecord.ExchangeDeleted exchange -> "exchange '" + exchange.name() + "' in vhost '"
                     + exchange.host() + "' deleted";
-            case TopologyRecord.Bound bound -> binding(
-                    bound.host(), bound.source(), bound.destination(), bound.toExchange(), bound.routingKey())
-                    + " bound" + arguments(bound.arguments());
-            case TopologyRecord.Unbound bound -> binding(
-                    bound.host(), bound.source(), bound.destination(), bound.toExchange(), bound.routingKey())
-                    + " unbound" + arguments(bound.arguments());
+            case TopologyRecord.Bound bound -> binding(bound, "bound");
+            case TopologyRecord.Unbound unbound -> binding(unbound.binding(), "unbound");
         };
     }
 
-    private static String binding(
-            String host, String source, String destination, boolean toExchange, String routingKey) {
-        return (toExchange ? "exchange '" : "queue '") + destination + "' in vhost '" + host + "', exchange '" + source
-                + "', key '" + routingKey + "'";
+    private static String binding(TopologyRecord.Bound bound, String change) {
+        return (bound.toExchange() ? "exchange '" : "queue '") + bound.destination() + "' in vhost '" + bound.host()
+                + "', exchange '" + bound.source() + "', key '" + bound.routingKey() + "' " + change
+                + arguments(bound.arguments());
     }
 
     private static String arguments(Map<String, @Nullable Object> arguments) {

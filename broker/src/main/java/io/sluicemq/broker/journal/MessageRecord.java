@@ -138,14 +138,9 @@ public final class MessageRecord {
      *
      * @param names the result of {@link #names}
      * @param queues how many elements of {@code queueIds} to use
+     * @param sequence if not null, adds {@link StreamSequence#BYTES} to the {@link #length}
      * @throws IllegalArgumentException if the message exceeds {@link #MAX_QUEUES} or priority 255
      */
-    public static void encode(
-            ByteBuffer target, Message message, byte[] names, long[] queueIds, int queues, long publishedMillis) {
-        encode(target, message, names, queueIds, queues, publishedMillis, null);
-    }
-
-    /** A sequence that is not null adds {@link StreamSequence#BYTES} to the {@link #length}. */
     static void encode(
             ByteBuffer target,
             Message message,
@@ -288,47 +283,39 @@ public final class MessageRecord {
 
     /** The earliest delivery time in epoch milliseconds, or 0. */
     public static long notBeforeMillis(ByteBuffer p) {
-        return isDelayed(p) ? NumberCodec.longAt(p, p.position() + QUEUES_AT + Long.BYTES * queueCount(p)) : 0;
+        return hasFlag(p, DELAYED) ? NumberCodec.longAt(p, p.position() + QUEUES_AT + Long.BYTES * queueCount(p)) : 0;
     }
 
-    private static boolean isDelayed(ByteBuffer p) {
-        return (p.get(p.position()) & DELAYED) != 0;
+    private static boolean hasFlag(ByteBuffer p, int flag) {
+        return (p.get(p.position()) & flag) != 0;
     }
 
     /** The stream and number under which the message arrived from another broker, or null. */
     public static @Nullable StreamSequence sequence(ByteBuffer p) {
-        if (!isSequenced(p)) {
+        if (!hasFlag(p, SEQUENCED)) {
             return null;
         }
         int at = p.position() + (int) sequenceAt(p);
         return new StreamSequence(NumberCodec.longAt(p, at), NumberCodec.longAt(p, at + Long.BYTES));
     }
 
-    private static boolean isSequenced(ByteBuffer p) {
-        return (p.get(p.position()) & SEQUENCED) != 0;
-    }
-
     /** The message's duplicate ID, or null. */
     public static @Nullable DuplicateId duplicateId(ByteBuffer p) throws MalformedRecordException {
-        return isIdentified(p)
+        return hasFlag(p, IDENTIFIED)
                 ? DuplicateIdStore.decode(p.duplicate().position(p.position() + (int) duplicateIdAt(p)))
                 : null;
     }
 
-    private static boolean isIdentified(ByteBuffer p) {
-        return (p.get(p.position()) & IDENTIFIED) != 0;
-    }
-
     private static long namesAt(ByteBuffer p) {
-        return duplicateIdAt(p) + (isIdentified(p) ? DuplicateIdStore.ENCODED_BYTES : 0);
+        return duplicateIdAt(p) + (hasFlag(p, IDENTIFIED) ? DuplicateIdStore.ENCODED_BYTES : 0);
     }
 
     private static long duplicateIdAt(ByteBuffer p) {
-        return sequenceAt(p) + (isSequenced(p) ? StreamSequence.BYTES : 0);
+        return sequenceAt(p) + (hasFlag(p, SEQUENCED) ? StreamSequence.BYTES : 0);
     }
 
     private static long sequenceAt(ByteBuffer p) {
-        return QUEUES_AT + (long) Long.BYTES * queueCount(p) + (isDelayed(p) ? Long.BYTES : 0);
+        return QUEUES_AT + (long) Long.BYTES * queueCount(p) + (hasFlag(p, DELAYED) ? Long.BYTES : 0);
     }
 
     // ---- variable-length fields

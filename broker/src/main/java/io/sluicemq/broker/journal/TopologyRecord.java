@@ -72,15 +72,8 @@ public sealed interface TopologyRecord {
             Map<String, @Nullable Object> arguments)
             implements TopologyRecord {}
 
-    /** The opposite of {@link Bound}, with the same parameters. */
-    record Unbound(
-            String host,
-            String source,
-            String destination,
-            boolean toExchange,
-            String routingKey,
-            Map<String, @Nullable Object> arguments)
-            implements TopologyRecord {}
+    /** The opposite of {@link Bound}. */
+    record Unbound(Bound binding) implements TopologyRecord {}
 
     /** @throws IllegalArgumentException if an argument has an unsupported type or is nested deeper than 64 */
     default byte[] encode() {
@@ -103,24 +96,15 @@ public sealed interface TopologyRecord {
                         exchange.arguments);
             }
             case ExchangeDeleted exchange -> out.octet(4).text(exchange.host).text(exchange.name);
-            case Bound(String host, String source, String destination, boolean toExchange, String key, var arguments) ->
-                writeBinding(out.octet(5), host, source, destination, toExchange, key, arguments);
-            case Unbound(String host, String source, String destination, boolean toExchange, String key, var arguments) ->
-                writeBinding(out.octet(6), host, source, destination, toExchange, key, arguments);
+            case Bound bound -> writeBinding(out.octet(5), bound);
+            case Unbound unbound -> writeBinding(out.octet(6), unbound.binding);
         }
         return out.toByteArray();
     }
 
-    private static void writeBinding(
-            ArgumentCodec.Output out,
-            String host,
-            String source,
-            String destination,
-            boolean toExchange,
-            String key,
-            Map<String, @Nullable Object> arguments) {
-        out.octet(toExchange ? 1 : 0).text(host).text(source).text(destination).text(key);
-        ArgumentCodec.write(out, arguments);
+    private static void writeBinding(ArgumentCodec.Output out, Bound bound) {
+        out.octet(bound.toExchange ? 1 : 0).text(bound.host).text(bound.source).text(bound.destination);
+        ArgumentCodec.write(out.text(bound.routingKey), bound.arguments);
     }
 
     private static int flags(boolean first, boolean second, boolean third) {
@@ -138,7 +122,8 @@ public sealed interface TopologyRecord {
                 String host = NumberCodec.readText(in);
                 yield new ExchangeDeleted(host, NumberCodec.readText(in));
             }
-            case 5, 6 -> readBinding(in, kind == 5);
+            case 5 -> readBinding(in);
+            case 6 -> new Unbound(readBinding(in));
             default -> throw new MalformedRecordException("unknown topology record kind " + (kind & 0xFF));
         };
         if (in.hasRemaining()) {
@@ -167,16 +152,13 @@ public sealed interface TopologyRecord {
                 host, name, type, (flags & 1) != 0, (flags & 2) != 0, (flags & 4) != 0, ArgumentCodec.readMap(in));
     }
 
-    private static TopologyRecord readBinding(ByteBuffer in, boolean bound) throws MalformedRecordException {
+    private static Bound readBinding(ByteBuffer in) throws MalformedRecordException {
         boolean toExchange = readFlags(in, 1) != 0;
         String host = NumberCodec.readText(in);
         String source = NumberCodec.readText(in);
         String destination = NumberCodec.readText(in);
         String key = NumberCodec.readText(in);
-        Map<String, @Nullable Object> arguments = ArgumentCodec.readMap(in);
-        return bound
-                ? new Bound(host, source, destination, toExchange, key, arguments)
-                : new Unbound(host, source, destination, toExchange, key, arguments);
+        return new Bound(host, source, destination, toExchange, key, ArgumentCodec.readMap(in));
     }
 
     private static int readFlags(ByteBuffer in, int known) throws MalformedRecordException {

@@ -116,7 +116,7 @@ final class OrphanCollector implements JournalReplayVisitor {
         Arrays.setAll(ids, i -> MessageRecord.queueId(payload, i));
         return new CommitRecord.Publish(position, payload.remaining(), MessageRecord.priority(payload),
                 MessageRecord.bodyBytes(payload), MessageRecord.publishedMillis(payload),
-                MessageRecord.ttlMillis(payload), MessageRecord.notBeforeMillis(payload), ids);
+                MessageRecord.ttlMillis(payload), MessageRecord.notBeforeMillis(payload), ids, null);
     }
 
     /** An upper bound of the queue ids in the journal. */

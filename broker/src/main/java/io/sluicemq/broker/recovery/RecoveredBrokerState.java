@@ -16,15 +16,7 @@ import java.util.UUID;
  * An open journal and the state recovered from it, from which the engine starts. Close it after the engine's final
  * checkpoint and before the loops stop.
  */
-public final class RecoveredBrokerState implements AutoCloseable {
-
-    private final Journal journal;
-    private final JournalReplayer recovery;
-
-    private RecoveredBrokerState(Journal journal, JournalReplayer recovery) {
-        this.journal = journal;
-        this.recovery = recovery;
-    }
+public record RecoveredBrokerState(Journal journal, JournalReplayer recovery) implements AutoCloseable {
 
     /**
      * Opens the journal and replays it from the last checkpoint. Blocks; needs exclusive use of the data directory.
@@ -72,14 +64,6 @@ public final class RecoveredBrokerState implements AutoCloseable {
     /** The number of recovered messages in all queues. */
     public long messages() {
         return recovery.messageCount();
-    }
-
-    public Journal journal() {
-        return journal;
-    }
-
-    public JournalReplayer recovery() {
-        return recovery;
     }
 
     /** Flushes and syncs the journal, blocking until done. Later appends are rejected. */

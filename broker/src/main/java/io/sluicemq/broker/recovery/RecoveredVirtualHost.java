@@ -57,11 +57,7 @@ public final class RecoveredVirtualHost {
     }
 
     void bound(Bound binding) {
-        bindings.put(
-                new BindingKey(
-                        binding.source(), binding.destination(), binding.toExchange(), binding.routingKey(),
-                        RoutingArguments.of(binding.arguments())),
-                new RecoveredBinding(binding, destinationQueueId(binding)));
+        bindings.put(key(binding), new RecoveredBinding(binding, destinationQueueId(binding)));
     }
 
     private long destinationQueueId(Bound binding) {
@@ -69,10 +65,14 @@ public final class RecoveredVirtualHost {
         return queue == null ? 0 : queue.id();
     }
 
-    void unbound(TopologyRecord.Unbound binding) {
-        bindings.remove(new BindingKey(
+    void unbound(Bound binding) {
+        bindings.remove(key(binding));
+    }
+
+    private static BindingKey key(Bound binding) {
+        return new BindingKey(
                 binding.source(), binding.destination(), binding.toExchange(), binding.routingKey(),
-                RoutingArguments.of(binding.arguments())));
+                RoutingArguments.of(binding.arguments()));
     }
 
     public Collection<ExchangeDeclared> exchanges() {

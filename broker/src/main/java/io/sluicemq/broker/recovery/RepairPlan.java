@@ -81,7 +81,7 @@ public final class RepairPlan {
         }
         for (CommitRecord.Publish each : orphans.inDoubt.values()) {
             publishes.add(new CommitRecord.Publish(each.position(), each.payloadBytes(), each.priority(),
-                    each.bodyBytes(), each.publishedMillis(), Message.NO_TTL, 0, transactionQueue));
+                    each.bodyBytes(), each.publishedMillis(), Message.NO_TTL, 0, transactionQueue, null));
         }
         commit(publishes, new QueueUpdateRecord());
     }

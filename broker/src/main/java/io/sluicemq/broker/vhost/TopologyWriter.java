@@ -255,10 +255,10 @@ public final class TopologyWriter {
             for (Binding binding : applied.removedBindings()) {
                 if (isDurable(before, binding)) {
                     durable = true;
-                    append(new TopologyRecord.Unbound(
+                    append(new TopologyRecord.Unbound(new TopologyRecord.Bound(
                             host.name(), binding.source(), binding.destination(),
                             binding.kind() == Binding.Kind.EXCHANGE, binding.routingKey(),
-                            binding.arguments().asMap()));
+                            binding.arguments().asMap())));
                 }
             }
             for (Exchange<QueueProxy> exchange : applied.deletedExchanges()) {

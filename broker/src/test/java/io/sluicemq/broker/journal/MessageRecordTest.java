@@ -28,7 +28,7 @@ class MessageRecordTest {
     static ByteBuffer encoded(Message message, long... queueIds) {
         byte[] names = MessageRecord.names(message);
         ByteBuffer payload = ByteBuffer.allocate(MessageRecord.length(message, names, queueIds.length));
-        MessageRecord.encode(payload, message, names, queueIds, queueIds.length, PUBLISHED);
+        MessageRecord.encode(payload, message, names, queueIds, queueIds.length, PUBLISHED, null);
         assertThat(payload.hasRemaining()).isFalse();
         return payload.flip();
     }
@@ -162,7 +162,7 @@ class MessageRecordTest {
         Message message = message(Message.NO_TTL, List.of());
         byte[] names = MessageRecord.names(message);
         assertThatThrownBy(() -> MessageRecord.encode(
-                ByteBuffer.allocate(600_000), message, names, new long[65_536], 65_536, PUBLISHED))
+                ByteBuffer.allocate(600_000), message, names, new long[65_536], 65_536, PUBLISHED, null))
                 .isInstanceOf(IllegalArgumentException.class);
     }
 }

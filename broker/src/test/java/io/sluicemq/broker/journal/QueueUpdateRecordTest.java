@@ -45,8 +45,8 @@ class QueueUpdateRecordTest {
     @Test
     void shouldEncodeTheExpectedCommitBytes() throws MalformedRecordException {
         List<CommitRecord.Publish> publishes = List.of(
-                new CommitRecord.Publish(80, 33, 9, 4, 1_700_000_000_000L, -1, 0, new long[] {1, 2}),
-                new CommitRecord.Publish(1L << 40, 900, 255, 800, 1_700_000_000_001L, 5, 0, new long[0]));
+                new CommitRecord.Publish(80, 33, 9, 4, 1_700_000_000_000L, -1, 0, new long[] {1, 2}, null),
+                new CommitRecord.Publish(1L << 40, 900, 255, 800, 1_700_000_000_001L, 5, 0, new long[0], null));
         updates.removed(1, 8);
         ByteBuffer payload = ByteBuffer.allocate(CommitRecord.length(publishes, updates));
         CommitRecord.encode(payload, publishes, updates);
@@ -69,7 +69,8 @@ class QueueUpdateRecordTest {
     @Test
     void shouldEncodeTheDeliveryTimeInACommit() throws MalformedRecordException {
         List<CommitRecord.Publish> publishes = List.of(
-                new CommitRecord.Publish(80, 33, 9, 4, 1_700_000_000_000L, -1, 1_700_000_000_001L, new long[] {1}));
+                new CommitRecord.Publish(80, 33, 9, 4, 1_700_000_000_000L, -1, 1_700_000_000_001L, new long[] {1},
+                        null));
         ByteBuffer payload = ByteBuffer.allocate(CommitRecord.length(publishes, updates));
         CommitRecord.encode(payload, publishes, updates);
         assertThat(payload.hasRemaining()).isFalse();

@@ -48,7 +48,7 @@ class TopologyRecordTest {
                         new TopologyRecord.Bound("h", "s", "d", true, "k.#", Map.of()),
                         "05" + "01" + "0168" + "0173" + "0164" + "036b2e23" + "00"),
                 Arguments.of(
-                        new TopologyRecord.Unbound("h", "s", "d", false, "", Map.of()),
+                        new TopologyRecord.Unbound(new TopologyRecord.Bound("h", "s", "d", false, "", Map.of())),
                         "06" + "00" + "0168" + "0173" + "0164" + "00" + "00"));
     }
 
