@@ -190,8 +190,8 @@ final class ArchitectureRules {
     }
 
     /** NullAway checks only packages that are {@code @NullMarked}, and subpackages do not inherit the annotation. */
-    static ArchRule nullMarkedOutside(String... packages) {
-        return classes().that().resideOutsideOfPackages(packages).should(ArchCondition.from(describe(
+    static ArchRule nullMarked() {
+        return classes().should(ArchCondition.from(describe(
                 "be in a @NullMarked package",
                 (JavaClass type) -> type.getPackage().isAnnotatedWith("org.jspecify.annotations.NullMarked"))));
     }

@@ -165,7 +165,7 @@ class ArchitectureRulesTest {
 
     @Test
     void shouldFindPackagesThatAreNotNullMarked() {
-        ArchRule rule = ArchitectureRules.nullMarkedOutside(SAMPLES + ".good");
+        ArchRule rule = ArchitectureRules.nullMarked();
         assertThat(violations(rule, "names")).isNotEmpty();
         assertThat(violations(rule, "good")).isEmpty();
     }

@@ -10,7 +10,8 @@ import org.junit.jupiter.api.Test;
 /** Checks production classes against the architecture rules, and the module table against the build. */
 class ArchitectureTest {
     /** Packages whose objects are confined to one event loop. */
-    private static final String[] OWNED_BY_LOOPS = {"io.sluicemq.broker..", "io.sluicemq.protocol..", "io.sluicemq.bridge.."};
+    private static final String[] OWNED_BY_LOOPS =
+            {"io.sluicemq.broker..", "io.sluicemq.protocol..", "io.sluicemq.bridge.."};
 
     private static final String LOG_EVENT = "io.sluicemq.base.LogEvent";
 
@@ -124,14 +125,9 @@ class ArchitectureTest {
         ArchitectureRules.exceptionsHaveSuffix().check(ProductionCode.CLASSES);
     }
 
-    /** The listed modules predate null checking. Do not add new modules to the list. */
     @Test
     void shouldNullMarkEveryPackage() {
-        ArchitectureRules.nullMarkedOutside(
-                "io.sluicemq.broker..",
-                "io.sluicemq.transport..", "io.sluicemq.protocol.amqp091..", "io.sluicemq.protocol.amqp10..",
-                "io.sluicemq.management..", "io.sluicemq.server..", "io.sluicemq.cli..",
-                "io.sluicemq.dist..", "io.sluicemq.bridge..", "io.sluicemq.bench..").check(ProductionCode.CLASSES);
+        ArchitectureRules.nullMarked().check(ProductionCode.CLASSES);
     }
 
     /** A class name in a log line or stack trace must identify one class. */
