@@ -103,7 +103,8 @@ final class BridgeReports {
     private static BridgeStatus absentPeer(InDoubtMessages messages) {
         return new BridgeStatus(
                 BridgeEntry.nameOf(messages.link()), BridgePolicy.Mode.FEDERATION, messages.virtualHost(), false,
-                messages.peerNode(), BridgeState.CONNECTING, messages.sinceMillis(), "waiting for the peer to reconnect",
+                messages.peerNode(), BridgeState.CONNECTING, messages.sinceMillis(),
+                "waiting for the peer to reconnect",
                 0, 0, List.of());
     }
 

@@ -205,7 +205,8 @@ final class BridgedPeer implements PeerConnection.Handler, RunningEntry {
         return entry.name() + "/" + operations().nodeId() + "/" + openedMillis + "/" + ++linkNames;
     }
 
-    @Nullable MessageFilter compileSelector(String text) {
+    @Nullable
+    MessageFilter compileSelector(String text) {
         return environment().options().termini().selectors().apply(text);
     }
 
@@ -374,7 +375,8 @@ final class BridgedPeer implements PeerConnection.Handler, RunningEntry {
         return route(TopicRoutes.routeName(linkQueue, outgoing), remoteAddress, outgoing, linkQueue);
     }
 
-    private QueueRoute route(String queue, String remoteAddress, boolean outgoing, @Nullable BridgeQueueSpec linkQueue) {
+    private QueueRoute route(String queue, String remoteAddress, boolean outgoing,
+            @Nullable BridgeQueueSpec linkQueue) {
         return routes.computeIfAbsent(
                 RouteKey.of(queue, remoteAddress, outgoing),
                 key -> new QueueRoute(this, queue, remoteAddress, outgoing, linkQueue));
@@ -400,16 +402,15 @@ final class BridgedPeer implements PeerConnection.Handler, RunningEntry {
         } else if (!outgoing && topics.incoming(source, target) instanceof BridgeQueueSpec linkQueue) {
             QueueRoute route = route(linkQueue, target, false);
             return route.accept(new RouteReceiver(route, null));
-        } else
-            if (!entry.transfers(outgoing)
-                    || queue.startsWith(BridgeQueueSpec.PREFIX)
-                    || outgoing != entry.onDemand()
-                    || (entry.configuredHere() && !names.test(queue))) {
-                        // The session of an outbound connection has all permissions, so only the entry restricts the peer.
-                        throw Amqp10Exception.link(
-                                AmqpError.UNAUTHORIZED_ACCESS,
-                                entry.label() + " does not include queue '" + queue + "'");
-                    }
+        } else if (!entry.transfers(outgoing)
+                || queue.startsWith(BridgeQueueSpec.PREFIX)
+                || outgoing != entry.onDemand()
+                || (entry.configuredHere() && !names.test(queue))) {
+            // The session of an outbound connection has all permissions, so only the entry restricts the peer.
+            throw Amqp10Exception.link(
+                    AmqpError.UNAUTHORIZED_ACCESS,
+                    entry.label() + " does not include queue '" + queue + "'");
+        }
         QueueRoute route = route(queue, outgoing ? target : source, outgoing);
         return outgoing
                 ? route.accept(new RouteSender(route, RouteSender.Purpose.PULL))

@@ -44,7 +44,8 @@ final class DemandCodec {
      *
      * @throws IllegalArgumentException if the combined selector is invalid
      */
-    static @Nullable MessageFilter filter(List<DemandSource> sources, Function<String, @Nullable MessageFilter> compiler) {
+    static @Nullable MessageFilter filter(List<DemandSource> sources,
+            Function<String, @Nullable MessageFilter> compiler) {
         if (sources.isEmpty() || !sources.stream().allMatch(DemandSource::hasSelector)) {
             return null;
         }

@@ -57,7 +57,8 @@ final class InterestCodec {
      *
      * @throws IllegalArgumentException if the set is malformed or too large
      */
-    @Nullable List<BridgeInterest> decode(LinkProperties flow) {
+    @Nullable
+    List<BridgeInterest> decode(LinkProperties flow) {
         String part = flow.text(PART);
         if (part == null) {
             return null;

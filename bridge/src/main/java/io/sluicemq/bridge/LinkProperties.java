@@ -79,7 +79,8 @@ record LinkProperties(Map<Symbol, Object> map) {
     }
 
     /** Returns null if the property is absent. */
-    @Nullable String text(Symbol key) {
+    @Nullable
+    String text(Symbol key) {
         return map.get(key) instanceof String text ? text : null;
     }
 

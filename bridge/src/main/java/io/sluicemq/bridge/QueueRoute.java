@@ -56,7 +56,8 @@ final class QueueRoute {
     private long refusedNanos;
     private long messages;
 
-    QueueRoute(BridgedPeer peer, String queue, String remoteAddress, boolean outgoing, @Nullable BridgeQueueSpec linkQueue) {
+    QueueRoute(BridgedPeer peer, String queue, String remoteAddress, boolean outgoing,
+            @Nullable BridgeQueueSpec linkQueue) {
         this.linkQueue = linkQueue;
         this.peer = peer;
         this.queue = queue;
@@ -91,7 +92,8 @@ final class QueueRoute {
     }
 
     /** Returns the topics or replies that the route carries; null for an ordinary queue. */
-    @Nullable BridgeQueueSpec linkQueue() {
+    @Nullable
+    BridgeQueueSpec linkQueue() {
         return linkQueue;
     }
 
@@ -104,7 +106,8 @@ final class QueueRoute {
         return !isResolveOnly() && (!carriesReplies() || messages > 0 || failure != null);
     }
 
-    @Nullable QueueDemand demand() {
+    @Nullable
+    QueueDemand demand() {
         return demand;
     }
 

@@ -185,7 +185,8 @@ final class RouteReceiver extends RouteLink implements PeerReceiver.Handler {
         } else if (route.linkQueue() != null) {
             peer.operations()
                     .receivePublished(id, route.linkQueue(), this::onReplaced, request(opened -> stream = opened));
-        } else if (!resolveOnly && peer.session().producers().checkPublishAccess("", route.queue()) instanceof BrokerError denied) {
+        } else if (!resolveOnly
+                && peer.session().producers().checkPublishAccess("", route.queue()) instanceof BrokerError denied) {
             fail(Amqp10Error.of(denied).toCondition());
         } else if (sources == null && !resolveOnly && !route.queueExists()) {
             createQueue(remote());

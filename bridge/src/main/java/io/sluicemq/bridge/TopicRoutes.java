@@ -75,7 +75,8 @@ final class TopicRoutes {
     }
 
     /** Returns what the peer's sending link carries, or null if it comes from an ordinary queue. */
-    @Nullable BridgeQueueSpec incoming(String source, String target) {
+    @Nullable
+    BridgeQueueSpec incoming(String source, String target) {
         return source.startsWith(BridgeQueueSpec.PREFIX) ? incoming.get(target) : null;
     }
 

@@ -14,7 +14,6 @@ import picocli.CommandLine.Spec;
 @Command(
         name = "backup",
         mixinStandardHelpOptions = true,
-        sortOptions = false,
         description = "Back up the data directory of a running or stopped broker.",
         footer = {
             "",

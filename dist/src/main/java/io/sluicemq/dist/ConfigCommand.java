@@ -29,7 +29,6 @@ final class ConfigCommand extends CommandGroup {
     @Command(
             name = "check",
             mixinStandardHelpOptions = true,
-            sortOptions = false,
             description = "Validate a configuration and report every error.",
             footer = {
                 "",
@@ -56,7 +55,6 @@ final class ConfigCommand extends CommandGroup {
     @Command(
             name = "show-effective",
             mixinStandardHelpOptions = true,
-            sortOptions = false,
             description = "Print the effective configuration and the source of each value.",
             footer = {
                 "",

@@ -12,7 +12,6 @@ import picocli.CommandLine.Spec;
 @Command(
         name = "force-recover",
         mixinStandardHelpOptions = true,
-        sortOptions = false,
         description = "Create a new cluster from one stopped member.",
         footer = {
             "",

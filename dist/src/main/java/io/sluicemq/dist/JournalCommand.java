@@ -49,7 +49,6 @@ final class JournalCommand extends CommandGroup {
     @Command(
             name = "dump",
             mixinStandardHelpOptions = true,
-            sortOptions = false,
             description = "Print the position, type and length of each record.",
             footer = {
                 "",
@@ -76,7 +75,6 @@ final class JournalCommand extends CommandGroup {
     @Command(
             name = "repair",
             mixinStandardHelpOptions = true,
-            sortOptions = false,
             description = "Salvage every intact record and list the losses.",
             footer = {
                 "",
@@ -92,8 +90,8 @@ final class JournalCommand extends CommandGroup {
             @Option(
                     names = "--vhost",
                     paramLabel = "NAME",
-                    description = "Virtual host for lost+found queues (default: the only one in use, or /).")
-            @Nullable String virtualHost) {
+                    description = "Virtual host for lost+found queues "
+                            + "(default: the only one in use, or /).") @Nullable String virtualHost) {
         return DataDirectoryRepair.run(
                 dir, dryRun, virtualHost, spec.commandLine().getOut(), spec.commandLine().getErr());
     }

@@ -11,7 +11,6 @@ import picocli.CommandLine.Spec;
 @Command(
         name = "serve",
         mixinStandardHelpOptions = true,
-        sortOptions = false,
         description = "Run a broker until Ctrl-C or SIGTERM.",
         footer = {
             "",

@@ -203,7 +203,7 @@ final class UserCommand extends CommandGroup {
         }
     }
 
-    @Command(name = "alter", mixinStandardHelpOptions = true, sortOptions = false,
+    @Command(name = "alter", mixinStandardHelpOptions = true,
             description = "Change a user's role, loopback restriction or limits.")
     static final class AlterUser implements Callable<Integer> {
 
@@ -264,7 +264,7 @@ final class UserCommand extends CommandGroup {
         }
     }
 
-    @Command(name = "list", mixinStandardHelpOptions = true, sortOptions = false,
+    @Command(name = "list", mixinStandardHelpOptions = true,
             description = "List the stored users and their permissions.")
     static final class ListUsers implements Callable<Integer> {
 
@@ -277,7 +277,7 @@ final class UserCommand extends CommandGroup {
         }
     }
 
-    @Command(name = "grant", mixinStandardHelpOptions = true, sortOptions = false,
+    @Command(name = "grant", mixinStandardHelpOptions = true,
             description = "Replace a user's permissions in a virtual host.",
             footer = {
                 "",
@@ -314,7 +314,7 @@ final class UserCommand extends CommandGroup {
         }
     }
 
-    @Command(name = "revoke", mixinStandardHelpOptions = true, sortOptions = false,
+    @Command(name = "revoke", mixinStandardHelpOptions = true,
             description = "Revoke all of a user's permissions in a virtual host.")
     static final class RevokePermissions implements Callable<Integer> {
 
@@ -334,7 +334,7 @@ final class UserCommand extends CommandGroup {
         }
     }
 
-    @Command(name = "remove", mixinStandardHelpOptions = true, sortOptions = false,
+    @Command(name = "remove", mixinStandardHelpOptions = true,
             description = "Remove a user and close the user's connections.")
     static final class RemoveUser implements Callable<Integer> {
 

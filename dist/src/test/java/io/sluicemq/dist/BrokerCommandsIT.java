@@ -642,7 +642,8 @@ class BrokerCommandsIT {
             assertThat(nobody.code()).isEqualTo(3);
             assertThat(nobody.out()).isEmpty();
             assertThat(nobody.err()).startsWith(
-                    "sluicemq status: cannot reach the broker at http://127.0.0.1:" + refusing.port() + ": connection refused\n")
+                    "sluicemq status: cannot reach the broker at http://127.0.0.1:" + refusing.port()
+                            + ": connection refused\n")
                     .contains("check that the broker is running").contains("--url");
         }
 

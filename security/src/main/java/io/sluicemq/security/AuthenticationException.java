@@ -35,7 +35,8 @@ final class AuthenticationException extends RuntimeException {
         return new AuthenticationException(null, reason);
     }
 
-    @Nullable String user() {
+    @Nullable
+    String user() {
         return user;
     }
 }

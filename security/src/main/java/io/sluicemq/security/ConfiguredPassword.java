@@ -58,7 +58,8 @@ final class ConfiguredPassword {
     }
 
     /** Returns the SCRAM keys, or null if SASLprep rejected the name or the password. */
-    @Nullable ScramKeys keys(ScramHash hash) {
+    @Nullable
+    ScramKeys keys(ScramHash hash) {
         return scramKeys.get(hash);
     }
 

@@ -140,7 +140,8 @@ public final class HashedPassword {
         return Objects.requireNonNull(sha512).text();
     }
 
-    @Nullable ScramKeys keys(ScramHash hash) {
+    @Nullable
+    ScramKeys keys(ScramHash hash) {
         if (rehashed != null) {
             return rehashed.keys(hash); // a configured hash is never replaced
         }

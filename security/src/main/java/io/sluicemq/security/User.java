@@ -111,21 +111,25 @@ public final class User {
         return access;
     }
 
-    @Nullable ConfiguredPassword password() {
+    @Nullable
+    ConfiguredPassword password() {
         return password;
     }
 
-    @Nullable HashedPassword storedPassword() {
+    @Nullable
+    HashedPassword storedPassword() {
         return stored;
     }
 
     /** Returns the name after SASLprep, or null if SASLprep rejects it. */
-    @Nullable String preparedName() {
+    @Nullable
+    String preparedName() {
         return preparedName;
     }
 
     /** Returns null if the user cannot log in with SCRAM. */
-    @Nullable ScramKeys scramKeys(ScramHash hash) {
+    @Nullable
+    ScramKeys scramKeys(ScramHash hash) {
         return stored != null ? stored.keys(hash) : password == null ? null : password.keys(hash);
     }
 

@@ -89,7 +89,8 @@ public final class UserAccountsSnapshot {
     }
 
     /** Returns the user with this name after SASLprep, or null. */
-    @Nullable User findPrepared(String preparedName) {
+    @Nullable
+    User findPrepared(String preparedName) {
         return byPreparedName.get(preparedName);
     }
 

@@ -48,7 +48,8 @@ record ComparisonExpression(SelectorExpression left, Operator operator, Selector
         }
 
         /** Returns null (unknown) if either operand is null. */
-        @Nullable Boolean compare(@Nullable Object left, @Nullable Object right) {
+        @Nullable
+        Boolean compare(@Nullable Object left, @Nullable Object right) {
             if (left == null || right == null) {
                 return null;
             }

@@ -27,7 +27,8 @@ sealed interface SelectorExpression permits
     }
 
     /** Returns a String, Boolean, number, incomparable object, or null for SQL NULL (unknown). Never throws. */
-    @Nullable Object evaluate(SelectorInput message);
+    @Nullable
+    Object evaluate(SelectorInput message);
 
     /** A node is a condition unless it overrides this method. */
     default Type type() {

@@ -19,7 +19,8 @@ final class SelectorInput {
     }
 
     /** Returns null if the message has no such property. */
-    @Nullable Object value(String name, int index) {
+    @Nullable
+    Object value(String name, int index) {
         if (index < cache.length && cache[index] != null) {
             return ABSENT.equals(cache[index]) ? null : cache[index];
         }

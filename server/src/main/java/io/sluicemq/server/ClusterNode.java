@@ -100,7 +100,8 @@ final class ClusterNode implements ClusterListener {
         return loops;
     }
 
-    @Nullable ClusterAdmin admin() {
+    @Nullable
+    ClusterAdmin admin() {
         return cluster;
     }
 

@@ -69,7 +69,8 @@ record ReloadableConfig(@Nullable Path file, ConfigLocation location, List<Confi
             UserAccountsSnapshot users, List<BridgeConfig> links, @Nullable ClusterConfig cluster) {
 
         /** Null for plain HTTP. */
-        @Nullable TlsServerContext httpTls() {
+        @Nullable
+        TlsServerContext httpTls() {
             return tls.get(HTTP);
         }
     }

@@ -261,6 +261,7 @@ public final class SluiceMQBuilder {
     /** Finds the section of an option; reports a problem and returns null if it is ambiguous. */
     @FunctionalInterface
     private interface SectionLocator {
-        @Nullable ConfigValues find(ConfigValues settings, List<ConfigProblem> problems);
+        @Nullable
+        ConfigValues find(ConfigValues settings, List<ConfigProblem> problems);
     }
 }

@@ -38,7 +38,8 @@ final class StatisticsLogFormatter {
     }
 
     /** Returns the next line, or null if nothing that it shows has changed. */
-    @Nullable String next(BrokerCounters now, Collection<ListenerCounters> listeners) {
+    @Nullable
+    String next(BrokerCounters now, Collection<ListenerCounters> listeners) {
         long refused = listeners.stream().mapToLong(ListenerCounters::refused).sum();
         long published = now.published() - last.published();
         long delivered = now.get(Counter.DELIVERED) - last.get(Counter.DELIVERED);

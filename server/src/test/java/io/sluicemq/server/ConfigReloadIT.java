@@ -233,7 +233,8 @@ class ConfigReloadIT {
         Path file = Files.writeString(dir.resolve("a.yaml"), "io-threads: 1\n");
         List<String> command = new ArrayList<>(List.of("sh", "-c", trap + " exec \"$@\"", "sh"));
         command.addAll(ChildJvm.command(ServeMain.class, "port=0", "config=" + file));
-        try (ChildJvm process = ChildJvm.start(new ProcessBuilder(command).directory(dir.toFile()), ChildJvm.newLog())) {
+        try (ChildJvm process =
+                ChildJvm.start(new ProcessBuilder(command).directory(dir.toFile()), ChildJvm.newLog())) {
             assertThat(process.nextLine()).startsWith("SluiceMQ ready");
             Files.writeString(file, "io-threads: none\n");
 

@@ -35,7 +35,8 @@ class LinkConfigTest {
     void shouldApplyTheDefaults() throws Exception {
         assertThat(load(BRIDGE.formatted("queues: [q]")).links()).containsExactly(new BridgeConfig(
                 "to-b", "/",
-                new BridgePeerConfig(List.of(new BridgeUrl(false, "b", 5672)), null, null, BridgeTlsConfig.DEFAULT, null,
+                new BridgePeerConfig(List.of(new BridgeUrl(false, "b", 5672)), null, null, BridgeTlsConfig.DEFAULT,
+                        null,
                         null, Duration.ofSeconds(5)),
                 new BridgePolicy(BridgePolicy.Mode.BRIDGE_ON_DEMAND, List.of("q"), List.of(), List.of(),
                         BridgePolicy.DispatchType.ALWAYS_SYNC, 0, 1000, false, 1),

@@ -15,7 +15,8 @@ final class ActiveSegmentList {
     }
 
     /** Returns the segment containing the position, or null. */
-    @Nullable JournalSegment find(long position) {
+    @Nullable
+    JournalSegment find(long position) {
         JournalSegment[] all = sorted.get();
         int low = 0;
         int high = all.length - 1;

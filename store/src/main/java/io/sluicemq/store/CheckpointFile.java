@@ -147,7 +147,8 @@ record CheckpointFile(String name, long position, long replayFrom, UUID journalI
         }
 
         /** Returns the next bytes, valid until the next call, or null if the file is too short. */
-        @Nullable ByteBuffer take(int bytes) throws IOException {
+        @Nullable
+        ByteBuffer take(int bytes) throws IOException {
             if (window.remaining() < bytes) {
                 offset -= window.remaining();
                 if (size - offset < bytes) {

@@ -29,7 +29,8 @@ final class CompactionPolicy {
      *
      * @param capacityBytes the space available for copies from a segment that is not {@link #isSparse sparse}
      */
-    @Nullable JournalSegment select(long replayStart, boolean full, long capacityBytes) {
+    @Nullable
+    JournalSegment select(long replayStart, boolean full, long capacityBytes) {
         retainedAfterScan.keySet().removeIf(each -> each.deleted);
         JournalSegment best = null;
         long totalGain = 0;

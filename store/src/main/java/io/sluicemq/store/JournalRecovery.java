@@ -346,7 +346,8 @@ final class JournalRecovery {
         return Objects.requireNonNull(last);
     }
 
-    @Nullable JournalSegment spare() {
+    @Nullable
+    JournalSegment spare() {
         return spare;
     }
 

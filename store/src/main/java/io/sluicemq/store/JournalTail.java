@@ -187,7 +187,8 @@ final class JournalTail {
     }
 
     /** The preallocated next segment, or null. */
-    @Nullable JournalSegment spare() {
+    @Nullable
+    JournalSegment spare() {
         return spare.get();
     }
 

@@ -11,4 +11,5 @@ import org.jspecify.annotations.Nullable;
  * @param inDoubtTimeout how long messages may stay in doubt before they are released; null for no limit
  */
 public record BridgeConfig(
-        String name, String virtualHost, BridgePeerConfig peer, BridgePolicy policy, @Nullable Duration inDoubtTimeout) {}
+        String name, String virtualHost, BridgePeerConfig peer, BridgePolicy policy,
+        @Nullable Duration inDoubtTimeout) {}

@@ -183,13 +183,14 @@ public final class SessionAddressOperations implements AddressOperations {
             // The queue may be about to be deleted, and the topic may now map to a different exchange.
             declare.accept(found.queue().spec());
         } else {
-            session.topology().deleteQueue(queue.name(), true, false, Callback.of(count -> declare.accept(queue), error -> {
-                if (error instanceof BrokerError.NotFound) {
-                    declare.accept(queue);
-                } else {
-                    callback.onFailure(error);
-                }
-            }));
+            session.topology().deleteQueue(queue.name(), true, false,
+                    Callback.of(count -> declare.accept(queue), error -> {
+                        if (error instanceof BrokerError.NotFound) {
+                            declare.accept(queue);
+                        } else {
+                            callback.onFailure(error);
+                        }
+                    }));
         }
     }
 

@@ -85,7 +85,8 @@ public record AddressStateCollector(Collection<VirtualHost> hosts, LoopContext[]
         parts.add(filter.name() != null
                 ? named(filter.name(), filter)
                 : BatchedLoopQuery.concat(contexts, context -> BatchedLoopQuery.queryAll(
-                        context.loop, () -> context.queues, BatchedLoopQuery.QUEUES, queue -> queueAccount(queue, filter))));
+                        context.loop, () -> context.queues, BatchedLoopQuery.QUEUES,
+                        queue -> queueAccount(queue, filter))));
         for (VirtualHost host : hosts) {
             parts.add(sharedAccounts(host, filter::includes));
         }

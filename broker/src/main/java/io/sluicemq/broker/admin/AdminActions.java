@@ -94,7 +94,8 @@ record AdminActions(Broker engine, LoopContext[] contexts, AdminMessageFactory m
             return Callback.of(result -> guarded(() -> next.accept(result)), this::failed);
         }
 
-        @Nullable String alarm() {
+        @Nullable
+        String alarm() {
             return alarm;
         }
 

@@ -81,7 +81,8 @@ public final class EngineAdmin implements BrokerAdmin {
 
     public EngineAdmin(
             Broker engine, Map<String, VirtualHost> hosts, LoopContext[] contexts, SessionRegistry[] sessions,
-            AdminMessageFactory messageFactory, Quota topologyMemory, @Nullable Function<String, @Nullable MessageFilter> filters) {
+            AdminMessageFactory messageFactory, Quota topologyMemory,
+            @Nullable Function<String, @Nullable MessageFilter> filters) {
         this.filters = filters;
         this.sessions = sessions;
         this.hosts = hosts;
@@ -420,8 +421,9 @@ public final class EngineAdmin implements BrokerAdmin {
     @Override
     public CompletableFuture<List<MessageView>> get(
             AdminCaller actor, String virtualHost, String queue, int max, GetMode mode, int maxBodyBytes) {
-        CompletableFuture<List<MessageView>> result = 
-                actions.begin(actor, virtualHost, action -> new GetOperation(action, queue, max, mode, maxBodyBytes).next());
+        CompletableFuture<List<MessageView>> result =
+                actions.begin(actor, virtualHost,
+                        action -> new GetOperation(action, queue, max, mode, maxBodyBytes).next());
         return switch (mode) {
             case REQUEUE -> result;
             case ACCEPT -> audited(actor, virtualHost, queue, "consumed messages from the queue", result);
@@ -432,7 +434,8 @@ public final class EngineAdmin implements BrokerAdmin {
     @Override
     public CompletableFuture<List<MessageView>> browse(
             AdminCaller actor, String virtualHost, String queue, int max, int maxBodyBytes) {
-        return actions.begin(actor, virtualHost, action -> new BrowseOperation(action, queue, max, maxBodyBytes).start());
+        return actions.begin(actor, virtualHost,
+                action -> new BrowseOperation(action, queue, max, maxBodyBytes).start());
     }
 
     @Override
@@ -443,9 +446,11 @@ public final class EngineAdmin implements BrokerAdmin {
     }
 
     @Override
-    public CompletableFuture<@Nullable Void> pause(AdminCaller actor, String virtualHost, String queue, boolean paused) {
+    public CompletableFuture<@Nullable Void> pause(AdminCaller actor, String virtualHost, String queue,
+            boolean paused) {
         return audited(actor, virtualHost, queue, paused ? "paused the queue" : "resumed the queue",
-                actions.runAs(actor, virtualHost, (topology, callback) -> topology.pauseQueue(queue, paused, callback)));
+                actions.runAs(actor, virtualHost,
+                        (topology, callback) -> topology.pauseQueue(queue, paused, callback)));
     }
 
     @Override

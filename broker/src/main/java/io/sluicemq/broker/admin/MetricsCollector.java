@@ -150,8 +150,10 @@ record MetricsCollector(
         BrokerCounters counters = BrokerCounters.ZERO;
         Map<String, ProtocolMetrics> protocols = new TreeMap<>();
         Map<String, Long> slow = new LinkedHashMap<>();
-        HistogramData confirmNanos = loops.stream().map(LoopSample::confirmNanos).reduce(HistogramData::plus).orElseThrow();
-        HistogramData blockedNanos = loops.stream().map(LoopSample::blockedNanos).reduce(HistogramData::plus).orElseThrow();
+        HistogramData confirmNanos =
+                loops.stream().map(LoopSample::confirmNanos).reduce(HistogramData::plus).orElseThrow();
+        HistogramData blockedNanos =
+                loops.stream().map(LoopSample::blockedNanos).reduce(HistogramData::plus).orElseThrow();
         for (LoopSample each : loops) {
             counters = counters.plus(each.counters());
             each.protocols().forEach((name, counts) -> protocols.merge(name, counts, ProtocolMetrics::plus));

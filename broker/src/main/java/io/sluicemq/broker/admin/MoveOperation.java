@@ -182,7 +182,8 @@ final class MoveOperation {
                 yield transaction.publish(readdress(message, "", latest.queue())).queueCount() > 0
                         || !latest.routingKeys().isEmpty()
                                 && transaction.publish(
-                                        readdress(message, latest.exchange(), latest.routingKeys().getFirst())).queueCount() > 0;
+                                        readdress(message, latest.exchange(), latest.routingKeys().getFirst()))
+                                        .queueCount() > 0;
             }
         };
     }

@@ -46,7 +46,8 @@ public final class AdmissionController {
     private long nextSequence;
 
     /** Null unless the session defers blocked publishes. */
-    @Nullable PublishDeferrer deferrer;
+    @Nullable
+    PublishDeferrer deferrer;
 
     /** @param internal whether the requests are the broker's own, which gates serve before producers */
     public AdmissionController(
@@ -192,7 +193,8 @@ public final class AdmissionController {
     }
 
     /** Admits, rejects or drops the request and returns null, or returns the account on which it must block. */
-    @Nullable CapacityAccount tryAdmit(AdmissionRequest request, CapacityAccount.@Nullable Grant pool) {
+    @Nullable
+    CapacityAccount tryAdmit(AdmissionRequest request, CapacityAccount.@Nullable Grant pool) {
         while (true) {
             CapacityAccount full = request.reserve(loop, pool);
             if (full == null) {

@@ -40,7 +40,8 @@ final class BridgeBindings {
             }
             via = nodes.toString().lines().toList();
         }
-        return new BridgeInterest(binding.source(), binding.routingKey(), TopologyWriter.isDurable(table, binding), via);
+        return new BridgeInterest(binding.source(), binding.routingKey(), TopologyWriter.isDurable(table, binding),
+                via);
     }
 
     /** Returns whether the exchange can have topics of the link queue. */

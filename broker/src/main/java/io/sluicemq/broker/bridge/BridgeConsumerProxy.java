@@ -31,7 +31,8 @@ final class BridgeConsumerProxy implements BridgeConsumerHandle, SessionBridgeOp
     /** Accessed only on the queue's loop; null if the queue was deleted before it opened. */
     private @Nullable BridgeConsumer consumer;
 
-    BridgeConsumerProxy(SessionBridgeOperations links, QueueProxy proxy, BridgeConsumerSpec spec, BridgeConsumerTarget target) {
+    BridgeConsumerProxy(SessionBridgeOperations links, QueueProxy proxy, BridgeConsumerSpec spec,
+            BridgeConsumerTarget target) {
         this.links = links;
         this.loop = links.session.loop();
         this.proxy = proxy;

@@ -27,7 +27,8 @@ public final class BridgeQueueRegistry {
 
     void update(BridgeSession session, BridgeQueueSpec spec, @Nullable List<BridgeInterest> interests,
             CrossLoopCallback<@Nullable Void> done) {
-        queues.computeIfAbsent(spec.queue(), name -> new BridgeQueue(host, name)).update(session, spec, interests, done);
+        queues.computeIfAbsent(spec.queue(), name -> new BridgeQueue(host, name)).update(session, spec, interests,
+                done);
     }
 
     void reauthorize(String name) {

@@ -77,7 +77,8 @@ public final class SessionBridgeOperations implements BridgeOperations {
     }
 
     @Override
-    public void subscribe(BridgeConsumerSpec spec, BridgeConsumerTarget target, Callback<BridgeConsumerHandle> callback) {
+    public void subscribe(BridgeConsumerSpec spec, BridgeConsumerTarget target,
+            Callback<BridgeConsumerHandle> callback) {
         QueueProxy queue = session.host().table().queue(spec.queue());
         BrokerError denied = checkRead(spec.queue());
         if (denied != null) {

@@ -263,7 +263,8 @@ final class StreamReceiver implements InboundStream, StreamMarkRegistry.Receiver
         }
 
         /** Returns the reason to refuse the message, or null. */
-        @Nullable BrokerError checkAndRoute() {
+        @Nullable
+        BrokerError checkAndRoute() {
             if (number != 0 && number <= lastNumber) {
                 return new BrokerError.Unavailable("sequence number " + number + " is not above " + lastNumber);
             }

@@ -72,7 +72,8 @@ public record AddressState(
      * @param measure null if the queue has no slow-consumer settings
      */
     public record ConsumerState(
-            String connection, String tag, long unsettledMessages, double settledPerSecond, @Nullable ConsumerLag measure) {}
+            String connection, String tag, long unsettledMessages, double settledPerSecond,
+            @Nullable ConsumerLag measure) {}
 
     /**
      * The values compared with the slow-consumer thresholds.

@@ -268,7 +268,8 @@ public final class CapacityAccount {
      * @param servedBy accounts whose gates have already served this request, where it may bypass other waiters
      * @return null on success, otherwise the account that is full
      */
-    public @Nullable CapacityAccount reserve(Loop loop, long bytes, long messages, @Nullable Grant grant, Set<CapacityAccount> servedBy) {
+    public @Nullable CapacityAccount reserve(Loop loop, long bytes, long messages, @Nullable Grant grant,
+            Set<CapacityAccount> servedBy) {
         if (!take(loop, bytes, messages, grant, servedBy)) {
             return this;
         }

@@ -32,8 +32,8 @@ public record QueueProxy(Queue queue, LoopContext home, @Nullable String declare
      * @param reserved whether capacity is reserved in the queue's account
      */
     public void enqueue(
-            LoopContext here, Message message, long position, int share, boolean reserved, @Nullable Completion completion,
-            @Nullable Producer producer) {
+            LoopContext here, Message message, long position, int share, boolean reserved,
+            @Nullable Completion completion, @Nullable Producer producer) {
         if (here == home) {
             enqueueLocally(message, position, share, reserved, completion, producer);
         } else {
@@ -49,7 +49,8 @@ public record QueueProxy(Queue queue, LoopContext home, @Nullable String declare
     }
 
     private void enqueueLocally(
-            Message message, long position, int share, boolean reserved, @Nullable Completion completion, @Nullable Producer producer) {
+            Message message, long position, int share, boolean reserved, @Nullable Completion completion,
+            @Nullable Producer producer) {
         long own = queue.isJournaled() ? position : BrokerJournal.NONE;
         BrokerError error = null;
         if (completion instanceof StreamCompletion link && link.isPromised()) {
@@ -85,7 +86,8 @@ public record QueueProxy(Queue queue, LoopContext home, @Nullable String declare
     }
 
     /** Creates a client's consumer of this queue, without subscribing it. */
-    public QueueConsumer newConsumer(ConsumerSpec spec, ConsumerTarget target, Loop clientLoop, ConnectionIdentity client) {
+    public QueueConsumer newConsumer(ConsumerSpec spec, ConsumerTarget target, Loop clientLoop,
+            ConnectionIdentity client) {
         QueueConsumer consumer = new QueueConsumer(spec, target, clientLoop, client);
         if (queue.journal().isReplicated()) {
             consumer.holdDeliveries(home.loop, home::whenDurable);

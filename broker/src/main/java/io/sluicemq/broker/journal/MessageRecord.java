@@ -384,7 +384,8 @@ public final class MessageRecord {
         }
     }
 
-    private static Message read(ByteBuffer p, Function<String, @Nullable MessageFormat> formats) throws MalformedRecordException {
+    private static Message read(ByteBuffer p, Function<String, @Nullable MessageFormat> formats)
+            throws MalformedRecordException {
         check(p);
         int flags = p.get(p.position());
         int bodyBytes = bodyBytes(p);

@@ -63,11 +63,14 @@ final class QueueCoordinator extends QueueState {
     final @Nullable LastValueIndex lastValues;
 
     /** Null until a bridge to another broker uses the queue. */
-    @Nullable QueueBridges bridges;
+    @Nullable
+    QueueBridges bridges;
     /** Null until an XA branch uses the queue. */
-    @Nullable PreparedMessages prepared;
+    @Nullable
+    PreparedMessages prepared;
     /** Null until the queue first changes. */
-    @Nullable TrafficSeries traffic;
+    @Nullable
+    TrafficSeries traffic;
 
     private final QueueHost host;
     private boolean trafficChanged;

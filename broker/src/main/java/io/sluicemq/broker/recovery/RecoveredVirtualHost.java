@@ -52,7 +52,8 @@ public final class RecoveredVirtualHost {
     }
 
     /** Returns the named queue, or null. */
-    @Nullable RecoveredQueue named(String name) {
+    @Nullable
+    RecoveredQueue named(String name) {
         return queues.get(name);
     }
 

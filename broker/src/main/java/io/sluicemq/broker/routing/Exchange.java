@@ -42,7 +42,8 @@ public final class Exchange<Q> {
         return new Exchange<>(spec, bindings, exchangeBindings, index, filtered, other);
     }
 
-    @Nullable String alternate() {
+    @Nullable
+    String alternate() {
         return alternate;
     }
 
@@ -99,7 +100,8 @@ public final class Exchange<Q> {
     Exchange<Q> without(Binding binding, @Nullable Q queue) {
         if (binding.isFiltered()) {
             return new Exchange<>(spec, bindings.remove(binding), exchangeBindings, index,
-                    requireNonNull(filtered).without(binding, new FilteredTarget<>(requireNonNull(queue), binding)), alternate);
+                    requireNonNull(filtered).without(binding, new FilteredTarget<>(requireNonNull(queue), binding)),
+                    alternate);
         }
         int fewer = binding.kind() == Binding.Kind.EXCHANGE ? 1 : 0;
         return new Exchange<>(
@@ -123,7 +125,8 @@ public final class Exchange<Q> {
     }
 
     /** See {@link RoutingTable#routeStamp}. Not valid for the default exchange. */
-    @Nullable Object stamp() {
+    @Nullable
+    Object stamp() {
         return spec.type() == ExchangeType.HEADERS || alternate != null || exchangeBindings > 0 ? null : stamp;
     }
 

@@ -28,7 +28,8 @@ public record ExchangeSpec(
     }
 
     public TopologyOperations.ExchangeSpec toDeclaration() {
-        return new TopologyOperations.ExchangeSpec(name, type.label(), durable, autoDelete, internal, arguments.asMap());
+        return new TopologyOperations.ExchangeSpec(name, type.label(), durable, autoDelete, internal,
+                arguments.asMap());
     }
 
     public static ExchangeSpec durable(String name, ExchangeType type) {

@@ -40,7 +40,8 @@ public enum ExchangeType {
     }
 
     /** Returns null if the binding arguments are valid for this type. */
-    @Nullable RoutingTableUpdateError validate(RoutingArguments bindingArguments) {
+    @Nullable
+    RoutingTableUpdateError validate(RoutingArguments bindingArguments) {
         return this == HEADERS ? HeaderCriteria.validate(bindingArguments) : null;
     }
 }

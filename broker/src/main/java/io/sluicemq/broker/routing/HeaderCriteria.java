@@ -57,7 +57,8 @@ record HeaderCriteria(boolean all, String[] names, @Nullable Object[] values) {
     }
 
     /** The required value, normalized; null if presence is enough. */
-    @Nullable Object value(int index) {
+    @Nullable
+    Object value(int index) {
         return values[index];
     }
 

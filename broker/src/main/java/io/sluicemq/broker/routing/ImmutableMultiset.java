@@ -35,7 +35,8 @@ final class ImmutableMultiset<T> {
 
     private record Slot(int position, int count) {}
 
-    private ImmutableMultiset(Object[] items, int @Nullable [] counts, Object[][] chunks, HashMap<T, Slot> slots, int size) {
+    private ImmutableMultiset(Object[] items, int @Nullable [] counts, Object[][] chunks, HashMap<T, Slot> slots,
+            int size) {
         this.items = items;
         this.counts = counts;
         this.chunks = chunks;

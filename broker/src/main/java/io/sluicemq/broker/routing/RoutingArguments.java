@@ -25,7 +25,8 @@ public final class RoutingArguments {
     private final int hash;
     private final BindingFilter filter;
 
-    private RoutingArguments(Map<String, @Nullable Object> original, Map<String, @Nullable Object> normalized, BindingFilter filter) {
+    private RoutingArguments(Map<String, @Nullable Object> original, Map<String, @Nullable Object> normalized,
+            BindingFilter filter) {
         this.filter = filter;
         this.original = original;
         this.normalized = normalized;

@@ -30,7 +30,8 @@ public sealed interface RoutingTableUpdateError {
             implements RoutingTableUpdateError {}
 
     /** A binding argument is invalid for the exchange type; {@code expected} describes the valid values. */
-    record InvalidArgument(String argument, @Nullable Object value, String expected) implements RoutingTableUpdateError {}
+    record InvalidArgument(String argument, @Nullable Object value, String expected)
+            implements RoutingTableUpdateError {}
 
     /** Another queue has this name. */
     record QueueNameTaken(String name) implements RoutingTableUpdateError {}

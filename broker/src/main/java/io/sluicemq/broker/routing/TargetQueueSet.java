@@ -145,7 +145,8 @@ public final class TargetQueueSet<Q> {
     }
 
     /** Removes and returns an unresolved exchange name, or null. */
-    @Nullable String pollExchange() {
+    @Nullable
+    String pollExchange() {
         if (reachedCount == 0) {
             return null;
         }

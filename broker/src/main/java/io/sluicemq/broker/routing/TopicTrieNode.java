@@ -52,7 +52,8 @@ final class TopicTrieNode<Q> {
     }
 
     /** Returns the child for a literal word, or null. */
-    @Nullable TopicTrieNode<Q> child(TopicWord word) {
+    @Nullable
+    TopicTrieNode<Q> child(TopicWord word) {
         if (map != null) {
             return map.getOrElse(word, null);
         }

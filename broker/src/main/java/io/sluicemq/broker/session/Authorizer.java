@@ -83,7 +83,8 @@ final class Authorizer {
 
     // ---- topology
 
-    @Nullable BrokerError declareExchange(ExchangeSpec exchange) {
+    @Nullable
+    BrokerError declareExchange(ExchangeSpec exchange) {
         String name = exchange.name();
         if (isTemporaryTopic(exchange)) {
             return null;
@@ -116,13 +117,15 @@ final class Authorizer {
         });
     }
 
-    @Nullable BrokerError deleteExchange(String name) {
+    @Nullable
+    BrokerError deleteExchange(String name) {
         return ownTopics.remove(name) || permissions().allows(Permission.CONFIGURE, name)
                 ? null
                 : deny(Permission.CONFIGURE, Kind.EXCHANGE, name);
     }
 
-    @Nullable BrokerError bind(BindingSpec binding) {
+    @Nullable
+    BrokerError bind(BindingSpec binding) {
         String destination = binding.destination();
         boolean writes = permissions().allows(Permission.WRITE, destination)
                 || (binding.toExchange() ? ownTopics.contains(destination) : isOwn(destination));
@@ -137,7 +140,8 @@ final class Authorizer {
     }
 
     /** @param topic the initial binding if the queue is a subscription, otherwise null */
-    @Nullable BrokerError declareQueue(QueueSpec queue, TopologyWriter.@Nullable InitialBinding topic) {
+    @Nullable
+    BrokerError declareQueue(QueueSpec queue, TopologyWriter.@Nullable InitialBinding topic) {
         if (DeferralQueue.isName(queue.name())) {
             return deny(Permission.CONFIGURE, Kind.QUEUE, queue.name());
         }
@@ -182,7 +186,8 @@ final class Authorizer {
         return error == null && expiry != null ? publishTo(DEFAULT_EXCHANGE, expiry.toString()) : error;
     }
 
-    @Nullable BrokerError deleteQueue(String name) {
+    @Nullable
+    BrokerError deleteQueue(String name) {
         return permissions().allows(Permission.CONFIGURE, name) || isOwn(name) || isReadableSubscription(name)
                 ? null
                 : deny(Permission.CONFIGURE, Kind.QUEUE, name);
@@ -203,7 +208,8 @@ final class Authorizer {
     }
 
     /** @param key the routing key, or null to require permission for all keys */
-    @Nullable BrokerError publishTo(String exchange, @Nullable String key) {
+    @Nullable
+    BrokerError publishTo(String exchange, @Nullable String key) {
         if (mayPublish(exchange, key)) {
             return null;
         }

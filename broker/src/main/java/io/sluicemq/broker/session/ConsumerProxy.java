@@ -36,7 +36,8 @@ final class ConsumerProxy implements ConsumerHandle {
 
     /** Cancels the consumer if its user lost read permission. Always returns null. */
     Void accessChanged() {
-        BrokerError.AccessRefused rejection = session.consumers().hasConsumer(this) ? session.checkRead(spec().queue()) : null;
+        BrokerError.AccessRefused rejection =
+                session.consumers().hasConsumer(this) ? session.checkRead(spec().queue()) : null;
         if (rejection != null) {
             revoke(rejection.reason());
         }

@@ -44,8 +44,8 @@ final class PublishHandler {
     }
 
     /** @param exchange the exchange's account, or null */
-    void publish(Message message, RoutingResult route, @Nullable CapacityAccount exchange, @Nullable Completion completion,
-            @Nullable Producer producer) {
+    void publish(Message message, RoutingResult route, @Nullable CapacityAccount exchange,
+            @Nullable Completion completion, @Nullable Producer producer) {
         if (producer != null && producer.credit() instanceof CreditReservation credit) {
             publishOnCredit(message, route, exchange, completion, producer, credit);
             return;
@@ -79,8 +79,8 @@ final class PublishHandler {
 
     /** @param credit the producer's credit, which does not cover this message, or null */
     void publish(
-            Message message, RoutingResult route, @Nullable CapacityAccount exchange, @Nullable Completion completion, @Nullable Producer producer,
-            @Nullable CreditReservation credit) {
+            Message message, RoutingResult route, @Nullable CapacityAccount exchange, @Nullable Completion completion,
+            @Nullable Producer producer, @Nullable CreditReservation credit) {
         Object key = producer == null ? this : producer;
         boolean limited = exchange != null || route.isLimited();
         if (!limited && (admission.isIdle() || !admission.mustFollow(key, route.targets()))) {
@@ -109,7 +109,8 @@ final class PublishHandler {
      * @param reserved for each target, whether capacity is reserved in it; null if in none
      */
     private void proceed(
-            Message message, RoutingResult route, boolean @Nullable [] reserved, @Nullable Completion completion, @Nullable Producer producer) {
+            Message message, RoutingResult route, boolean @Nullable [] reserved, @Nullable Completion completion,
+            @Nullable Producer producer) {
         if (completion == null && producer != null && producer.reportsQueueOverflow() && route.rejectsOverflow()) {
             Completion report = new Completion(context.loop) {
                 @Override
@@ -133,7 +134,8 @@ final class PublishHandler {
 
     /** Journals a message if it is durable, then enqueues it. */
     private void store(
-            Message message, RoutingResult route, boolean @Nullable [] reserved, @Nullable Completion completion, @Nullable Producer producer) {
+            Message message, RoutingResult route, boolean @Nullable [] reserved, @Nullable Completion completion,
+            @Nullable Producer producer) {
         if (route.size() > 1) {
             message.share(new SharedMessageState(route.targets()));
             context.memory.charge(message.sizeBytes());
@@ -164,8 +166,8 @@ final class PublishHandler {
     }
 
     /** Parks the publish until the journal has capacity. */
-    private void park(Message message, RoutingResult route, boolean @Nullable [] reserved, @Nullable Completion completion,
-            @Nullable Producer producer) {
+    private void park(Message message, RoutingResult route, boolean @Nullable [] reserved,
+            @Nullable Completion completion, @Nullable Producer producer) {
         if (completion != null) {
             completion.addPending();
         }
@@ -178,7 +180,8 @@ final class PublishHandler {
                 return;
             }
             context.memory.release(message.sizeBytes());
-            enqueue(message, route, reserved, position, journaled ? context.requireJournal().lastShare() : 0, completion,
+            enqueue(message, route, reserved, position, journaled ? context.requireJournal().lastShare() : 0,
+                    completion,
                     producer);
             if (completion != null) {
                 completion.succeed(context.loop);
@@ -187,8 +190,8 @@ final class PublishHandler {
     }
 
     private void enqueue(
-            Message message, RoutingResult route, boolean @Nullable [] reserved, long position, int share, @Nullable Completion completion,
-            @Nullable Producer producer) {
+            Message message, RoutingResult route, boolean @Nullable [] reserved, long position, int share,
+            @Nullable Completion completion, @Nullable Producer producer) {
         if (completion instanceof StreamCompletion link) {
             link.onStored(route.size());
         }
@@ -217,8 +220,8 @@ final class PublishHandler {
         private final @Nullable Producer producer;
         private boolean blocked;
 
-        PublishRequest(Message message, RoutingResult route, @Nullable CapacityAccount exchange, @Nullable Completion completion,
-                @Nullable Producer producer) {
+        PublishRequest(Message message, RoutingResult route, @Nullable CapacityAccount exchange,
+                @Nullable Completion completion, @Nullable Producer producer) {
             super(context.counters, message, route.targets(), exchange);
             this.route = route;
             this.completion = completion;

@@ -34,11 +34,14 @@ final class RouteCache {
     private static final class Entry {
         String exchange = "";
         String routingKey = "";
-        @Nullable Object version;
-        @Nullable Object stamp;
+        @Nullable
+        Object version;
+        @Nullable
+        Object stamp;
         RoutingResult route = RoutingResult.EMPTY;
         /** The permissions that allowed this route, or null if unchecked. */
-        @Nullable VirtualHostPermissions allowedBy;
+        @Nullable
+        VirtualHostPermissions allowedBy;
     }
 
     /** Routing buffers shared by a loop's sessions. Decodes a message's headers only if an exchange needs them. */

@@ -234,7 +234,8 @@ public final class ServerSession implements BridgeSession, UnsentMessageBudget.R
     }
 
     /** Requests a close if the user lost access. Returns the consumers to recheck, or null if there are none. */
-    @Nullable List<ConsumerProxy> accessChanged() {
+    @Nullable
+    List<ConsumerProxy> accessChanged() {
         if (closed) {
             return null;
         }

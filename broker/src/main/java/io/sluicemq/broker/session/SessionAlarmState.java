@@ -121,7 +121,8 @@ final class SessionAlarmState {
     }
 
     /** Returns the reason of the alarm that blocks a publish of this session, or null. */
-    @Nullable String reason(RoutingResult target, boolean persistent) {
+    @Nullable
+    String reason(RoutingResult target, boolean persistent) {
         if (alarms.hasDiskAlarm() && (alarms.blocksAllProducers() || waitsForJournal(target, persistent))) {
             return alarms.reason();
         }

@@ -48,7 +48,8 @@ final class SessionBudget implements ConnectionMemory {
     }
 
     /** Charges the connection itself; returns the error, or null. An operator's action is never refused. */
-    @Nullable BrokerError open() {
+    @Nullable
+    BrokerError open() {
         return spec.listener() instanceof ServerSession.AdminListener
                 ? null
                 : reserve(CONNECTION_BYTES, memory.limit() / 16);

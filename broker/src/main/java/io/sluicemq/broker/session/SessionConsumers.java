@@ -113,8 +113,10 @@ public final class SessionConsumers implements ConsumerOperations {
     }
 
     @Override
-    public void get(String name, boolean settled, @Nullable DeliveryConstraint constraint, Callback<@Nullable Delivery> callback) {
-        get(name, settled, constraint, reason -> session.requestClose("acknowledgement timed out. " + reason), callback);
+    public void get(String name, boolean settled, @Nullable DeliveryConstraint constraint,
+            Callback<@Nullable Delivery> callback) {
+        get(name, settled, constraint, reason -> session.requestClose("acknowledgement timed out. " + reason),
+                callback);
     }
 
     @Override
@@ -150,7 +152,8 @@ public final class SessionConsumers implements ConsumerOperations {
     }
 
     /** Receives the single message of a get. */
-    private record GetTarget(@Nullable DeliveryConstraint constraint, Consumer<String> onTimeout, Callback<@Nullable Delivery> callback)
+    private record GetTarget(@Nullable DeliveryConstraint constraint, Consumer<String> onTimeout,
+            Callback<@Nullable Delivery> callback)
             implements ConsumerTarget {
 
         @Override

@@ -36,7 +36,8 @@ import org.jspecify.annotations.Nullable;
 
 /** Routes a session's messages and applies flow control to its producers and transactions. */
 @LoopOwned
-public final class SessionProducers implements BridgeSession.Producers, CreditReservation.Owner, LocalTransaction.Owner {
+public final class SessionProducers
+        implements BridgeSession.Producers, CreditReservation.Owner, LocalTransaction.Owner {
 
     private final ServerSession session;
     private final VirtualHost host;

@@ -66,7 +66,8 @@ public final class SessionRegistry {
     }
 
     private void addDiskHolders(LargestHolders largest) {
-        sessions.forEach(session -> addTransactions(largest, session, session.producers().transactions().journalBytes()));
+        sessions.forEach(
+                session -> addTransactions(largest, session, session.producers().transactions().journalBytes()));
     }
 
     private static void addTransactions(LargestHolders largest, ServerSession session, long bytes) {

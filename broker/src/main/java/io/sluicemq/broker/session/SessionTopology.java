@@ -112,7 +112,8 @@ public final class SessionTopology implements TopologyOperations {
     }
 
     @Override
-    public void isBound(String exchange, @Nullable String queue, @Nullable String routingKey, Callback<BindingStatus> callback) {
+    public void isBound(String exchange, @Nullable String queue, @Nullable String routingKey,
+            Callback<BindingStatus> callback) {
         context.loop.assertCurrent();
         callback.onSuccess(bound(host.table(), exchange, queue, routingKey));
     }
@@ -144,12 +145,14 @@ public final class SessionTopology implements TopologyOperations {
         declareQueue(queue, new TopologyWriter.InitialBinding(exchange, routingKey), callback);
     }
 
-    private void declareQueue(QueueSpec queue, TopologyWriter.@Nullable InitialBinding bound, Callback<QueueStatus> callback) {
+    private void declareQueue(QueueSpec queue, TopologyWriter.@Nullable InitialBinding bound,
+            Callback<QueueStatus> callback) {
         if (rejectIf(authorizer.declareQueue(queue, bound), callback)
                 || rejectIf(ArgumentValidator.QUEUE.check(queue.name(), host.name(), queue.arguments()), callback)) {
             return;
         }
-        declareAuthorized(host.policies().withDefaultType(queue, session.addresses().queueSpec(queue.name())), bound, callback);
+        declareAuthorized(host.policies().withDefaultType(queue, session.addresses().queueSpec(queue.name())), bound,
+                callback);
     }
 
     void declareAuthorized(QueueSpec queue, TopologyWriter.@Nullable InitialBinding bound,
@@ -172,7 +175,8 @@ public final class SessionTopology implements TopologyOperations {
     }
 
     /** Returns the queue, or fails the callback and returns null if it is missing or locked. */
-    @Nullable QueueProxy accessibleQueue(String name, Callback<?> callback) {
+    @Nullable
+    QueueProxy accessibleQueue(String name, Callback<?> callback) {
         context.loop.assertCurrent();
         QueueProxy proxy = host.table().queue(name);
         if (proxy == null) {
@@ -192,7 +196,8 @@ public final class SessionTopology implements TopologyOperations {
     }
 
     /** Returns the error if another connection has locked the queue, otherwise null. Call on the queue's loop. */
-    @Nullable BrokerError checkLock(Queue queue) {
+    @Nullable
+    BrokerError checkLock(Queue queue) {
         return !session.isAdmin() && queue.lockHolder() instanceof QueueLockHolder holder && !holder.belongsTo(session)
                 ? new BrokerError.Locked(queue.name(), host.name())
                 : null;

@@ -48,7 +48,8 @@ final class CommitRequest extends NetAdmissionRequest implements PublishDeferrer
 
     private CommitRequest(
             LocalTransaction transaction, TransactionBuffer buffer, List<PendingPublish> all,
-            Map<QueueProxy, List<PendingPublish>> batches, List<PendingSettlement> acks, Callback<@Nullable Void> callback,
+            Map<QueueProxy, List<PendingPublish>> batches, List<PendingSettlement> acks,
+            Callback<@Nullable Void> callback,
             Map<CapacityAccount, long[]> exchanges) {
         super(batches.keySet().toArray(QueueProxy[]::new), exchanges.keySet().toArray(CapacityAccount[]::new));
         this.transaction = transaction;

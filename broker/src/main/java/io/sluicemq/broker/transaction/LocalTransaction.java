@@ -70,7 +70,8 @@ public final class LocalTransaction implements Transaction {
     private final TransactionIdleTimer idleTimer;
     private TransactionBuffer uncommitted;
     /** Set if an XA branch takes over the admitted commit. */
-    @Nullable Consumer<AdmittedTransaction> onAdmitted;
+    @Nullable
+    Consumer<AdmittedTransaction> onAdmitted;
 
     private List<PendingSettlement> settlements = new ArrayList<>();
 

@@ -27,7 +27,8 @@ import org.jspecify.annotations.Nullable;
 final class PendingPublish implements CommittedMessage {
 
     /** The exchange's account, or null. */
-    @Nullable CapacityAccount exchange;
+    @Nullable
+    CapacityAccount exchange;
     RoutingResult route;
     private final Metadata metadata;
     final boolean durable;

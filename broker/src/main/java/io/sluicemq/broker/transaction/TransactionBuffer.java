@@ -203,7 +203,8 @@ final class TransactionBuffer {
     }
 
     /** Returns the limit that the transaction exceeded, or null. */
-    @Nullable BrokerError failure() {
+    @Nullable
+    BrokerError failure() {
         return failure;
     }
 

@@ -94,12 +94,14 @@ public final class XaBranchRegistry {
     }
 
     /** Returns the branch if it belongs to the user, otherwise null. */
-    @Nullable XaBranch find(XaId xid, String user) {
+    @Nullable
+    XaBranch find(XaId xid, String user) {
         return branches.get(xid) instanceof XaBranch branch && branch.user.equals(user) ? branch : null;
     }
 
     /** Runs a request once its branch is between transitions. {@code user} is null for an operator. */
-    void request(XaId xid, @Nullable String user, Consumer<XaResult> reply, BiConsumer<XaBranch, Consumer<XaResult>> action) {
+    void request(XaId xid, @Nullable String user, Consumer<XaResult> reply,
+            BiConsumer<XaBranch, Consumer<XaResult>> action) {
         XaBranch branch = branches.get(xid);
         if (branch == null) {
             reply.accept(unknown(xid));

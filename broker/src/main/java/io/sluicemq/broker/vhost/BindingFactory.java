@@ -39,7 +39,8 @@ final class BindingFactory {
      * @param session the declaring connection; null during recovery
      * @throws IllegalArgumentException if the filter is invalid
      */
-    static Binding compile(BindingSpec spec, @Nullable Function<String, @Nullable MessageFilter> selectors, @Nullable QueueOwner session) {
+    static Binding compile(BindingSpec spec, @Nullable Function<String, @Nullable MessageFilter> selectors,
+            @Nullable QueueOwner session) {
         Map<String, @Nullable Object> arguments = spec.arguments();
         if (arguments.get(BindingFilter.SELECTOR) instanceof Object value && !(value instanceof CharSequence)) {
             throw new IllegalArgumentException("expected a string, got '" + value + "'");

@@ -19,7 +19,8 @@ import org.slf4j.LoggerFactory;
 @LoopOwned
 final class DeadLetterQueueCreator {
 
-    private static final Map<String, @Nullable Object> ARGUMENTS = Map.of("x-max-priority", 9, QueueSpec.AUTO_CREATED, true);
+    private static final Map<String, @Nullable Object> ARGUMENTS =
+            Map.of("x-max-priority", 9, QueueSpec.AUTO_CREATED, true);
     private static final Logger LOG = LoggerFactory.getLogger(DeadLetterQueueCreator.class);
 
     private final LogRateLimiter failures = new LogRateLimiter(TimeUnit.MINUTES.toNanos(1));
@@ -49,7 +50,8 @@ final class DeadLetterQueueCreator {
         Loop loop = host.home().loop;
         host.topology().declareQueue(new BrokerQueueOwner(host, "address-settings"), spec, options, null,
                 new CrossLoopCallback<>(loop, Callback.of(_ -> {}, error -> LogEvent.DEAD_LETTER_QUEUE_NOT_CREATED.log(
-                        LOG, failures, loop.nanoTime(), "Failed to create dead-letter queue '{}' in virtual host '{}': {}",
+                        LOG, failures, loop.nanoTime(),
+                        "Failed to create dead-letter queue '{}' in virtual host '{}': {}",
                         name, host.name(), error))));
     }
 }

@@ -133,14 +133,12 @@ public final class DeclarationPlan {
         if (rejectedExchanges.contains(spec.source())
                 || (spec.toExchange() ? rejectedExchanges : rejectedQueues).contains(destination)) {
             return null;
-        } else
-            if (ArgumentValidator.BINDING.check(spec.source(), hostName,
-                    spec.arguments()) instanceof BrokerError error) {
-                        return error;
-                    } else
-                if (DeferralQueue.isName(destination)) {
-                    return reserved(kind, destination);
-                }
+        } else if (ArgumentValidator.BINDING.check(spec.source(), hostName,
+                spec.arguments()) instanceof BrokerError error) {
+            return error;
+        } else if (DeferralQueue.isName(destination)) {
+            return reserved(kind, destination);
+        }
         Binding binding;
         try {
             binding = BindingFactory.compile(spec, filters, null);

@@ -64,7 +64,8 @@ public final class QueueRedeclarationCheck {
     }
 
     /** Finds an argument that changes the effect. Bisects, because a declaration can have thousands of arguments. */
-    private static String firstEffectiveDifference(QueueSpec current, @Nullable QueueOptions effect, Map<String, @Nullable Object> wanted) {
+    private static String firstEffectiveDifference(QueueSpec current, @Nullable QueueOptions effect,
+            Map<String, @Nullable Object> wanted) {
         List<String> names = Stream.concat(current.arguments().keySet().stream(), wanted.keySet().stream())
                 .distinct()
                 .sorted()

@@ -37,7 +37,8 @@ public final class StreamMarkRegistry {
         /** Raised by the receiver's loop directly after each append, so a checkpoint's barrier covers it. */
         final SnapshotRef<BridgeRecord.Mark> mark;
 
-        @Nullable Receiver receiver;
+        @Nullable
+        Receiver receiver;
 
         StreamState(BridgeRecord.Mark mark) {
             this.mark = new SnapshotRef<>(mark);

@@ -83,7 +83,8 @@ final class TopicBindingCounter {
     }
 
     /** The slow consumer settings for the queue's topics, or null. */
-    @Nullable SlowConsumerSettings rule(String queue) {
+    @Nullable
+    SlowConsumerSettings rule(String queue) {
         BindingCounts counts = queues.get(queue);
         return counts == null || counts.byRule.isEmpty()
                 ? null

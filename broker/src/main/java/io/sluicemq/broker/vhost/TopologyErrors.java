@@ -61,7 +61,8 @@ final class TopologyErrors {
         };
     }
 
-    private static String describe(RoutingTableUpdateError.Inequivalent mismatch, @Nullable Object value, @Nullable Object other) {
+    private static String describe(RoutingTableUpdateError.Inequivalent mismatch, @Nullable Object value,
+            @Nullable Object other) {
         return mismatch.property().equals(TopologyWriter.ALTERNATE)
                 ? QueueRedeclarationCheck.describe(value, other)
                 : "'" + value + "'";

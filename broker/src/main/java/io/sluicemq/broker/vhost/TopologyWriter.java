@@ -124,7 +124,8 @@ public final class TopologyWriter {
     /** Converts a valid declaration. */
     static io.sluicemq.broker.routing.ExchangeSpec routingSpec(ExchangeSpec spec) {
         return new io.sluicemq.broker.routing.ExchangeSpec(
-                spec.name(), requireNonNull(ExchangeType.fromLabel(spec.type())), spec.durable(), spec.autoDelete(), spec.internal(),
+                spec.name(), requireNonNull(ExchangeType.fromLabel(spec.type())), spec.durable(), spec.autoDelete(),
+                spec.internal(),
                 Objects.toString(spec.arguments().get(ALTERNATE), null), RoutingArguments.of(spec.arguments()));
     }
 
@@ -167,7 +168,8 @@ public final class TopologyWriter {
     }
 
     /** Applies the queue's {@code no-local}. Fails the response and returns null if the queue is locked. */
-    private @Nullable BindingSpec effectiveBinding(QueueOwner session, BindingSpec spec, CrossLoopCallback<?> response) {
+    private @Nullable BindingSpec effectiveBinding(QueueOwner session, BindingSpec spec,
+            CrossLoopCallback<?> response) {
         QueueProxy queue = spec.toExchange() ? null : published.get().queue(spec.destination());
         if (queue != null && queue.queue().isLockedFor(session)) {
             response.failed(home.loop, new BrokerError.Locked(spec.destination(), host.name()));
@@ -220,8 +222,8 @@ public final class TopologyWriter {
 
     /** @param added the journal record for a durable addition, or null */
     private void apply(
-            RoutingTableUpdateResult<QueueProxy> outcome, @Nullable TopologyRecord added, boolean removal, Kind kind, String name,
-            CrossLoopCallback<@Nullable Void> response) {
+            RoutingTableUpdateResult<QueueProxy> outcome, @Nullable TopologyRecord added, boolean removal, Kind kind,
+            String name, CrossLoopCallback<@Nullable Void> response) {
         switch (outcome) {
             case RoutingTableUpdateResult.Applied<QueueProxy> applied ->
                 respond(publish(applied, added), response, null);
@@ -339,8 +341,8 @@ public final class TopologyWriter {
     }
 
     private void respondWithExisting(
-            QueueOwner session, QueueSpec spec, QueueOptions options, @Nullable InitialBinding bound, QueueProxy existing,
-            CrossLoopCallback<QueueStatus> response) {
+            QueueOwner session, QueueSpec spec, QueueOptions options, @Nullable InitialBinding bound,
+            QueueProxy existing, CrossLoopCallback<QueueStatus> response) {
         Queue queue = existing.queue();
         existing.run(home.loop, () -> {
             if (queue.isRemoved()) {
@@ -485,7 +487,8 @@ public final class TopologyWriter {
         int bindings = 0;
         for (TopologyRecord.ExchangeDeclared each : recovered.exchanges()) {
             var spec = routingSpec(
-                    new ExchangeSpec(each.name(), each.type(), true, each.autoDelete(), each.internal(), each.arguments()));
+                    new ExchangeSpec(each.name(), each.type(), true, each.autoDelete(), each.internal(),
+                            each.arguments()));
             if (table.declareExchange(spec) instanceof RoutingTableUpdateResult.Applied<QueueProxy> applied) {
                 table = applied.table();
                 exchanges++;

@@ -185,7 +185,8 @@ public final class VirtualHost implements RoutingView {
     // ---- client IDs
 
     /** May fail with {@link BrokerError.IdentityInUse}. */
-    public void acquireClientId(Loop here, String clientId, boolean exclusive, CrossLoopCallback<@Nullable Void> response) {
+    public void acquireClientId(Loop here, String clientId, boolean exclusive,
+            CrossLoopCallback<@Nullable Void> response) {
         here.send(home.loop, () -> response.complete(
                 home.loop,
                 clientIds.acquire(clientId, exclusive) ? null : new BrokerError.IdentityInUse(clientId, name),
@@ -221,8 +222,8 @@ public final class VirtualHost implements RoutingView {
         return newAccount(CapacityAccount.Kind.QUEUE, queue.name(), parent, loop, settings.get().limitsOf(queue));
     }
 
-    private CapacityAccount newAccount(CapacityAccount.Kind kind, String address, @Nullable CapacityAccount parent, Loop loop,
-            AddressLimits limits) {
+    private CapacityAccount newAccount(CapacityAccount.Kind kind, String address, @Nullable CapacityAccount parent,
+            Loop loop, AddressLimits limits) {
         CapacityAccount created = new CapacityAccount(kind, address, name, parent, loop, limits);
         created.gate().onRecall(() -> {
             for (LoopContext context : contexts) {

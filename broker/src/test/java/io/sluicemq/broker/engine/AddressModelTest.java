@@ -200,7 +200,8 @@ class AddressModelTest {
     @Test
     void shouldApplyATopicsSlowConsumerSettingsToItsSubscriptions() {
         start(AddressRule.of("ticks")
-                .withSlowConsumer(new SlowConsumerSettings(-1, 2, -1, -1, SlowConsumerSettings.DEFAULT_PERIOD_NANOS, SlowConsumerPolicy.CYCLE, false, ConsumerTarget.DisconnectScope.CHANNEL)));
+                .withSlowConsumer(new SlowConsumerSettings(-1, 2, -1, -1, SlowConsumerSettings.DEFAULT_PERIOD_NANOS,
+                        SlowConsumerPolicy.CYCLE, false, ConsumerTarget.DisconnectScope.CHANNEL)));
         subscribe("a", "ticks");
         publish("ticks", 5).result();
         assertThat(client.depth("a")).isEqualTo(2);

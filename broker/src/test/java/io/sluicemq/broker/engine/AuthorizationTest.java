@@ -100,7 +100,8 @@ class AuthorizationTest {
         assertRefused(declare("new", Map.of()), Permission.CONFIGURE, "new");
         assertRefused(declare("q", Map.of()), Permission.CONFIGURE, "q");
         assertRefused(declareExchange("x", Map.of()), Permission.CONFIGURE, "x");
-        assertRefused(client.<Void>asks(reply -> client.client.topology().deleteExchange("x", false, reply)), Permission.CONFIGURE,
+        assertRefused(client.<Void>asks(reply -> client.client.topology().deleteExchange("x", false, reply)),
+                Permission.CONFIGURE,
                 "x");
         assertRefused(client.<Long>asks(reply -> client.client.topology().deleteQueue("q", false, false, reply)),
                 Permission.CONFIGURE, "q");
@@ -242,12 +243,15 @@ class AuthorizationTest {
 
     @Test
     void shouldNeedReadToConsumeGetAndPurge() {
-        assertRefused(client.<Delivery>asks(reply -> client.client.consumers().get("q", true, reply)), Permission.READ, "q");
-        assertRefused(client.<Long>asks(reply -> client.client.topology().purgeQueue("q", reply)), Permission.READ, "q");
+        assertRefused(client.<Delivery>asks(reply -> client.client.consumers().get("q", true, reply)), Permission.READ,
+                "q");
+        assertRefused(client.<Long>asks(reply -> client.client.topology().purgeQueue("q", reply)), Permission.READ,
+                "q");
         var consumer = new TestConsumer(client);
         var spec = new io.sluicemq.api.consumer.ConsumerSpec("q", "tag", true, false, false, 0, false, 0, Map.of());
         assertRefused(
-                client.<io.sluicemq.api.consumer.ConsumerHandle>asks(reply -> client.client.consumers().subscribe(spec, consumer, reply)),
+                client.<io.sluicemq.api.consumer.ConsumerHandle>asks(
+                        reply -> client.client.consumers().subscribe(spec, consumer, reply)),
                 Permission.READ, "q");
         may(Set.of(), Set.of(), Set.of("q"));
         assertThat(client.gets("q")).isNull();
@@ -295,7 +299,8 @@ class AuthorizationTest {
 
     private RecordingCallback<QueueStatus> declareExclusive(String name) {
         return client
-                .asks(reply -> client.client.topology().declareQueue(new QueueSpec(name, false, true, false, Map.of()), reply));
+                .asks(reply -> client.client.topology().declareQueue(new QueueSpec(name, false, true, false, Map.of()),
+                        reply));
     }
 
     @Test

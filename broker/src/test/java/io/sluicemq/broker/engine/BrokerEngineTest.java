@@ -52,7 +52,8 @@ class BrokerEngineTest {
         for (int asking = 0; asking < 2; asking++) {
             TestClient publisher = clients[1 - asking];
             TestClient asker = clients[asking];
-            publisher.loop.run(() -> publisher.client.producers().publish(TestBroker.message("", "q", "m"), null, null));
+            publisher.loop
+                    .run(() -> publisher.client.producers().publish(TestBroker.message("", "q", "m"), null, null));
             publisher.loop.runIteration();
             TestBroker.RecordingCallback<QueueStatus> answer = new TestBroker.RecordingCallback<>();
             asker.loop.run(() -> asker.client.topology().findQueue("q", answer));
@@ -290,7 +291,8 @@ class BrokerEngineTest {
     @Test
     void shouldDeleteExclusiveQueuesWithTheirConnectionAndFreeTheName() {
         RecordingCallback<QueueStatus> declared = producer.asks(
-                reply -> producer.client.topology().declareQueue(new QueueSpec("q", false, true, false, Map.of()), reply));
+                reply -> producer.client.topology().declareQueue(new QueueSpec("q", false, true, false, Map.of()),
+                        reply));
         assertThat(declared.result().name()).isEqualTo("q");
         assertThat(taker.<QueueStatus>asks(
                 reply -> taker.client.topology().declareQueue(
@@ -362,8 +364,9 @@ class BrokerEngineTest {
         taker.does(() -> address[0] = taker.client.consumers().openReplyAddress(replies));
         assertThat(producer.publishes(message("", address[0].name(), "reply"))).isEqualTo(1);
         assertThat(replies.texts()).containsExactly("reply");
-        assertThat(producer.<Boolean>asks(reply -> producer.client.consumers().findReplyAddress(address[0].name(), reply))
-                .result())
+        assertThat(
+                producer.<Boolean>asks(reply -> producer.client.consumers().findReplyAddress(address[0].name(), reply))
+                        .result())
                 .isTrue();
         taker.does(address[0]::close);
         producer.publishes(message("", address[0].name(), "late"));

@@ -189,7 +189,8 @@ class CompletionTest {
         producer.publishes(persistent("q", "m"));
         TestConsumer consumer = taker.consumes("q", 0);
         broker.pauseDisk();
-        RecordingCallback<Long> deleted = producer.asks(reply -> producer.client.topology().deleteQueue("q", false, false, reply));
+        RecordingCallback<Long> deleted =
+                producer.asks(reply -> producer.client.topology().deleteQueue("q", false, false, reply));
         RecordingCallback<Void> accepted = taker.settles(consumer.deliveries.get(0), Outcome.ACCEPTED);
         assertThat(deleted.done).isFalse();
         assertThat(accepted.done).isFalse();

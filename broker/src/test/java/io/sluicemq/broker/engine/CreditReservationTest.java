@@ -44,7 +44,8 @@ class CreditReservationTest {
     private final TestClient first = broker.connect(0);
     private final TestClient second = broker.connect(1);
 
-    private static AddressRule rule(String match, AddressFullPolicy policy, Long maxBytes, Long maxMessages, Long holdMillis) {
+    private static AddressRule rule(String match, AddressFullPolicy policy, Long maxBytes, Long maxMessages,
+            Long holdMillis) {
         return AddressRule.of(match)
                 .with(MAX_SIZE_BYTES, maxBytes)
                 .with(MAX_SIZE_MESSAGES, maxMessages)

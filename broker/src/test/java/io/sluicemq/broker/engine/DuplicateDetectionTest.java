@@ -208,7 +208,8 @@ class DuplicateDetectionTest {
         for (int i = 0; i < 2; i++) {
             client.declares("q", Map.of());
             publish("a").result();
-            assertThat(client.<Long>asks(reply -> client.client.topology().deleteQueue("q", false, false, reply)).result())
+            assertThat(
+                    client.<Long>asks(reply -> client.client.topology().deleteQueue("q", false, false, reply)).result())
                     .isOne();
         }
     }

@@ -59,6 +59,7 @@ class FanOutWorkTest {
     }
 
     private void publish(int count) {
-        IntStream.range(0, count).forEach(i -> client.client.producers().publish(message("amq.fanout", "", "m" + i), null));
+        IntStream.range(0, count)
+                .forEach(i -> client.client.producers().publish(message("amq.fanout", "", "m" + i), null));
     }
 }

@@ -44,7 +44,8 @@ class FilteredRoutingTest {
 
     private RecordingCallback<QueueStatus> declares(String name, Map<String, Object> arguments) {
         return client
-                .asks(reply -> client.client.topology().declareQueue(new QueueSpec(name, true, false, false, arguments), reply));
+                .asks(reply -> client.client.topology().declareQueue(new QueueSpec(name, true, false, false, arguments),
+                        reply));
     }
 
     private void declaresAndBinds(String name, Map<String, Object> arguments) {

@@ -216,7 +216,8 @@ class FlowScheduleIT {
                     switch (random.nextInt(3)) {
                         case 0 -> admin.<Long>asksLater(reply -> admin.client.topology().purgeQueue(queue, reply));
                         case 1 -> {
-                            admin.<Long>asksLater(reply -> admin.client.topology().deleteQueue(queue, false, false, reply));
+                            admin.<Long>asksLater(
+                                    reply -> admin.client.topology().deleteQueue(queue, false, false, reply));
                             declare(List.of(QUEUES).indexOf(queue));
                         }
                         default -> {

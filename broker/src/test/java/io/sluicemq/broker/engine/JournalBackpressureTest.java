@@ -99,7 +99,8 @@ class JournalBackpressureTest {
         producer.declaresDurable("q", Map.of());
         producer.declares("t", Map.of());
         broker.pauseDisk();
-        producer.does(() -> numbered("m", 50).forEach(text -> producer.client.producers().publish(persistent("q", text), null)));
+        producer.does(() -> numbered("m", 50)
+                .forEach(text -> producer.client.producers().publish(persistent("q", text), null)));
         assertThat(broker.engine.context(0).journalBackpressure.isParking()).isTrue();
         assertThat(producer.publishesConfirmed(message("", "t", "now")).done).isTrue();
         assertThat(taker.consumes("t", 0).texts()).containsExactly("now");
@@ -149,7 +150,8 @@ class JournalBackpressureTest {
         }
         TestConsumer consumer = taker.consumes("q", 0);
         broker.pauseDisk();
-        producer.does(() -> numbered("n", 50).forEach(text -> producer.client.producers().publish(persistent("q", text), null)));
+        producer.does(() -> numbered("n", 50)
+                .forEach(text -> producer.client.producers().publish(persistent("q", text), null)));
         RecordingCallback<Void> accepted =
                 taker.settlesAll(List.copyOf(consumer.deliveries.subList(0, 5)), Outcome.ACCEPTED);
         List<RecordingCallback<QueueStatus>> declared = new ArrayList<>();

@@ -160,7 +160,8 @@ class LinkDemandTest {
         client.declares("q", Map.of());
         DemandSource near = new DemandSource("red", List.of("c"));
         DemandSource far = new DemandSource(DemandSource.ALL, List.of("a", "c"));
-        new TestLinkConsumer(client, new BridgeConsumerSpec("q", "c", "c", List.of(far, near), 9, null, 1000, false), 1);
+        new TestLinkConsumer(client, new BridgeConsumerSpec("q", "c", "c", List.of(far, near), 9, null, 1000, false),
+                1);
 
         assertThat(new RecordingWatch("a", 9, Detail.CONSUMERS).demand().sources()).containsExactly(near);
         assertThat(new RecordingWatch("d", 2, Detail.CONSUMERS).demand().sources()).containsExactly(near);

@@ -58,7 +58,8 @@ class MatchingWorkTest {
     }
 
     private void publish(int from, int to) {
-        IntStream.range(from, to).forEach(i -> client.client.producers().publish(TestBroker.persistent("", "q", "m" + i), null));
+        IntStream.range(from, to)
+                .forEach(i -> client.client.producers().publish(TestBroker.persistent("", "q", "m" + i), null));
     }
 
     /** The first half of the messages is a partly paged backlog; the second half arrives in one iteration. */

@@ -135,18 +135,19 @@ class MessageGroupScheduleIT {
             };
             ConsumerSpec spec = new ConsumerSpec(
                     "q", "tag", false, false, false, 0, CreditMode.LIMIT, random.nextInt(2), false, null, Map.of());
-            client.loop.execute(() -> client.client.consumers().subscribe(spec, consumer, new io.sluicemq.api.Callback<>() {
-                @Override
-                public void onSuccess(ConsumerHandle port) {
-                    consumer.port = port;
-                    port.limit(random.nextInt(6));
-                }
+            client.loop.execute(
+                    () -> client.client.consumers().subscribe(spec, consumer, new io.sluicemq.api.Callback<>() {
+                        @Override
+                        public void onSuccess(ConsumerHandle port) {
+                            consumer.port = port;
+                            port.limit(random.nextInt(6));
+                        }
 
-                @Override
-                public void onFailure(io.sluicemq.api.BrokerError error) {
-                    throw new AssertionError("not subscribed: " + error);
-                }
-            }));
+                        @Override
+                        public void onFailure(io.sluicemq.api.BrokerError error) {
+                            throw new AssertionError("not subscribed: " + error);
+                        }
+                    }));
             consumers.add(consumer);
             return consumer;
         }

@@ -73,7 +73,8 @@ class PagedExchangeTest {
             delivery.settle(Outcome.ACCEPTED);
         };
         client.subscribes(
-                new io.sluicemq.api.consumer.ConsumerSpec(queue, "t", false, false, false, 10, false, 0, Map.of()), consumer);
+                new io.sluicemq.api.consumer.ConsumerSpec(queue, "t", false, false, false, 10, false, 0, Map.of()),
+                consumer);
         assertThat(consumer.texts()).containsExactlyElementsOf(
                 IntStream.range(0, MESSAGES).mapToObj(i -> "m" + i).toList());
     }

@@ -161,8 +161,9 @@ class PagingScheduleIT {
                 for (int i = 0; i < count; i++) {
                     Entry entry = new Entry(published++, random.nextInt(3), random.nextInt(5) > 0);
                     ready.add(entry);
-                    client.client.producers().publish(message("", "q", "m" + entry.number, entry.durable, entry.priority,
-                            Message.NO_TTL), null);
+                    client.client.producers()
+                            .publish(message("", "q", "m" + entry.number, entry.durable, entry.priority,
+                                    Message.NO_TTL), null);
                 }
             });
         }

@@ -289,7 +289,8 @@ class PagingTest {
             }
         });
         Delivery held = taker.gets("q");
-        assertThat(producer.<Long>asks(reply -> producer.client.topology().deleteQueue("q", false, false, reply)).result())
+        assertThat(
+                producer.<Long>asks(reply -> producer.client.topology().deleteQueue("q", false, false, reply)).result())
                 .isEqualTo(40_009);
         taker.settles(held, Outcome.ACCEPTED);
         assertNothingIsLeft();

@@ -28,7 +28,8 @@ class QueueDeclarationTest {
     }
 
     private BindingStatus bound(String key) {
-        return client.<BindingStatus>asks(reply -> client.client.topology().isBound("amq.topic", "q", key, reply)).result();
+        return client.<BindingStatus>asks(reply -> client.client.topology().isBound("amq.topic", "q", key, reply))
+                .result();
     }
 
     @Test
@@ -113,19 +114,22 @@ class QueueDeclarationTest {
         client.<QueueStatus>asks(reply -> client.client.topology().declareQueue(exclusive, reply));
         ExchangeSpec exchange = new ExchangeSpec("ex", "headers", false, true, true, Map.of("k", "v"));
         client.<Void>asks(reply -> client.client.topology().declareExchange(exchange, reply));
-        assertThat(client.<QueueSpec>asks(reply -> client.client.topology().describeQueue("q", reply)).result()).isEqualTo(QUEUE);
+        assertThat(client.<QueueSpec>asks(reply -> client.client.topology().describeQueue("q", reply)).result())
+                .isEqualTo(QUEUE);
         TestClient second = broker.connect(1);
         assertThat(second.<QueueSpec>asks(reply -> second.client.topology().describeQueue("mine", reply)).result())
                 .isEqualTo(exclusive);
         assertThat(second.<ExchangeSpec>asks(reply -> second.client.topology().describeExchange("ex", reply)).result())
                 .isEqualTo(exchange);
-        RecordingCallback<ExchangeSpec> none = second.asks(reply -> second.client.topology().describeExchange("none", reply));
+        RecordingCallback<ExchangeSpec> none =
+                second.asks(reply -> second.client.topology().describeExchange("none", reply));
         assertThat(none.error).isEqualTo(new BrokerError.NotFound(BrokerError.Kind.EXCHANGE, "none", "/"));
     }
 
     private RecordingCallback<QueueStatus> declares(boolean durable, Map<String, Object> arguments) {
         return client.asks(
-                reply -> client.client.topology().declareQueue(new QueueSpec("q", durable, false, false, arguments), reply));
+                reply -> client.client.topology().declareQueue(new QueueSpec("q", durable, false, false, arguments),
+                        reply));
     }
 
     @Test

@@ -167,17 +167,18 @@ class RandomScheduleIT {
                     "q" + random.nextInt(4), "tag", false, false, false, random.nextInt(4), shared,
                     random.nextInt(2), Map.of());
             consumers.add(consumer);
-            client.loop.execute(() -> client.client.consumers().subscribe(spec, consumer, new io.sluicemq.api.Callback<>() {
-                @Override
-                public void onSuccess(ConsumerHandle port) {
-                    consumer.port = port;
-                }
+            client.loop.execute(
+                    () -> client.client.consumers().subscribe(spec, consumer, new io.sluicemq.api.Callback<>() {
+                        @Override
+                        public void onSuccess(ConsumerHandle port) {
+                            consumer.port = port;
+                        }
 
-                @Override
-                public void onFailure(BrokerError error) {
-                    throw new AssertionError("not subscribed: " + error);
-                }
-            }));
+                        @Override
+                        public void onFailure(BrokerError error) {
+                            throw new AssertionError("not subscribed: " + error);
+                        }
+                    }));
         }
 
         void hold(TestClient client, Delivery delivery) {

@@ -150,18 +150,20 @@ class RecoveryScheduleIT {
             switch (random.nextInt(12)) {
                 case 0, 1, 2, 3 -> publish(client, host, "", queue, Set.of(queue));
                 case 4 -> publish(client, host, "amq.fanout", "", QUEUES.keySet());
-                case 5, 6 -> client.asksLater(reply -> client.client.consumers().get(queue, false, new RecordingCallback<>() {
-                    @Override
-                    public void onSuccess(Delivery delivery) {
-                        if (delivery != null) {
-                            Copy copy = copies.get(host + "/" + queue + "/" + TestBroker.text(delivery));
-                            assertThat(copy.accepted).as("delivered after its accept: %s", copy.key()).isNull();
-                            assertThat(client.loop.currentTimeMillis()).isGreaterThanOrEqualTo(copy.notBeforeMillis);
-                            copy.delivered = true;
-                            held.add(new Held(client, delivery, copy));
+                case 5, 6 ->
+                    client.asksLater(reply -> client.client.consumers().get(queue, false, new RecordingCallback<>() {
+                        @Override
+                        public void onSuccess(Delivery delivery) {
+                            if (delivery != null) {
+                                Copy copy = copies.get(host + "/" + queue + "/" + TestBroker.text(delivery));
+                                assertThat(copy.accepted).as("delivered after its accept: %s", copy.key()).isNull();
+                                assertThat(client.loop.currentTimeMillis())
+                                        .isGreaterThanOrEqualTo(copy.notBeforeMillis);
+                                copy.delivered = true;
+                                held.add(new Held(client, delivery, copy));
+                            }
                         }
-                    }
-                }));
+                    }));
                 case 7, 8, 9 -> settleSome();
                 case 10 -> {
                     if (random.nextInt(4) == 0) {

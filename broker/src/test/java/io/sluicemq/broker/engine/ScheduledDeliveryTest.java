@@ -235,7 +235,8 @@ class ScheduledDeliveryTest {
     void shouldBeDeletedWithItsQueue(boolean durable) {
         client.declaresDurable("q", Map.of());
         publishes("m", durable, 100);
-        BrokerError error = client.<Long>asks(reply -> client.client.topology().deleteQueue("q", false, true, reply)).error();
+        BrokerError error =
+                client.<Long>asks(reply -> client.client.topology().deleteQueue("q", false, true, reply)).error();
         assertThat(error).isInstanceOf(BrokerError.NotEmpty.class);
         client.<Long>asks(reply -> client.client.topology().deleteQueue("q", false, false, reply)).result();
         broker.advanceMillis(200);
@@ -258,7 +259,8 @@ class ScheduledDeliveryTest {
             delivery.settle(Outcome.ACCEPTED);
         };
         client.subscribes(
-                new io.sluicemq.api.consumer.ConsumerSpec("q", "", false, false, false, 10, false, 0, Map.of()), consumer);
+                new io.sluicemq.api.consumer.ConsumerSpec("q", "", false, false, false, 10, false, 0, Map.of()),
+                consumer);
         assertThat(consumer.texts()).hasSize(500).isEqualTo(
                 java.util.stream.IntStream.range(0, 500).mapToObj(i -> i + large).toList());
         assertNothingIsLeft();

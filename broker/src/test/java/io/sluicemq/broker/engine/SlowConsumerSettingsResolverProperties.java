@@ -88,13 +88,15 @@ class SlowConsumerSettingsResolverProperties {
                 case 5 -> unbind(bound);
                 case 6 -> {
                     if (!exchange.startsWith("amq.")) {
-                        client.<Void>asks(reply -> client.client.topology().deleteExchange(exchange, false, reply)).result();
+                        client.<Void>asks(reply -> client.client.topology().deleteExchange(exchange, false, reply))
+                                .result();
                         bindings.removeIf(each -> each.exchange.equals(exchange));
                     }
                 }
                 case 7 -> {
                     if (queues.remove(queue)) {
-                        client.<Long>asks(reply -> client.client.topology().deleteQueue(queue, false, false, reply)).result();
+                        client.<Long>asks(reply -> client.client.topology().deleteQueue(queue, false, false, reply))
+                                .result();
                         bindings.removeIf(each -> each.queue.equals(queue));
                     }
                 }
@@ -135,8 +137,10 @@ class SlowConsumerSettingsResolverProperties {
                 }
             }
             settings = new AddressSettings(
-                    (bits >> KEYS.size() & 1) != 0 ? List.of(AddressRule.of("own")
-                            .withSlowConsumer(rule(100))) : List.of(),
+                    (bits >> KEYS.size() & 1) != 0
+                            ? List.of(AddressRule.of("own")
+                                    .withSlowConsumer(rule(100)))
+                            : List.of(),
                     new SlowConsumerTopicRules(topics));
             broker.engine.addressSettings(settings);
             broker.settle();

@@ -50,7 +50,8 @@ class SlowConsumerSettingsResolverTest {
         TestClient next = at.broker.connect(0);
         TestConsumer fresh = at.closingConsumer(next, "q", 5);
         at.period();
-        assertThat(at.broker.counters().get(Counter.SLOW_CONSUMERS_FOUND)).as("the new one is not reported").isEqualTo(1);
+        assertThat(at.broker.counters().get(Counter.SLOW_CONSUMERS_FOUND)).as("the new one is not reported")
+                .isEqualTo(1);
         assertThat(fresh.tooSlow).isNull();
         assertThat(consumer.tooSlow).isNull();
     }

@@ -42,7 +42,8 @@ class SlowPagedConsumerTest {
     private void publish(String exchange, String key, int count) {
         client.does(() -> {
             for (int i = 0; i < count; i++) {
-                client.client.producers().publish(TestBroker.message(exchange, key, "m" + i, true, 0, Message.NO_TTL), null);
+                client.client.producers().publish(TestBroker.message(exchange, key, "m" + i, true, 0, Message.NO_TTL),
+                        null);
             }
         });
     }

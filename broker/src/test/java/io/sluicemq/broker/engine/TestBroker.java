@@ -253,7 +253,8 @@ class TestBroker {
 
         String declares(String queue, Map<String, Object> arguments) {
             return this.<QueueStatus>asks(
-                    reply -> client.topology().declareQueue(new QueueSpec(queue, false, false, false, arguments), reply))
+                    reply -> client.topology().declareQueue(new QueueSpec(queue, false, false, false, arguments),
+                            reply))
                     .result()
                     .name();
         }

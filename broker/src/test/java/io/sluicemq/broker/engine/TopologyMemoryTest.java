@@ -29,7 +29,8 @@ class TopologyMemoryTest {
     }
 
     private RecordingCallback<Void> bind(String exchange, String key, Map<String, Object> arguments) {
-        return client.asks(reply -> client.client.topology().bind(new BindingSpec(exchange, "q", false, key, arguments), reply));
+        return client.asks(
+                reply -> client.client.topology().bind(new BindingSpec(exchange, "q", false, key, arguments), reply));
     }
 
     private RecordingCallback<?> declare(String kind, String name) {
@@ -74,7 +75,8 @@ class TopologyMemoryTest {
     @Test
     void shouldReleaseEverythingThatADeletionCascadesTo() {
         client.<QueueStatus>asks(
-                reply -> client.client.topology().declareQueue(new QueueSpec("q", false, true, false, LARGE), reply)).result();
+                reply -> client.client.topology().declareQueue(new QueueSpec("q", false, true, false, LARGE), reply))
+                .result();
         declare("large exchange", "auto-delete").result();
         bind("auto-delete", "a.*.#", LARGE).result();
         bind("amq.headers", "", Map.of("n", 1)).result();

@@ -33,7 +33,8 @@ class TransactedReplyTest {
     private final TestClient requester = broker.connect(0);
     private final TestClient responder = broker.connect(1);
     private final TestConsumer replies = new TestConsumer(requester);
-    private final ReplyAddress address = requester.loop.call(() -> requester.client.consumers().openReplyAddress(replies));
+    private final ReplyAddress address =
+            requester.loop.call(() -> requester.client.consumers().openReplyAddress(replies));
     private final BrokerSession.Transaction transaction = responder.client.beginTransaction();
     private final XaSession xa = responder.client.openXa();
 

@@ -63,7 +63,8 @@ class TransientPagingIT {
     private void publish(String queue, int from, int to, boolean durable, int priority, long ttlMillis) {
         producer.does(() -> {
             for (int i = from; i < to; i++) {
-                producer.client.producers().publish(message("", queue, "m" + i + PADDING, durable, priority, ttlMillis), null);
+                producer.client.producers().publish(message("", queue, "m" + i + PADDING, durable, priority, ttlMillis),
+                        null);
             }
         });
     }
@@ -231,7 +232,8 @@ class TransientPagingIT {
         }
         assertThat(producer.recoveredCalls).isEqualTo(producer.lowCalls);
         assertThat(drains(taker, "a", 7).texts()).isEqualTo(texts(0, 6000));
-        assertThat(producer.<Long>asks(reply -> producer.client.topology().purgeQueue("b", reply)).result()).isEqualTo(6000);
+        assertThat(producer.<Long>asks(reply -> producer.client.topology().purgeQueue("b", reply)).result())
+                .isEqualTo(6000);
         assertThat(drains(taker, "c", 0).texts()).isEqualTo(texts(0, 6000));
         assertNothingIsLeft();
     }
@@ -243,7 +245,8 @@ class TransientPagingIT {
         String tooLong = "x".repeat(5000);
         producer.does(() -> {
             for (int i = 0; i < 3000; i++) {
-                producer.client.producers().publish(i % 100 == 50 ? message("", "q", i + tooLong) : small("q", i), null);
+                producer.client.producers().publish(i % 100 == 50 ? message("", "q", i + tooLong) : small("q", i),
+                        null);
             }
         });
         List<String> expected = IntStream.range(0, 3000)
@@ -260,8 +263,9 @@ class TransientPagingIT {
         producer.subscribes(new ConsumerSpec("q", "tag", false, false, true, 0, false, 0, Map.of()), consumer);
         producer.does(() -> {
             for (int i = 0; i < 4000; i++) {
-                producer.client.producers().publish(new Message(TestBroker.TestFormat.INSTANCE, "", "q", List.of(), new byte[0],
-                        new byte[300], false, 0, Message.NO_TTL, producer.client), null);
+                producer.client.producers()
+                        .publish(new Message(TestBroker.TestFormat.INSTANCE, "", "q", List.of(), new byte[0],
+                                new byte[300], false, 0, Message.NO_TTL, producer.client), null);
             }
         });
         assertThat(producer.lowCalls).isEqualTo(1);
@@ -407,7 +411,8 @@ class TransientPagingIT {
     @Test
     void shouldPurgeInTheMiddleOfAPageOut() {
         Queue queue = stoppedInTheMiddle();
-        assertThat(producer.<Long>asks(reply -> producer.client.topology().purgeQueue("q", reply)).result()).isEqualTo(3000);
+        assertThat(producer.<Long>asks(reply -> producer.client.topology().purgeQueue("q", reply)).result())
+                .isEqualTo(3000);
         assertThat(queue.gauges().residentMessages()).isZero();
         publish("q", 3000, 3100);
         broker.resumeDisk();
@@ -419,7 +424,8 @@ class TransientPagingIT {
     @Test
     void shouldDeleteInTheMiddleOfAPageOut() {
         stoppedInTheMiddle();
-        assertThat(producer.<Long>asks(reply -> producer.client.topology().deleteQueue("q", false, false, reply)).result())
+        assertThat(
+                producer.<Long>asks(reply -> producer.client.topology().deleteQueue("q", false, false, reply)).result())
                 .isEqualTo(3000);
         broker.resumeDisk();
         assertNothingIsLeft();
@@ -450,7 +456,8 @@ class TransientPagingIT {
         TestConsumer consumer = drains(taker, "q", 1);
         assertThat(consumer.texts()).isEqualTo(texts(0, 10));
         if (purge) {
-            assertThat(producer.<Long>asks(reply -> producer.client.topology().purgeQueue("q", reply)).result()).isEqualTo(990);
+            assertThat(producer.<Long>asks(reply -> producer.client.topology().purgeQueue("q", reply)).result())
+                    .isEqualTo(990);
             publish("q", 1000, 1100);
             broker.resumeDisk();
             assertThat(consumer.texts().subList(10, 110)).isEqualTo(texts(1000, 1100));

@@ -278,7 +278,8 @@ class UnackedPagingTest {
         TestConsumer consumer = hold("q");
         broker.pauseDisk();
         client.settlesAll(consumer.deliveries, Outcome.REJECTED);
-        RecordingCallback<Long> deleted = client.asks(reply -> client.client.topology().deleteQueue("q", false, false, reply));
+        RecordingCallback<Long> deleted =
+                client.asks(reply -> client.client.topology().deleteQueue("q", false, false, reply));
         for (int i = 0; i < 10; i++) {
             broker.stepWriter();
         }

@@ -125,7 +125,8 @@ class AddressSettingsTest {
                 failed("a.b", DeadLetterSettings.UNLIMITED, NO_ADDRESS, null)));
 
         assertThat(settings.ruleOf("x").deadLetterSettings()).isEqualTo(new DeadLetterSettings(10, "DLQ", null));
-        assertThat(settings.ruleOf("a.x").deadLetterSettings()).isEqualTo(new DeadLetterSettings(10, "a.failed", "a.expired"));
+        assertThat(settings.ruleOf("a.x").deadLetterSettings())
+                .isEqualTo(new DeadLetterSettings(10, "a.failed", "a.expired"));
         assertThat(settings.ruleOf("a.b").deadLetterSettings()).isEqualTo(new DeadLetterSettings(0, null, "a.expired"));
         assertThat(AddressSettings.NONE.ruleOf("x").deadLetterSettings()).isEqualTo(DeadLetterSettings.NONE);
         assertThat(settings.limitsOf("a.b")).isEqualTo(AddressLimits.UNLIMITED);

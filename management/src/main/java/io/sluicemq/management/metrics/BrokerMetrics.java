@@ -315,13 +315,13 @@ final class BrokerMetrics {
                         perQueue(queue -> queue.paused() ? 1 : 0)).by(QUEUE_LABELS),
                 counter("sluicemq_queue_published_total", "Messages added to the queue.",
                         perQueue(queue -> queue.rates().in(), data -> data.requireEngine().queueSums()[0]))
-                                .by(QUEUE_LABELS),
+                        .by(QUEUE_LABELS),
                 counter("sluicemq_queue_delivered_total", "Messages delivered from the queue.",
                         perQueue(queue -> queue.rates().out(), data -> data.requireEngine().queueSums()[1]))
-                                .by(QUEUE_LABELS),
+                        .by(QUEUE_LABELS),
                 counter("sluicemq_queue_acknowledged_total", "Messages acknowledged by the queue's consumers.",
                         perQueue(queue -> queue.rates().acknowledged(), data -> data.requireEngine().queueSums()[2]))
-                                .by(QUEUE_LABELS));
+                        .by(QUEUE_LABELS));
     }
 
     private static void byState(MetricsScrapeData data, MetricSampleBuilder points, String state,

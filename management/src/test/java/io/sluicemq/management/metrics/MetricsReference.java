@@ -25,8 +25,8 @@ final class MetricsReference {
     static String table() {
         StringBuilder table =
                 new StringBuilder("| Metric | Type | Labels | Description |\n| --- | --- | --- | --- |\n");
-        for (MetricDefinition metric :
-                BrokerMetrics.ALL.stream().sorted(Comparator.comparing(MetricDefinition::name)).toList()) {
+        for (MetricDefinition metric : BrokerMetrics.ALL.stream().sorted(Comparator.comparing(MetricDefinition::name))
+                .toList()) {
             table.append("| `").append(metric.name()).append("` | ")
                     .append(metric.type().name().toLowerCase(Locale.ROOT)).append(" | ")
                     .append(metric.labels().stream().map(label -> "`" + label + "`").collect(Collectors.joining(", ")))

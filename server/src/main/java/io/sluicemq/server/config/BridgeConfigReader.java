@@ -125,7 +125,8 @@ public final class BridgeConfigReader {
         }
         String address = entry.find(BridgeConfigKeys.REMOTE_ADDRESS).orElse(null);
         if (address != null && address.replace("{name}", "").contains("{")) {
-            report(BridgeConfigKeys.REMOTE_ADDRESS, "has an unknown placeholder in remote-address: expected only {name}");
+            report(BridgeConfigKeys.REMOTE_ADDRESS,
+                    "has an unknown placeholder in remote-address: expected only {name}");
         }
         return new BridgePeerConfig(
                 urls,

@@ -250,8 +250,8 @@ public final class UsersFile {
             lines.add(quoted(UserConfigKeys.STORED_SHA_256, user.password().sha256()));
             lines.add(quoted(UserConfigKeys.STORED_SHA_512, user.password().sha512()));
         }
-        user.limits().limits().forEach((limit, max) ->
-                lines.add(plain(Objects.requireNonNull(UserConfigKeys.USER_LIMITS.get(limit)), max)));
+        user.limits().limits().forEach(
+                (limit, max) -> lines.add(plain(Objects.requireNonNull(UserConfigKeys.USER_LIMITS.get(limit)), max)));
         if (!user.permissions().isEmpty()) {
             lines.addAll(YamlFormatter.sections(UserConfigKeys.USER_PERMISSIONS,
                     new TreeMap<>(user.permissions()).entrySet().stream().map(UsersFile::grant).toList()));

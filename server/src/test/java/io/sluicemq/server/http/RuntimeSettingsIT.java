@@ -206,7 +206,8 @@ class RuntimeSettingsIT {
         assertThat(http.delete("/api/vhosts/shop").status()).isEqualTo(404);
 
         restoreBackup(yaml + "virtual-hosts: [/, shop]");
-        assertThat(List.of(broker.counters().queues(), broker.counters().get(Counter.EXCHANGES), broker.counters().get(Counter.BINDINGS)))
+        assertThat(List.of(broker.counters().queues(), broker.counters().get(Counter.EXCHANGES),
+                broker.counters().get(Counter.BINDINGS)))
                 .containsOnly(0L);
         restart("data", yaml);
         assertThat(http.get("/api/vhosts/shop").status()).isEqualTo(404);

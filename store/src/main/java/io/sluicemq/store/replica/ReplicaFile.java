@@ -135,7 +135,8 @@ final class ReplicaFile {
     }
 
     /** Returns the handle that the caller must sync and close, or null if nothing has changed. */
-    @Nullable DiskFile takeUnsynced() {
+    @Nullable
+    DiskFile takeUnsynced() {
         DiskFile file = unsynced;
         unsynced = null;
         return file;

@@ -87,7 +87,8 @@ final class BridgedArtemis implements BridgedNode {
                     var session = factory.createTransactedSession();
                     var producer = session.createProducer(arguments[1])) {
                 for (int left = Integer.parseInt(arguments[2]) - 1; left >= 0; left--) {
-                    producer.send(session.createMessage(true).writeBodyBufferBytes(new byte[BridgeJmsClient.BODY_BYTES]));
+                    producer.send(
+                            session.createMessage(true).writeBodyBufferBytes(new byte[BridgeJmsClient.BODY_BYTES]));
                     if (left % 1_000 == 0) {
                         session.commit();
                     }

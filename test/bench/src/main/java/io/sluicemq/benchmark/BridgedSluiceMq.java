@@ -28,7 +28,8 @@ final class BridgedSluiceMq implements BridgedNode {
     private final HttpClient http = HttpClient.newBuilder().version(HttpClient.Version.HTTP_1_1).build();
     private final Process process;
 
-    BridgedSluiceMq(SluiceMqTarget target, ProcessSandbox sandbox, int port, String heap, String yaml) throws Exception {
+    BridgedSluiceMq(SluiceMqTarget target, ProcessSandbox sandbox, int port, String heap, String yaml)
+            throws Exception {
         this.sandbox = sandbox;
         this.port = port;
         Path config = Files.writeString(sandbox.directory().resolve("config.yaml"), yaml);

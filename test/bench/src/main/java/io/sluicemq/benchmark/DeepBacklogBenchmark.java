@@ -1,8 +1,8 @@
 package io.sluicemq.benchmark;
 
-import io.sluicemq.cli.UsageErrorHandler;
 import io.sluicemq.bench.BenchmarkException;
 import io.sluicemq.bench.ProcessUsageReader;
+import io.sluicemq.cli.UsageErrorHandler;
 import java.io.IOException;
 import java.io.PrintWriter;
 import java.nio.file.Files;

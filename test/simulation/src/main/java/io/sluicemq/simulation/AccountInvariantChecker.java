@@ -226,7 +226,8 @@ final class AccountInvariantChecker {
                 "%d tickets are at gates, but only %d belong to blocked requests",
                 gates.size(), atGates);
         BrokerCounters counters = view.counters();
-        InvariantViolationError.unless(messages == counters.parkedMessages() && bytes == counters.get(Counter.PARKED_BYTES),
+        InvariantViolationError.unless(
+                messages == counters.parkedMessages() && bytes == counters.get(Counter.PARKED_BYTES),
                 "%d messages of %d bytes are parked, but the broker counts %d of %d bytes", messages, bytes,
                 counters.parkedMessages(), counters.get(Counter.PARKED_BYTES));
     }

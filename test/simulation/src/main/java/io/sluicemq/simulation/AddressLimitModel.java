@@ -109,8 +109,8 @@ final class AddressLimitModel {
         // The model derives a queue's limits from its name, and bound queues would inherit these.
         rules.removeIf(rule -> !BrokerModel.QUEUES.contains(rule.match())
                 && rule.find(ADDRESS_FULL_POLICY)
-                            .filter(policy -> policy == AddressFullPolicy.RING || policy == AddressFullPolicy.PAGE)
-                            .isPresent());
+                        .filter(policy -> policy == AddressFullPolicy.RING || policy == AddressFullPolicy.PAGE)
+                        .isPresent());
         if (random.nextInt(6) == 0) {
             rules.add(AddressRule.of("#").with(RESUME_THRESHOLD, oneOf(random, 0, 50, 100)));
         }
@@ -136,7 +136,8 @@ final class AddressLimitModel {
                 .with(MAX_SIZE_MESSAGES, bytes(oneOf(random, 0, 1, 3, 10, 40)))
                 .with(ADDRESS_FULL_POLICY, policy)
                 .with(RESUME_THRESHOLD, random.nextBoolean() ? null : oneOf(random, 0, 50, 80, 100))
-                .with(PAGE_LIMIT_BYTES, policy == AddressFullPolicy.PAGE && !cycles ? bytes(oneOf(random, 0, 4000, 30_000)) : null)
+                .with(PAGE_LIMIT_BYTES,
+                        policy == AddressFullPolicy.PAGE && !cycles ? bytes(oneOf(random, 0, 4000, 30_000)) : null)
                 .with(BLOCK_TIMEOUT, random.nextInt(3) > 0 ? null : Duration.ofMillis(oneOf(random, 1, 50, 1000)))
                 .withSlowConsumer(consumers);
     }

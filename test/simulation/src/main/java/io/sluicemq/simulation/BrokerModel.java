@@ -560,11 +560,10 @@ final class BrokerModel {
                 }
                 if (contents.has(copy)) {
                     done = copy + " exists";
-                } else
-                    if (!copy.mayBeGone && !copy.gone && copy.ending == null && isKept(copy)
-                            && !mayBeLimited(copy) && !isThere(copy, contents)) {
-                                open = copy + " was not found";
-                            }
+                } else if (!copy.mayBeGone && !copy.gone && copy.ending == null && isKept(copy)
+                        && !mayBeLimited(copy) && !isThere(copy, contents)) {
+                    open = copy + " was not found";
+                }
             }
         }
         for (QueuedMessageModel copy : tx.accepts) {
@@ -573,11 +572,10 @@ final class BrokerModel {
             }
             if (contents.has(copy)) {
                 open = copy + " still exists";
-            } else
-                if (copy.certain && !copy.mayBeGone && !copy.gone && !copy.rejected && !copy.queue.dropsHead
-                        && !copy.mayBeExpired(latest()) && !mayBeLimited(copy)) {
-                            done = copy + " is gone";
-                        }
+            } else if (copy.certain && !copy.mayBeGone && !copy.gone && !copy.rejected && !copy.queue.dropsHead
+                    && !copy.mayBeExpired(latest()) && !mayBeLimited(copy)) {
+                done = copy + " is gone";
+            }
         }
         InvariantViolationError.unless(done == null || open == null, "%s is not atomic: %s, but %s", tx, done, open);
     }

@@ -236,19 +236,22 @@ public final class SimulatedBroker {
         for (QueueModel queue : queues) {
             if (contents.has(queue)) {
                 this.<Long>call(
-                        "the deletion of " + queue, callback -> client.topology().deleteQueue(queue.name, false, false, callback));
+                        "the deletion of " + queue,
+                        callback -> client.topology().deleteQueue(queue.name, false, false, callback));
             }
         }
         this.<Void>call("a close", client::close);
         BrokerCounters after = counters();
         InvariantViolationError.unless(after.messageBytes() == 0, "%d bytes of messages without queues",
                 after.messageBytes());
-        InvariantViolationError.unless(after.queues() == 0 && after.get(Counter.BINDINGS) == 0 && after.connections() == 0,
+        InvariantViolationError.unless(
+                after.queues() == 0 && after.get(Counter.BINDINGS) == 0 && after.connections() == 0,
                 "resources remain after deletion: %s", after);
     }
 
     private Delivery get(BrokerSession client, QueueModel queue) {
-        return this.<Delivery>call("a get from " + queue, callback -> client.consumers().get(queue.name, true, callback));
+        return this.<Delivery>call("a get from " + queue,
+                callback -> client.consumers().get(queue.name, true, callback));
     }
 
     /** Checks that empty queues retain no memory or journal records. */

@@ -73,7 +73,8 @@ class SimulationTest {
         LongStream.iterate(4001, seed -> seed + 1).filter(seed -> {
             SimulationProfile profile = SimulationProfile.of(new SplittableRandom(seed));
             return profile.memoryBytes() == 64 << 10 && profile.maxBodyBytes() == 3000;
-        }).limit(SimulationSeeds.scaled(40)).forEach(seed -> statistics.add(run(seed, true, seed % 3 == 0, seed % 2 == 0)));
+        }).limit(SimulationSeeds.scaled(40))
+                .forEach(seed -> statistics.add(run(seed, true, seed % 3 == 0, seed % 2 == 0)));
         assertThat(statistics.pagedUnackedSamples()).isGreaterThan(100);
         assertThat(statistics.deadLetterBacklogSamples()).isPositive();
     }

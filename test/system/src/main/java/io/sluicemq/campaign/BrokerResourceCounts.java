@@ -29,7 +29,8 @@ public record BrokerResourceCounts(
     public static BrokerResourceCounts of(BrokerCounters counters) {
         return new BrokerResourceCounts(counters.connections(), counters.channels(), counters.queues(),
                 counters.get(Counter.EXCHANGES),
-                counters.get(Counter.BINDINGS), counters.consumers(), counters.readyMessages(), counters.unsettledMessages(),
+                counters.get(Counter.BINDINGS), counters.consumers(), counters.readyMessages(),
+                counters.unsettledMessages(),
                 counters.messageBytes(), counters.get(Counter.REPLY_ADDRESSES));
     }
 }

@@ -245,7 +245,8 @@ public final class FrameFuzzCampaign {
     private boolean isIdle() {
         BrokerCounters now = broker.counters();
         ListenerCounters sockets = broker.listenerCounters().values().iterator().next();
-        return now.connections() + now.channels() + now.consumers() + now.unsettledMessages() + now.get(Counter.REPLY_ADDRESSES)
+        return now.connections() + now.channels() + now.consumers() + now.unsettledMessages()
+                + now.get(Counter.REPLY_ADDRESSES)
                 + sockets.open() == 0
                 && (now.readyMessages() > 0 || now.messageBytes() == 0);
     }

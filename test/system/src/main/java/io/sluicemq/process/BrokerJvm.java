@@ -72,7 +72,8 @@ public final class BrokerJvm {
             return all;
         }
         Map<String, Path> byName =
-                all.stream().collect(Collectors.toMap(path -> path.getFileName().toString(), path -> path, (a, _) -> a));
+                all.stream()
+                        .collect(Collectors.toMap(path -> path.getFileName().toString(), path -> path, (a, _) -> a));
         List<Path> jars = new ArrayList<>(List.of(PROGRAM));
         try (JarFile program = new JarFile(PROGRAM.toFile())) {
             for (String name : program.getManifest().getMainAttributes().getValue(Attributes.Name.CLASS_PATH)

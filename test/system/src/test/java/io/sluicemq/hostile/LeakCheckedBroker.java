@@ -69,7 +69,8 @@ final class LeakCheckedBroker implements AutoCloseable {
     void assertHealthy() {
         await().pollInterval(Duration.ofMillis(5)).atMost(TIMEOUT).untilAsserted(() -> {
             BrokerCounters now = broker.counters();
-            assertThat(List.of(now.connections(), now.channels(), now.queues(), now.get(Counter.EXCHANGES), now.get(Counter.BINDINGS),
+            assertThat(List.of(now.connections(), now.channels(), now.queues(), now.get(Counter.EXCHANGES),
+                    now.get(Counter.BINDINGS),
                     now.consumers(), now.readyMessages(), now.unsettledMessages(), now.messageBytes(),
                     now.get(Counter.REPLY_ADDRESSES))).as(now.toString()).containsOnly(0L);
             ListenerCounters sockets = broker.listenerCounters().get("amqp");

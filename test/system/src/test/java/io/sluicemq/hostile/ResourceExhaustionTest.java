@@ -85,7 +85,8 @@ class ResourceExhaustionTest {
             for (int i = 0; i < 20; i++) {
                 peer.send(RawFrames.message(1, "", "c0", new byte[10], 100));
             }
-            await().untilAsserted(() -> assertThat(broker.broker().counters().get(Counter.DROPPED_IN_CYCLES)).isEqualTo(20));
+            await().untilAsserted(
+                    () -> assertThat(broker.broker().counters().get(Counter.DROPPED_IN_CYCLES)).isEqualTo(20));
             assertThat(broker.broker().counters().get(Counter.DEAD_LETTERED)).isEqualTo(20L * (queues - 1));
             peer.closeGracefully();
         }

@@ -39,7 +39,8 @@ class TopologyFloodTest {
 
     @BeforeAll
     static void start(@TempDir Path data) throws Exception {
-        broker = BrokerProcess.probed(128).jvmOptions("-XX:MarkSweepDeadRatio=0", ChildJvm.QUICK_JIT).data(data).start();
+        broker = BrokerProcess.probed(128).jvmOptions("-XX:MarkSweepDeadRatio=0", ChildJvm.QUICK_JIT).data(data)
+                .start();
     }
 
     @AfterAll

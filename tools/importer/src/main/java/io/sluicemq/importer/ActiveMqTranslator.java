@@ -27,7 +27,6 @@ final class ActiveMqTranslator {
     private static final Pattern COMPOSITE_URI = Pattern.compile("(?s)(\\w+):/{0,2}\\((.*)\\)(?:\\?(.*))?");
     private static final Set<String> TRANSPORTS = Set.of("tcp", "nio", "ssl", "amqp", "auto");
 
-
     private static final List<SettingMapping> TRANSPORT = List.of(
             SettingMapping.of("maximumConnections", "limits.max-connections", SettingMapping::count)
                     .but("the limit applies to each listener"),
@@ -159,7 +158,8 @@ final class ActiveMqTranslator {
                 String name = target.find("physicalName", "queue")
                         .orElseThrow(() -> target.unsupported("a topic can forward only to queues")).text();
                 queues.append(name,
-                        new OutputNode(target).put("name", name).put("filter", target.findText("selector").orElse(null)));
+                        new OutputNode(target).put("name", name).put("filter",
+                                target.findText("selector").orElse(null)));
             });
         }
         if (topic.flag("forwardOnly", true)) {

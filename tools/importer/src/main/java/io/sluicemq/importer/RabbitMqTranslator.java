@@ -160,7 +160,8 @@ final class RabbitMqTranslator {
             return;
         }
         config.declarations(host(source), "exchanges").append(name, declaration(source)
-                .put("type", source.findText("type").orElse(null)).put("internal", source.flag("internal", false) ? true : null));
+                .put("type", source.findText("type").orElse(null))
+                .put("internal", source.flag("internal", false) ? true : null));
         links.declared(host(source), name, "exchanges");
     }
 

@@ -54,7 +54,8 @@ final class SourceNode {
     /** Whether the notes of this node also account for its descendants. */
     private boolean closed;
 
-    private SourceNode(@Nullable SourceNode parent, String name, ConfigLocation location, @Nullable Map<String, String> properties) {
+    private SourceNode(@Nullable SourceNode parent, String name, ConfigLocation location,
+            @Nullable Map<String, String> properties) {
         this.parent = parent;
         this.name = name;
         this.location = location;

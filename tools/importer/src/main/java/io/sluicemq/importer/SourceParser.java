@@ -236,7 +236,8 @@ final class SourceParser {
         }
 
         /** Returns the failure, or null. */
-        @Nullable Exception parse() {
+        @Nullable
+        Exception parse() {
             try {
                 SAXParserFactory factory = SAXParserFactory.newDefaultInstance();
                 factory.setFeature(XMLConstants.FEATURE_SECURE_PROCESSING, true);

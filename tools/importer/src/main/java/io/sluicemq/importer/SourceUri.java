@@ -14,7 +14,8 @@ import org.jspecify.annotations.Nullable;
  * @param user null if absent, like {@code password} and {@code path}
  * @param port -1 if absent
  */
-record SourceUri(String scheme, @Nullable String user, @Nullable String password, String host, int port, @Nullable String path) {
+record SourceUri(String scheme, @Nullable String user, @Nullable String password, String host, int port,
+        @Nullable String path) {
 
     private static final Pattern URI = Pattern.compile("(?s)([\\w+]+):/{0,2}(?:([^:@/?]*)(?::([^@/?]*))?@)?"
             + "(\\[[^]]*]|[^:/?;]*)(?::(\\d{1,5}))?(?:/([^?]*))?(?:[?;](.*))?");

@@ -111,7 +111,8 @@ final class CreditAccountSet {
     }
 
     /** Returns null if nothing is reserved in the exchange's account. */
-    @Nullable CapacityAccount reservedExchange() {
+    @Nullable
+    CapacityAccount reservedExchange() {
         return reservedExchange;
     }
 

@@ -110,7 +110,8 @@ final class CreditRequest extends AdmissionRequest {
     }
 
     /** Returns null unless the latest attempt found an account full. */
-    @Nullable BlockedReason blockedReason() {
+    @Nullable
+    BlockedReason blockedReason() {
         return blockedBy == null ? null : blockedBy.blockedReason();
     }
 

@@ -36,7 +36,8 @@ public final class DemandTracker {
         final Watcher watcher;
         final QueueWatchSpec spec;
         long consumed;
-        @Nullable QueueDemand reported;
+        @Nullable
+        QueueDemand reported;
 
         WatchState(Watcher watcher) {
             this.watcher = watcher;

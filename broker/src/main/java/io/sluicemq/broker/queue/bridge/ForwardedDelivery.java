@@ -21,7 +21,8 @@ final class ForwardedDelivery implements BridgeDelivery {
     /** Whether the connection may have sent it. Accessed only on the queue's loop. */
     boolean sent;
 
-    @Nullable String refusal;
+    @Nullable
+    String refusal;
 
     private final BridgeConsumer consumer;
     private final Loop clientLoop;

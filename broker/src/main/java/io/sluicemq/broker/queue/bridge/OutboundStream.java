@@ -39,7 +39,8 @@ final class OutboundStream {
     private long maxExpectedMark;
 
     /** Null while the link is detached. */
-    @Nullable BridgeConsumer consumer;
+    @Nullable
+    BridgeConsumer consumer;
 
     OutboundStream(QueueBridges links, String link, String peerNode) {
         this.links = links;
@@ -83,7 +84,8 @@ final class OutboundStream {
         for (int from = 0; from < changes.size(); from += BridgeRecord.MAX_TRANSFERS) {
             int to = Math.min(changes.size(), from + BridgeRecord.MAX_TRANSFERS);
             out.accept(
-                    new BridgeRecord.Transfers(queue.id(), links.lastNumber, link, peerNode, changes.subList(from, to)));
+                    new BridgeRecord.Transfers(queue.id(), links.lastNumber, link, peerNode,
+                            changes.subList(from, to)));
         }
     }
 
@@ -104,7 +106,8 @@ final class OutboundStream {
     }
 
     /** Settles the in-doubt messages by the peer's mark; returns why that is not possible, or null. */
-    @Nullable String resolve(String node, long mark) {
+    @Nullable
+    String resolve(String node, long mark) {
         if (mark < 0 || mark > Math.max(MAX_MARK, links.lastNumber)) {
             return "the peer sent the invalid high-water mark " + mark;
         }

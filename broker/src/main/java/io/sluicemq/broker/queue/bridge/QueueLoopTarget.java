@@ -15,7 +15,8 @@ import org.jspecify.annotations.Nullable;
 /** Receives entries on the queue's own loop, so that they can be settled without the link's connection. */
 record QueueLoopTarget(Consumer<QueueEntry> entries, Consumer<String> cancelled) implements ConsumerTarget {
 
-    QueueConsumer newConsumer(QueueState queue, String tag, @Nullable MessageFilter filter, ConnectionIdentity connection) {
+    QueueConsumer newConsumer(QueueState queue, String tag, @Nullable MessageFilter filter,
+            ConnectionIdentity connection) {
         ConsumerSpec spec = new ConsumerSpec(
                 queue.name(), tag, false, false, false, 0, ConsumerSpec.CreditMode.LIMIT, 0, false, filter, Map.of());
         return new QueueConsumer(spec, this, queue.loop(), connection);

@@ -292,7 +292,8 @@ public final class RecoveredMessages {
 
     public interface ChargeLookup {
         /** Returns a message's charge to its topic or exchange, or null. */
-        @Nullable MessageCapacityCharge chargeOf(long position, int sizeBytes);
+        @Nullable
+        MessageCapacityCharge chargeOf(long position, int sizeBytes);
     }
 
     /** Looks up each message's charge. Call after {@link #finish}. */

@@ -160,7 +160,8 @@ public final class MessageGroups {
         }
         if (owners.length == 0) {
             owners = new @Nullable QueueConsumer[memory.tryAcquire(BUCKETS_BYTES, memory.limit() / 4)
-                    ? BUCKETS : FEW_BUCKETS];
+                    ? BUCKETS
+                    : FEW_BUCKETS];
             unsettled = new int[owners.length];
         }
         int bucket = bucket(entry);

@@ -37,7 +37,8 @@ final class DeferredSelector {
     }
 
     /** Removes messages until the first one matches and returns it; null if none is resident, or while waiting. */
-    @Nullable QueueEntry firstMatch() {
+    @Nullable
+    QueueEntry firstMatch() {
         for (QueueEntry entry = queue.ready.first(); entry != null && !waiting; entry = queue.ready.first()) {
             long cost = queue.options().deferredCost(entry.message);
             if (cost == 0 || queue.ready.level(entry) == matchedLevel && entry.sequence == matchedSequence) {
@@ -47,7 +48,7 @@ final class DeferredSelector {
                 boolean deadLetters = queue.options().deadLetters(DeadLetterEvent.Reason.REJECTED);
                 queue.services.limitAudit().accept("selector of " + queue
                         + " over the matching work limit; the message is "
-                                + (deadLetters ? "dead-lettered" : "treated as a match"));
+                        + (deadLetters ? "dead-lettered" : "treated as a match"));
                 if (!deadLetters) {
                     return markMatched(entry); // it may match, so dropping it could lose a confirmed message
                 }

@@ -154,7 +154,8 @@ public final class Dispatcher {
         return selector != null && selector.isWaiting();
     }
 
-    @Nullable QueueEntry nextUnexpired() {
+    @Nullable
+    QueueEntry nextUnexpired() {
         QueueEntry entry = head();
         if (queue.pending.hasExpiring()) {
             long now = queue.loop().currentTimeMillis();
@@ -166,7 +167,8 @@ public final class Dispatcher {
         return entry;
     }
 
-    @Nullable QueueEntry nextFor(QueueConsumer consumer) {
+    @Nullable
+    QueueEntry nextFor(QueueConsumer consumer) {
         QueueEntry entry = scanner.next(consumer);
         if (queue.pending.hasExpiring()) {
             long now = queue.loop().currentTimeMillis();

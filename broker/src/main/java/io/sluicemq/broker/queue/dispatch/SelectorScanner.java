@@ -81,7 +81,8 @@ final class SelectorScanner {
     }
 
     /** Returns the next resident match; null if there is none or the consumer must first await a read. */
-    @Nullable QueueEntry next(QueueConsumer consumer) {
+    @Nullable
+    QueueEntry next(QueueConsumer consumer) {
         ConsumerCursor cursor = consumer.cursor();
         stopWaiting(consumer);
         for (int level = ready.highest(); level >= 0 && !cursor.yielded; level--) {
@@ -204,7 +205,8 @@ final class SelectorScanner {
     }
 
     /** Offers a new message to caught-up consumers, saving them a read; returns the one that takes it, or null. */
-    @Nullable QueueConsumer findReceiver(QueueEntry entry, int level, QueueConsumers consumers) {
+    @Nullable
+    QueueConsumer findReceiver(QueueEntry entry, int level, QueueConsumers consumers) {
         QueueConsumer receiver = null;
         for (int i = 0; i < consumers.size(); i++) {
             QueueConsumer consumer = consumers.roundRobin(i);

@@ -75,7 +75,8 @@ public final class OverflowPolicyHandler {
     }
 
     /** Returns the error if the length limit rejects the message, otherwise null. */
-    @Nullable BrokerError rejection(Message message) {
+    @Nullable
+    BrokerError rejection(Message message) {
         return rejection(1, message.body().length);
     }
 
@@ -198,7 +199,7 @@ public final class OverflowPolicyHandler {
         }
         for (int remaining = MAX_DROPS_PER_ITERATION;
                 queue.ready.size() > 0 && limit.isExceededBy(queue.ready.size(), queue.pending.bodyBytes());
-                        remaining--) {
+                remaining--) {
             if (queue.options().deadLetters(DeadLetterEvent.Reason.MAX_LENGTH) && queue.dequeue.mustDeferEviction()) {
                 return;
             }

@@ -25,12 +25,14 @@ public interface CommittedMessage {
     }
 
     /** Returns the message, or null if it is paged out. */
-    @Nullable Message message();
+    @Nullable
+    Message message();
 
     Metadata metadata();
 
     /** Returns the charge to accounts other than those of its queues, or null. */
-    @Nullable MessageCapacityCharge charge();
+    @Nullable
+    MessageCapacityCharge charge();
 
     /** Returns its paged index location for a queue of this kind; transient only if the message is paged out. */
     long location(boolean journaledQueue);

@@ -24,8 +24,10 @@ final class PagedIndexChunk {
     private static final int ARRAY_HEADER_BYTES = 16;
     private static final int REFERENCE_BYTES = 4;
 
-    @Nullable PagedIndexChunk previous;
-    @Nullable PagedIndexChunk next;
+    @Nullable
+    PagedIndexChunk previous;
+    @Nullable
+    PagedIndexChunk next;
     final boolean fillsBackwards;
 
     /** Locations, as defined by {@link PagedIndex}. */
@@ -137,7 +139,8 @@ final class PagedIndexChunk {
         return expiresAt == null ? QueueEntry.NEVER : expiresAt[index];
     }
 
-    @Nullable Message message(int index) {
+    @Nullable
+    Message message(int index) {
         return messages == null ? null : messages[index];
     }
 

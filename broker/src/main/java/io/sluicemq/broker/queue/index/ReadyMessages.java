@@ -209,7 +209,8 @@ public final class ReadyMessages {
     }
 
     /** Returns the level head that expires first, or null. */
-    @Nullable QueueEntry firstToExpire() {
+    @Nullable
+    QueueEntry firstToExpire() {
         QueueEntry soonest = null;
         for (int level = 0; level <= highest; level++) {
             QueueEntry first = levels[level] == null ? null : levels[level].first();

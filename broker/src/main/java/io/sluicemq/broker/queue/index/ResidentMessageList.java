@@ -58,7 +58,8 @@ public final class ResidentMessageList {
     }
 
     /** Returns the first entry, or null. */
-    @Nullable QueueEntry first() {
+    @Nullable
+    QueueEntry first() {
         QueueEntry fromRing = inRing == 0 ? null : at(head);
         if (requeued == null || requeued.isEmpty()) {
             return fromRing;
@@ -68,7 +69,8 @@ public final class ResidentMessageList {
     }
 
     /** Returns the entry with this sequence number, or null. */
-    @Nullable QueueEntry find(long sequence) {
+    @Nullable
+    QueueEntry find(long sequence) {
         QueueEntry fromRequeued = requeued == null ? null : requeued.get(sequence);
         if (fromRequeued != null) {
             return fromRequeued;
@@ -169,7 +171,8 @@ public final class ResidentMessageList {
     }
 
     /** Returns the newest entry, or null. */
-    @Nullable QueueEntry last() {
+    @Nullable
+    QueueEntry last() {
         QueueEntry fromRequeued = requeued == null || requeued.isEmpty() ? null : requeued.lastEntry().getValue();
         if (inRing == 0) {
             return fromRequeued;

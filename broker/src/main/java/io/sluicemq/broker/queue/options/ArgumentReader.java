@@ -28,7 +28,8 @@ record ArgumentReader(String queue, String virtualHost, Map<String, @Nullable Ob
         return Objects.requireNonNullElse(text(name), fallback);
     }
 
-    @Nullable String text(String name) throws InvalidQueueArgumentException {
+    @Nullable
+    String text(String name) throws InvalidQueueArgumentException {
         Object value = values.get(name);
         if (value == null) {
             return null;
@@ -49,7 +50,8 @@ record ArgumentReader(String queue, String virtualHost, Map<String, @Nullable Ob
         throw invalid(name, "expected one of " + String.join(", ", allowed) + ", got '" + text + "'");
     }
 
-    @Nullable MessageFilter filter(String name, @Nullable Function<String, @Nullable MessageFilter> filters)
+    @Nullable
+    MessageFilter filter(String name, @Nullable Function<String, @Nullable MessageFilter> filters)
             throws InvalidQueueArgumentException {
         String text = text(name);
         if (text == null) {
@@ -65,7 +67,8 @@ record ArgumentReader(String queue, String virtualHost, Map<String, @Nullable Ob
         }
     }
 
-    @Nullable String identity(String name) throws InvalidQueueArgumentException {
+    @Nullable
+    String identity(String name) throws InvalidQueueArgumentException {
         String identity = text(name);
         if (identity != null && identity.isEmpty()) {
             throw invalid(name, "expected a client ID, got ''");

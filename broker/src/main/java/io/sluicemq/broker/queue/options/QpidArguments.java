@@ -23,7 +23,8 @@ record QpidArguments(
     private interface Translation {
 
         /** Returns the value of the standard argument, or null if the alias has no effect. */
-        @Nullable Object apply(ArgumentReader in, Alias alias) throws InvalidQueueArgumentException;
+        @Nullable
+        Object apply(ArgumentReader in, Alias alias) throws InvalidQueueArgumentException;
     }
 
     /**

@@ -35,7 +35,8 @@ final class PagedMessageCharges {
     }
 
     /** Removes and returns a message's charge, or null. */
-    @Nullable MessageCapacityCharge take(long position) {
+    @Nullable
+    MessageCapacityCharge take(long position) {
         if (charges == null) {
             return null;
         }

@@ -558,7 +558,8 @@ public final class QueuePager {
         if (location == QueueEntry.NOT_JOURNALED) {
             long written =
                     queue.consumers.allowTransientPaging()
-                    ? queue.journal.writeTransient(message) : QueueJournal.TOO_LARGE;
+                            ? queue.journal.writeTransient(message)
+                            : QueueJournal.TOO_LARGE;
             location = written < 0 ? PagedIndex.IN_MEMORY : written + PagedIndex.TRANSIENT;
             share = written < 0 ? 0 : queue.journal.lastRecordBytes();
         }

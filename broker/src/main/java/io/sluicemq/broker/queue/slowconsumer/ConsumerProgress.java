@@ -35,7 +35,8 @@ final class ConsumerProgress implements ConsumerActivityListener {
     boolean queryInFlight;
     boolean slow;
     long slowSinceNanos;
-    @Nullable String exceededThresholds;
+    @Nullable
+    String exceededThresholds;
     boolean disconnecting;
 
     ConsumerProgress(SlowConsumerSettings settings, QueueConsumer consumer, ReadyMessages ready) {

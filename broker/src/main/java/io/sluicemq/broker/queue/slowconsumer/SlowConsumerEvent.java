@@ -15,9 +15,8 @@ import org.jspecify.annotations.Nullable;
  * @param others the number of other consumers of the queue
  */
 public record SlowConsumerEvent(
-        String queue, String virtualHost, @Nullable ConnectionIdentity client, String tag, SlowConsumerSettings settings,
-        LagMeasurement lag,
-        List<String> exceeded, long sinceMillis, int others) {
+        String queue, String virtualHost, @Nullable ConnectionIdentity client, String tag,
+        SlowConsumerSettings settings, LagMeasurement lag, List<String> exceeded, long sinceMillis, int others) {
 
     /**
      * A consumer's backlog of ready and unsettled messages, and its processing rate.

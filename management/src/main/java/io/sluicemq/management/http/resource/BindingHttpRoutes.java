@@ -52,7 +52,7 @@ public record BindingHttpRoutes(BrokerAdmin broker) {
                         call -> list(call, call.visibleVirtualHosts())).paged(),
                 HttpRoute
                         .get("/api/bindings/{vhost}", AdminRole.MONITOR, "The bindings of a virtual host",
-                        call -> list(call, List.of(call.virtualHost())))
+                                call -> list(call, List.of(call.virtualHost())))
                         .paged(),
                 HttpRoute.get(TO_QUEUE, AdminRole.MONITOR, "The bindings from an exchange to a queue",
                         call -> respond(call.path("vhost"), existing(call, false))),

@@ -38,7 +38,7 @@ public record ExchangeHttpRoutes(BrokerAdmin broker, ProvisioningAdmin provision
                 HttpRoute.get("/api/exchanges", AdminRole.MONITOR, "All exchanges", this::all).paged(),
                 HttpRoute
                         .get("/api/exchanges/{vhost}", AdminRole.MONITOR, "The exchanges of a virtual host",
-                        call -> list(call, broker.exchanges(call.virtualHost())))
+                                call -> list(call, broker.exchanges(call.virtualHost())))
                         .paged(),
                 HttpRoute.get(ONE, AdminRole.MONITOR, "An exchange", call -> ApiResponse.of(json(find(call)))),
                 HttpRoute.put(ONE, AdminRole.OPERATOR, "Declares an exchange",

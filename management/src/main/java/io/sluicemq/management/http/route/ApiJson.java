@@ -57,7 +57,8 @@ public final class ApiJson {
     }
 
     /** Writes an array, converting one element at a time. Leaves the stream open. */
-    public static <T> void writeArray(OutputStream out, List<T> items, Function<T, JsonNode> toJson) throws IOException {
+    public static <T> void writeArray(OutputStream out, List<T> items, Function<T, JsonNode> toJson)
+            throws IOException {
         ObjectWriter writer = MAPPER.writer()
                 .withoutFeatures(StreamWriteFeature.AUTO_CLOSE_TARGET, StreamWriteFeature.FLUSH_PASSED_TO_STREAM);
         try (SequenceWriter array = writer.writeValuesAsArray(out)) {
@@ -106,8 +107,8 @@ public final class ApiJson {
             case null -> MAPPER.nullNode();
             case String text -> MAPPER.getNodeFactory().stringNode(text);
             case Boolean bool -> MAPPER.getNodeFactory().booleanNode(bool);
-            case Byte _, Short _, Integer _, Long _ -> MAPPER.getNodeFactory().numberNode(((Number) value).longValue());
-            case Float _, Double _ -> decimal(((Number) value).doubleValue());
+            case Byte _,Short _,Integer _,Long _ -> MAPPER.getNodeFactory().numberNode(((Number) value).longValue());
+            case Float _,Double _ -> decimal(((Number) value).doubleValue());
             case byte[] bytes ->
                 MAPPER.getNodeFactory().stringNode(Base64.getEncoder().encodeToString(bytes));
             case Map<?, ?> map -> map(map);

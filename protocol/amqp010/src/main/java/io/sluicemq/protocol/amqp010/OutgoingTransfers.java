@@ -198,7 +198,8 @@ final class OutgoingTransfers {
                         session.fail(id, error);
                         finish();
                     });
-            connection.session().consumers().get(owner.queue(), false, candidate.message(), owner::onAckTimeout, callback);
+            connection.session().consumers().get(owner.queue(), false, candidate.message(), owner::onAckTimeout,
+                    callback);
         }
 
         private void onResult(Candidate candidate, @Nullable Delivery delivery) {

@@ -98,7 +98,8 @@ final class HeldStoreBroker implements Authenticator {
         long none = SlowConsumerSettings.NONE;
         long period = Duration.ofSeconds(1).toNanos();
         engine.addressSettings(new AddressSettings(List.of(AddressRule.of("#")
-                .withSlowConsumer(new SlowConsumerSettings(none, 1, none, none, period, SlowConsumerPolicy.NOTIFY, false, DisconnectScope.CHANNEL)))));
+                .withSlowConsumer(new SlowConsumerSettings(none, 1, none, none, period, SlowConsumerPolicy.NOTIFY,
+                        false, DisconnectScope.CHANNEL)))));
         for (int i = 0; i < 4; i++) {
             settle();
             loops.advance(period);

@@ -600,11 +600,10 @@ final class ChannelConsumeHandler {
     void recover(int method, boolean requeues) {
         if (method == MethodId.BASIC_RECOVER) {
             FrameEncoder.basicRecoverOk(connection.out(), channel.number());
-        } else
-            if (method == MethodId.BASIC_RECOVER_SYNC
-                    || connection.version() == WireVersion.AMQP_0_8 && connection.peer().qpidJms()) {
-                        FrameEncoder.basicRecoverSyncOk(connection.out(), channel.number());
-                    }
+        } else if (method == MethodId.BASIC_RECOVER_SYNC
+                || connection.version() == WireVersion.AMQP_0_8 && connection.peer().qpidJms()) {
+            FrameEncoder.basicRecoverSyncOk(connection.out(), channel.number());
+        }
         unacked.removeUpTo(lastDeliveryTag, requeues ? requeue : resend);
         limiter.dispatch();
     }

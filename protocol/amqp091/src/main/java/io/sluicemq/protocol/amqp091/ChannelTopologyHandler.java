@@ -62,7 +62,8 @@ final class ChannelTopologyHandler {
             return;
         }
         if (method.passive()) {
-            session().topology().findExchange(name, channel.request(MethodId.EXCHANGE_DECLARE, found -> exchangeDeclared(method)));
+            session().topology().findExchange(name,
+                    channel.request(MethodId.EXCHANGE_DECLARE, found -> exchangeDeclared(method)));
         } else if (name.startsWith(RESERVED_PREFIX)) {
             session().topology().findExchange(
                     name,
@@ -82,7 +83,8 @@ final class ChannelTopologyHandler {
                 method.autoDelete(),
                 method.internal(),
                 method.arguments());
-        session().topology().declareExchange(spec, channel.request(MethodId.EXCHANGE_DECLARE, done -> exchangeDeclared(method)));
+        session().topology().declareExchange(spec,
+                channel.request(MethodId.EXCHANGE_DECLARE, done -> exchangeDeclared(method)));
     }
 
     private void exchangeDeclared(ChannelMethod.ExchangeDeclare method) {
@@ -177,7 +179,8 @@ final class ChannelTopologyHandler {
         } else if (method.passive()) {
             String queue = resolveQueue(name, MethodId.QUEUE_DECLARE);
             if (queue != null) {
-                session().topology().findQueue(queue, channel.request(MethodId.QUEUE_DECLARE, status -> declared(status, method)));
+                session().topology().findQueue(queue,
+                        channel.request(MethodId.QUEUE_DECLARE, status -> declared(status, method)));
             }
         } else if (name.startsWith(RESERVED_PREFIX)) {
             session().topology().findQueue(

@@ -38,7 +38,8 @@ import java.util.function.Consumer;
 /**
  * A broker with one session, driven by the test. Records publishes; the test completes requests and sends deliveries.
  */
-final class StubBrokerSession implements Broker, BrokerSession, TopologyOperations, ProducerOperations, ConsumerOperations {
+final class StubBrokerSession
+        implements Broker, BrokerSession, TopologyOperations, ProducerOperations, ConsumerOperations {
 
     /** A request and its callback. */
     record PendingRequest(Object request, Callback<Object> reply) {}

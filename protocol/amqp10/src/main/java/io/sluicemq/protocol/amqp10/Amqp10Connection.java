@@ -124,7 +124,8 @@ final class Amqp10Connection extends ProtocolConnection {
     }
 
     /** Returns null unless the peer is another broker. */
-    @Nullable PeerLinkInitiator initiator() {
+    @Nullable
+    PeerLinkInitiator initiator() {
         return initiator;
     }
 

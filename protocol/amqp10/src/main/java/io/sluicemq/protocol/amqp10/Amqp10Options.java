@@ -32,5 +32,4 @@ public record Amqp10Options(
         long maxMessageBytes,
         int windowBytes,
         int windowMessages,
-        TerminusOptions termini) {
-}
+        TerminusOptions termini) {}

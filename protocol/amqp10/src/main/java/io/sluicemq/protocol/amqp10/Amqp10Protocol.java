@@ -79,7 +79,8 @@ public final class Amqp10Protocol implements Protocol {
     public ProtocolEngine open(TransportConnection transport) {
         ConnectionLogger log = new ConnectionLogger(transport.loop(), transport.name(), handshakeLogLimiter, LOG);
         return new Amqp10Connection(transport, options, links, log, limits,
-                connection -> new Amqp10Handshake(connection, transport, broker, authenticator, acceptor, failoverServers));
+                connection -> new Amqp10Handshake(connection, transport, broker, authenticator, acceptor,
+                        failoverServers));
     }
 
     /** Starts the handshake on a connection that this broker has opened to another one. */

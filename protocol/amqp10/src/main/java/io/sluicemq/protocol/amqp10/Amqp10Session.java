@@ -132,7 +132,8 @@ final class Amqp10Session implements ProtocolChannel {
     }
 
     /** Returns the error with which either side ended the session, or null. */
-    @Nullable ErrorCondition endError() {
+    @Nullable
+    ErrorCondition endError() {
         return endError;
     }
 

@@ -64,7 +64,8 @@ final class Amqp10TransactionRegistry {
     }
 
     /** Starts a transaction; returns null if the limit is reached. */
-    @Nullable Transaction declare(TransactionCoordinatorLink coordinator) {
+    @Nullable
+    Transaction declare(TransactionCoordinatorLink coordinator) {
         if (open.size() + committing >= MAX_TRANSACTIONS) {
             return null;
         }
@@ -74,7 +75,8 @@ final class Amqp10TransactionRegistry {
     }
 
     /** Returns null if the ID is unknown or the transaction is being discharged. */
-    @Nullable Transaction find(@Nullable Binary id) {
+    @Nullable
+    Transaction find(@Nullable Binary id) {
         if (id == null || id.getLength() != Long.BYTES) {
             return null;
         }

@@ -101,7 +101,8 @@ sealed class ConsumerLink extends TerminusLink implements ConsumerTarget, Output
     }
 
     /** Returns null before subscribing and after the broker cancels the consumer. */
-    @Nullable ConsumerHandle consumer() {
+    @Nullable
+    ConsumerHandle consumer() {
         return consumer;
     }
 
@@ -549,7 +550,8 @@ sealed class ConsumerLink extends TerminusLink implements ConsumerTarget, Output
     }
 
     /** Returns why the link's deliveries can no longer be acknowledged in a transaction, or null. */
-    @Nullable Amqp10Error revocation() {
+    @Nullable
+    Amqp10Error revocation() {
         return revocation;
     }
 

@@ -26,7 +26,8 @@ final class DetachedTermini {
     }
 
     /** @param session null once the session has ended */
-    private record Detached(@Nullable Amqp10Session session, TerminusExpiryPolicy expiry, EndAction action, int bytes) {}
+    private record Detached(@Nullable Amqp10Session session, TerminusExpiryPolicy expiry, EndAction action,
+            int bytes) {}
 
     private final Amqp10Connection connection;
     private final Map<LinkKey, Detached> detached = new HashMap<>();

@@ -54,7 +54,8 @@ final class IncomingDelivery extends Completion {
     }
 
     /** Returns the outcome awaiting the peer's settlement, or null. */
-    @Nullable DeliveryState outcome() {
+    @Nullable
+    DeliveryState outcome() {
         return outcome;
     }
 

@@ -128,7 +128,8 @@ final class IncomingResumeState {
     }
 
     /** Starts a resumed delivery. Returns it if more transfers follow, and otherwise null. */
-    @Nullable PartialDelivery onFirstTransfer(Transfer transfer, ByteBuffer tag, boolean settled) {
+    @Nullable
+    PartialDelivery onFirstTransfer(Transfer transfer, ByteBuffer tag, boolean settled) {
         PartialDelivery resumed = new PartialDelivery(transfer, tag);
         resumed.resumes = true;
         resumed.settled = settled || transfer.getAborted();
@@ -230,7 +231,8 @@ final class IncomingResumeState {
     }
 
     /** Returns the state for a link that resumes on any connection, or null. */
-    @Nullable SuspendedLinkState suspendedState() {
+    @Nullable
+    SuspendedLinkState suspendedState() {
         return suspended;
     }
 }

@@ -246,7 +246,8 @@ final class OutgoingResumeState {
         boolean live = link.endCause() == LinkEndCause.DETACHED && link.endError() == null && link.revocation() == null
                 && !link.isStolen();
         if (live && link.session().isOpen() && source != null && LinkRetention.survivesDetach(source)) {
-            detached = DetachedDeliveries.hold(link, link.retentionSeconds(), () -> releaseDetached(LinkEndCause.FAILED));
+            detached =
+                    DetachedDeliveries.hold(link, link.retentionSeconds(), () -> releaseDetached(LinkEndCause.FAILED));
         }
         if (detached == null) {
             releaseUnsettled(0);

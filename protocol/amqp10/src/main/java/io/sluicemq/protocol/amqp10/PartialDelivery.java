@@ -25,10 +25,12 @@ final class PartialDelivery {
     final ByteBuffer tag;
     boolean settled;
     /** Null if the delivery is pre-settled or addressed to a coordinator. */
-    @Nullable IncomingDelivery received;
+    @Nullable
+    IncomingDelivery received;
     /** True for a resumed delivery, whose payload is ignored. */
     boolean resumes;
-    @Nullable DeliveryState state;
+    @Nullable
+    DeliveryState state;
     /** The message-format (§2.8.11). */
     final int format;
     private byte[] bytes = {};

@@ -136,7 +136,8 @@ final class PeerLinkInitiator implements PeerConnection {
     }
 
     /** Returns the request that the attach responds to, or null if the peer initiates the link. */
-    @Nullable Request requestFor(Amqp10Session session, Attach attach) {
+    @Nullable
+    Request requestFor(Amqp10Session session, Attach attach) {
         Request request = sent.get(attach.getName());
         return request != null && request.session() == session && request.attach().getRole() != attach.getRole()
                 ? request

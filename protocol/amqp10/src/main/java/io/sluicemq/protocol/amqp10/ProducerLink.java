@@ -164,7 +164,8 @@ sealed class ProducerLink extends TerminusLink permits PeerProducerLink {
 
     @Override
     Attach refusal() {
-        return super.refusal().setReceiverSettleMode(settlesSecond ? ReceiverSettleMode.SECOND : ReceiverSettleMode.FIRST);
+        return super.refusal()
+                .setReceiverSettleMode(settlesSecond ? ReceiverSettleMode.SECOND : ReceiverSettleMode.FIRST);
     }
 
     private void attach() {
@@ -173,7 +174,8 @@ sealed class ProducerLink extends TerminusLink permits PeerProducerLink {
         attach(response
                 .setTarget(requireNonNull(node).response())
                 .setMaxMessageSize(UnsignedLong.valueOf(
-                        Math.min(connection().options().maxMessageBytes(), connection().session().producers().maxMessageBytes())))
+                        Math.min(connection().options().maxMessageBytes(),
+                                connection().session().producers().maxMessageBytes())))
                 .setOfferedCapabilities(DELAYED_DELIVERY));
         if (!attached()) {
             return;
@@ -320,7 +322,8 @@ sealed class ProducerLink extends TerminusLink permits PeerProducerLink {
     }
 
     /** Returns the state of the partly received delivery, or null. */
-    @Nullable DeliveryState partialState() {
+    @Nullable
+    DeliveryState partialState() {
         return partial == null ? null : partial.state;
     }
 
@@ -387,8 +390,8 @@ sealed class ProducerLink extends TerminusLink permits PeerProducerLink {
      * @param payload null if the entire message is in {@code bytes}
      */
     private void complete(
-            @Nullable IncomingDelivery received, int format, @Nullable DeliveryState state, @Nullable TransferAssembler payload, byte[] bytes, int at,
-            int length) {
+            @Nullable IncomingDelivery received, int format, @Nullable DeliveryState state,
+            @Nullable TransferAssembler payload, byte[] bytes, int at, int length) {
         credit.spend();
         receivedMessages++;
         Transaction transaction = null;
@@ -488,8 +491,8 @@ sealed class ProducerLink extends TerminusLink permits PeerProducerLink {
 
     /** @param retried whether the relay has already retried the address lookup */
     private void route(
-            @Nullable IncomingDelivery received, Amqp10MessageParser incoming, PublishDestination to, @Nullable String address,
-            @Nullable Transaction transaction, boolean retried) {
+            @Nullable IncomingDelivery received, Amqp10MessageParser incoming, PublishDestination to,
+            @Nullable String address, @Nullable Transaction transaction, boolean retried) {
         String key = to.keyOf(incoming.subject());
         if (key == null) {
             rejectUnpublished(

@@ -38,7 +38,8 @@ record SuspendedLinkState(List<Incoming> incoming, List<Outgoing> outgoing, int 
         }
 
         /** Returns null while the outcome is pending. */
-        @Nullable DeliveryState outcome() {
+        @Nullable
+        DeliveryState outcome() {
             return outcome;
         }
 

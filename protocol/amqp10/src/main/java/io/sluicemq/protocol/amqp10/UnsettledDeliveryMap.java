@@ -26,12 +26,14 @@ final class UnsettledDeliveryMap<T> {
     }
 
     /** Returns the delivery, or null if absent. */
-    @Nullable T get(int id) {
+    @Nullable
+    T get(int id) {
         return entries.get(unwrap(id));
     }
 
     /** Returns the removed delivery, or null if absent. */
-    @Nullable T remove(int id) {
+    @Nullable
+    T remove(int id) {
         return entries.remove(unwrap(id));
     }
 

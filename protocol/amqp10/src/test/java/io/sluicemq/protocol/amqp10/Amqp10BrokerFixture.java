@@ -30,7 +30,8 @@ final class Amqp10BrokerFixture {
 
     /** Queues are auto-created, and selectors match nothing. */
     static final Amqp10Options OPTIONS = new Amqp10Options(
-            "1.2.3", "sluicemq", Set.of("/", "other"), 1023, 64 * 1024, 1023, Duration.ofSeconds(60), Duration.ofSeconds(10),
+            "1.2.3", "sluicemq", Set.of("/", "other"), 1023, 64 * 1024, 1023, Duration.ofSeconds(60),
+            Duration.ofSeconds(10),
             Duration.ofSeconds(10), 128L << 20, 256 * 1024, 1000,
             new TerminusOptions(true, MatchNothingFilter::new, () -> "made up"));
 
@@ -65,7 +66,8 @@ final class Amqp10BrokerFixture {
 
     void declareQueue(String name, Map<String, Object> arguments) {
         this.<QueueStatus>inSeparateSession(
-                (client, done) -> client.topology().declareQueue(new QueueSpec(name, false, false, false, arguments), done));
+                (client, done) -> client.topology().declareQueue(new QueueSpec(name, false, false, false, arguments),
+                        done));
     }
 
     void deleteQueue(String name) {

@@ -863,6 +863,7 @@ class ResumableLinkRegistryTest {
         leave("one more", 1);
         assertThat(dropped).hasSize(ofLink).containsOnly("link 0");
         assertThat(lab.counters().get(Counter.SUSPENDED_LINKS)).isEqualTo(links);
-        assertThat(lab.counters().get(Counter.SUSPENDED_DELIVERIES)).isEqualTo(ResumableLinkRegistry.MAX_DELIVERIES - ofLink + 1);
+        assertThat(lab.counters().get(Counter.SUSPENDED_DELIVERIES))
+                .isEqualTo(ResumableLinkRegistry.MAX_DELIVERIES - ofLink + 1);
     }
 }

@@ -31,7 +31,9 @@ class SlowConsumerTransactionTest {
 
     private final Amqp10BrokerFixture lab =
             new Amqp10BrokerFixture(new AddressSettings(List.of(AddressRule.of("slow")
-                    .withSlowConsumer(new SlowConsumerSettings(SlowConsumerSettings.NONE, 3, SlowConsumerSettings.NONE, SlowConsumerSettings.NONE, PERIOD, SlowConsumerPolicy.DELETE, false, DisconnectScope.CHANNEL)))));
+                    .withSlowConsumer(new SlowConsumerSettings(SlowConsumerSettings.NONE, 3, SlowConsumerSettings.NONE,
+                            SlowConsumerSettings.NONE, PERIOD, SlowConsumerPolicy.DELETE, false,
+                            DisconnectScope.CHANNEL)))));
     private final Amqp10TestPeer peer = Amqp10TestPeer.connected(lab, 1);
     private final TransactionController controller = new TransactionController(peer);
 

@@ -63,7 +63,8 @@ final class CoreProducer extends ParkingProducer {
     PublishResult send(Message message, @Nullable Completion completion) {
         sentMessages++;
         lastMessageBytes = message.sizeBytes();
-        PublishResult result = publish(message, completion, session.transaction.includesSends() ? session.transaction : null);
+        PublishResult result =
+                publish(message, completion, session.transaction.includesSends() ? session.transaction : null);
         if (connection.inbound().hasAlarm()) {
             connection.inbound().onPublishedDuringAlarm(message.sizeBytes(), connection.settings().windowBytes());
         }
@@ -166,7 +167,8 @@ final class CoreProducer extends ParkingProducer {
         /** If the result is false, the credit is granted later. */
         boolean hasCapacity(PublishDestination to) {
             String key = Objects.requireNonNullElse(to.routingKey(), "");
-            if (connection.session().producers().openCredit(to.exchange(), key, this, this).request(1, lastMessageBytes) > 0) {
+            if (connection.session().producers().openCredit(to.exchange(), key, this, this).request(1, lastMessageBytes)
+                    > 0) {
                 cancel();
             }
             return !isWaiting();

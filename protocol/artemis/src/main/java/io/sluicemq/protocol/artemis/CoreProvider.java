@@ -2,11 +2,11 @@ package io.sluicemq.protocol.artemis;
 
 import io.sluicemq.api.message.MessageFormat;
 import io.sluicemq.api.transport.Protocol;
+import io.sluicemq.protocol.artemis.message.CoreDialect;
+import io.sluicemq.protocol.artemis.message.CoreMessageFormat;
 import io.sluicemq.protocol.common.ProtocolContext;
 import io.sluicemq.protocol.common.ProtocolProvider;
 import io.sluicemq.protocol.common.SignatureProtocol;
-import io.sluicemq.protocol.artemis.message.CoreDialect;
-import io.sluicemq.protocol.artemis.message.CoreMessageFormat;
 import java.util.List;
 
 /** Registers the Core protocol, as spoken by the HornetQ and ActiveMQ Artemis clients. */

@@ -110,7 +110,9 @@ final class CoreSendHandler implements BodyAssembler.Listener {
         if (large instanceof IncomingCoreMessage message) {
             long maxWaitingBytes = Math.min(
                     LargeMessageReservation.THRESHOLD_BYTES,
-                    connection.inbound().hasAlarm() ? connection.session().producers().fairShareBytes() : Long.MAX_VALUE);
+                    connection.inbound().hasAlarm()
+                            ? connection.session().producers().fairShareBytes()
+                            : Long.MAX_VALUE);
             if (largeCredited || largeBody.receivedBytes() > maxWaitingBytes) {
                 producer(message.address()).grant();
             }
@@ -277,9 +279,10 @@ final class CoreSendHandler implements BodyAssembler.Listener {
         }
 
         private void publish(IncomingCoreMessage incoming, PublishDestination to) {
-            Message message = connection.names().qualifyReplyTo(incoming.withoutOtherUsers(connection.user())).toMessage(
-                    to.exchange(), Objects.requireNonNullElse(to.routingKey(), ""), connection.session(),
-                    loop().currentTimeMillis());
+            Message message =
+                    connection.names().qualifyReplyTo(incoming.withoutOtherUsers(connection.user())).toMessage(
+                            to.exchange(), Objects.requireNonNullElse(to.routingKey(), ""), connection.session(),
+                            loop().currentTimeMillis());
             // Tracking a send costs a task from the queue's event loop.
             boolean tracked = call != CoreSession.NO_RESPONSE || message.durable() || session.confirmations.isEnabled();
             if (producer.send(message, tracked ? this : null) instanceof PublishRefusal refusal) {

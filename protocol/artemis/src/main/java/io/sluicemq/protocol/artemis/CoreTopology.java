@@ -8,14 +8,14 @@ import io.sluicemq.api.topology.AddressOperations;
 import io.sluicemq.api.topology.SubscriptionInfo;
 import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
 import io.sluicemq.base.LoopOwned;
-import io.sluicemq.protocol.common.address.JmsDestination;
-import io.sluicemq.protocol.common.address.JmsSourceResolver;
-import io.sluicemq.protocol.common.address.PublishDestination;
 import io.sluicemq.protocol.artemis.codec.PacketReader;
 import io.sluicemq.protocol.artemis.codec.PacketType;
 import io.sluicemq.protocol.artemis.codec.PacketWriter;
 import io.sluicemq.protocol.artemis.message.CoreDialect;
 import io.sluicemq.protocol.artemis.message.CoreHeader;
+import io.sluicemq.protocol.common.address.JmsDestination;
+import io.sluicemq.protocol.common.address.JmsSourceResolver;
+import io.sluicemq.protocol.common.address.PublishDestination;
 import java.util.HashMap;
 import java.util.LinkedHashSet;
 import java.util.Map;
@@ -242,7 +242,8 @@ final class CoreTopology {
         } else if (anycast && isWildcard(address)) {
             session.fail(call, WILDCARD_QUEUE);
         } else if (standalone) {
-            broker.topology().declareQueue(named.apply(request.temporary ? names.temporaryQueueName(name) : name), respond(call));
+            broker.topology().declareQueue(named.apply(request.temporary ? names.temporaryQueueName(name) : name),
+                    respond(call));
         } else if (request.temporary) {
             subscribe.accept(CoreNames.TEMPORARY_SUBSCRIPTION + name);
         } else if (shared || (names.isJms() && !request.autoCreated)) {

@@ -311,7 +311,7 @@ class CoreConnectionIT {
     void shouldFailXaCallsOutOfOrder() {
         CoreWireClient client = open(XA);
         for (byte type : new byte[] {PacketType.XA_JOIN, PacketType.XA_PREPARE, PacketType.XA_COMMIT,
-                PacketType.XA_ROLLBACK}) {
+            PacketType.XA_ROLLBACK}) {
             assertThat(client.xa(type, 'a')).as("type %d", type).isEqualTo(Code.XAER_NOTA.value());
         }
         assertThat(client.xa(PacketType.XA_SUSPEND, 'a')).isEqualTo(Code.XAER_PROTO.value());
@@ -390,7 +390,7 @@ class CoreConnectionIT {
         }
         assertThat(consumer().deliveries).hasSize(3)
                 .allSatisfy(each -> assertThat(each.properties())
-                .doesNotContainKeys("_AMQ_VALIDATED_USER", "JMSXUserID"));
+                        .doesNotContainKeys("_AMQ_VALIDATED_USER", "JMSXUserID"));
     }
 
     @Test

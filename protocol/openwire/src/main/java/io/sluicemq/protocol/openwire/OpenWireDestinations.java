@@ -107,19 +107,17 @@ final class OpenWireDestinations {
     void create(JmsDestination destination, CommandSteps steps) {
         if (!destination.temporary()) {
             resolve(destination, steps, _ -> {});
-        } else
-            if (!OpenWireHeader.isReadable(destination.name())
-                    || !destination.name().contains(":")
-                    || destination.name().startsWith(temporaryPrefix(destination.topic()))) {
-                        steps.fail(OpenWireError.invalidDestination("invalid name for a temporary destination"));
-                    } else
-                if (!owned.contains(toBroker(destination).name())) {
-                    resolver.createTemporary(
-                            destination.topic()
-                                    ? new JmsDestination(signed(destination.name()), true, true)
-                                    : toBroker(destination),
-                            steps.then(owned::add));
-                }
+        } else if (!OpenWireHeader.isReadable(destination.name())
+                || !destination.name().contains(":")
+                || destination.name().startsWith(temporaryPrefix(destination.topic()))) {
+            steps.fail(OpenWireError.invalidDestination("invalid name for a temporary destination"));
+        } else if (!owned.contains(toBroker(destination).name())) {
+            resolver.createTemporary(
+                    destination.topic()
+                            ? new JmsDestination(signed(destination.name()), true, true)
+                            : toBroker(destination),
+                    steps.then(owned::add));
+        }
     }
 
     void delete(JmsDestination destination, CommandSteps steps) {

@@ -74,18 +74,16 @@ public final class PolicyMapper {
                 throw new IllegalArgumentException("the key '" + key + "' is not supported");
             } else if (value == null) {
                 throw new IllegalArgumentException("the key '" + key + "' has no value");
-            } else
-                if (NAMES.contains(key) && !(value instanceof String name
-                        && name.getBytes(StandardCharsets.UTF_8).length <= NameOptionType.MAX_NAME_BYTES)) {
-                            throw new IllegalArgumentException(
-                                    "invalid " + key + ": expected text of at most 255 bytes");
-                        } else
-                    if (support == Support.APPLIED) {
-                        if (policy.operator() && !LIMITS.contains(key)) {
-                            throw new IllegalArgumentException("an operator policy cannot set '" + key + "'");
-                        }
-                        arguments.put(key.equals(ALTERNATE) ? key : "x-" + key, value);
-                    }
+            } else if (NAMES.contains(key) && !(value instanceof String name
+                    && name.getBytes(StandardCharsets.UTF_8).length <= NameOptionType.MAX_NAME_BYTES)) {
+                throw new IllegalArgumentException(
+                        "invalid " + key + ": expected text of at most 255 bytes");
+            } else if (support == Support.APPLIED) {
+                if (policy.operator() && !LIMITS.contains(key)) {
+                    throw new IllegalArgumentException("an operator policy cannot set '" + key + "'");
+                }
+                arguments.put(key.equals(ALTERNATE) ? key : "x-" + key, value);
+            }
         });
         // The exchange for a dead-letter routing key may come from the queue's own arguments.
         QueueSpec sample = new QueueSpec("", true, false, false, new HashMap<>(arguments))

@@ -37,7 +37,8 @@ class LinkFailureTest extends LinkedBrokers {
 
         assertFails(a, entry("bridges", 1, STATIC), BridgeState.CONNECTING, "connection refused");
         assertFails(a, valid.replace("amqp:", "amqps:"), BridgeState.CONNECTING, "TLS");
-        assertFails(a, valid.replace("password: guest", "password: wrong"), BridgeState.REFUSED, "authentication failed");
+        assertFails(a, valid.replace("password: guest", "password: wrong"), BridgeState.REFUSED,
+                "authentication failed");
         assertFails(a, valid.replace("user: guest", "user: app"), BridgeState.REFUSED, "link: true");
         assertFails(a, entry("bridges", b.port(), STATIC + ", remote-virtual-host: absent"), BridgeState.REFUSED,
                 "absent");

@@ -98,7 +98,8 @@ class DeliveryArgumentsTest {
         try (var jms = factory.createConnection()) {
             Session session = jms.createSession(Session.SESSION_TRANSACTED);
             session.createProducer(session.createQueue("q")).send(session.createMessage());
-            InteropFixture.until("the transaction times out", () -> broker.counters().get(Counter.REFUSED_BY_POLICY) == 1);
+            InteropFixture.until("the transaction times out",
+                    () -> broker.counters().get(Counter.REFUSED_BY_POLICY) == 1);
             assertThatThrownBy(session::commit)
                     .isInstanceOf(TransactionRolledBackException.class)
                     .hasMessageContaining("timed out");

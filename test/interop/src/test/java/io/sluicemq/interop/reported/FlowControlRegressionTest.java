@@ -436,6 +436,7 @@ class FlowControlRegressionTest {
 
     /** Returns the number of messages dropped by any kind of limit. */
     private static long dropped(InteropFixture lab) {
-        return lab.counters().get(Counter.DROPPED_BY_LIMIT) + lab.counters().get(Counter.DROPPED_BY_POLICY) + lab.counters().get(Counter.REFUSED_BY_POLICY);
+        return lab.counters().get(Counter.DROPPED_BY_LIMIT) + lab.counters().get(Counter.DROPPED_BY_POLICY)
+                + lab.counters().get(Counter.REFUSED_BY_POLICY);
     }
 }

@@ -75,7 +75,8 @@ class SlowConsumerBackpressureTest {
     private DeliveryRecorder stalledConsumer(Channel channel, String queue) throws Exception {
         channel.basicQos(PREFETCH);
         DeliveryRecorder mailbox = InteropFixture.consume(channel, queue, false);
-        InteropFixture.until("the consumer is detected as slow", () -> broker.counters().get(Counter.SLOW_CONSUMERS) == 1);
+        InteropFixture.until("the consumer is detected as slow",
+                () -> broker.counters().get(Counter.SLOW_CONSUMERS) == 1);
         return mailbox;
     }
 

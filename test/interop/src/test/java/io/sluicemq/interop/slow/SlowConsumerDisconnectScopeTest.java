@@ -137,7 +137,8 @@ class SlowConsumerDisconnectScopeTest {
         Session session = connection.createSession(Session.CLIENT_ACKNOWLEDGE);
         MessageConsumer going = session.createConsumer(new JmsQueue(other));
         MessageConsumer consumer = session.createConsumer(new JmsQueue(slow));
-        InteropFixture.until("the consumer is disconnected", () -> broker.counters().get(Counter.CONSUMERS_DISCONNECTED) == 1);
+        InteropFixture.until("the consumer is disconnected",
+                () -> broker.counters().get(Counter.CONSUMERS_DISCONNECTED) == 1);
 
         InteropFixture.until("the client is notified", () -> {
             try {
@@ -196,7 +197,8 @@ class SlowConsumerDisconnectScopeTest {
         lab.sendNumbers(slow, 1, 1);
         assertThat(taken.poll(10, TimeUnit.SECONDS)).isEqualTo("1");
         lab.sendNumbers(slow, 2, 20);
-        InteropFixture.until("the consumer is disconnected", () -> broker.counters().get(Counter.CONSUMERS_DISCONNECTED) == 1);
+        InteropFixture.until("the consumer is disconnected",
+                () -> broker.counters().get(Counter.CONSUMERS_DISCONNECTED) == 1);
         go.countDown();
         shouldUndoAllOf(session, slow, problems);
     }

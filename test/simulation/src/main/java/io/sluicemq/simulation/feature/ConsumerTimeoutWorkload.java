@@ -55,7 +55,8 @@ final class ConsumerTimeoutWorkload extends FeatureWorkload {
         Subscriber subscriber = new Subscriber(client);
         subscribers.add(subscriber);
         ConsumerSpec spec =
-                new ConsumerSpec(queues.getFirst(), "c", false, false, false, 1 + random.nextInt(3), false, 0, Map.of());
+                new ConsumerSpec(queues.getFirst(), "c", false, false, false, 1 + random.nextInt(3), false, 0,
+                        Map.of());
         client.loop.run(() -> client.session.consumers()
                 .subscribe(spec, subscriber, client.<ConsumerHandle>expect(handle -> subscriber.handle = handle)));
     }

@@ -89,7 +89,8 @@ final class DeferralWorkload extends FeatureWorkload {
         unless(depth <= LIMIT || mayExceedLimit, "deferral let %d messages into a queue for %d", depth, LIMIT);
         drain().stream().skip(depth).forEach(message -> {
             simulation.count(FeatureEvent.DEFERRED_MESSAGES, 1);
-            simulation.count(FeatureEvent.DEFERRED_MESSAGES_RECOVERED, message.generation < simulation.generation() ? 1 : 0);
+            simulation.count(FeatureEvent.DEFERRED_MESSAGES_RECOVERED,
+                    message.generation < simulation.generation() ? 1 : 0);
         });
         mayExceedLimit = false;
     }

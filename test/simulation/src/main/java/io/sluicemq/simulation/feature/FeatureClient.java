@@ -27,7 +27,8 @@ final class FeatureClient implements SessionListener {
     FeatureClient(SimulatedBroker broker, ManualLoop loop) {
         this.broker = broker;
         this.loop = loop;
-        SessionSpec spec = new SessionSpec("/", UserPrincipal.named("client", UserAccess.ALL), "client", "test", "test", this);
+        SessionSpec spec =
+                new SessionSpec("/", UserPrincipal.named("client", UserAccess.ALL), "client", "test", "test", this);
         broker.drive();
         session = this.<BrokerSession>await("a connection", done -> broker.engine.connect(spec, loop, expect(done)));
     }

@@ -45,7 +45,8 @@ final class LastValueWorkload extends FeatureWorkload {
     void verify() {
         Set<Long> keys = new HashSet<>();
         for (TrackedMessage message : drain()) {
-            unless(keys.add(SimulatedMessageFormat.key(message.id)), "%s was ready beside another with its key", message);
+            unless(keys.add(SimulatedMessageFormat.key(message.id)), "%s was ready beside another with its key",
+                    message);
             simulation.count(FeatureEvent.LAST_VALUES_RECOVERED, message.generation < simulation.generation() ? 1 : 0);
         }
         for (TrackedMessage message : messages.tailMap(verifiedId, false).values()) {

@@ -29,7 +29,8 @@ final class PolicyWorkload extends FeatureWorkload {
         AddressPolicy toAddressPolicy() {
             PolicyDefinition definition = new PolicyDefinition("/", "p" + priority, operator, "^" + prefix, "queues",
                     priority, Map.of("max-length", limit, "overflow", REJECT));
-            return new AddressPolicy(definition, name -> name.startsWith(prefix), Map.of(MAX_LENGTH, limit, OVERFLOW, REJECT));
+            return new AddressPolicy(definition, name -> name.startsWith(prefix),
+                    Map.of(MAX_LENGTH, limit, OVERFLOW, REJECT));
         }
     }
 
@@ -41,7 +42,8 @@ final class PolicyWorkload extends FeatureWorkload {
     }
 
     VirtualHostPolicies current() {
-        return new VirtualHostPolicies(policies.stream().map(Policy::toAddressPolicy).toList(), VirtualHostMetadata.CLASSIC);
+        return new VirtualHostPolicies(policies.stream().map(Policy::toAddressPolicy).toList(),
+                VirtualHostMetadata.CLASSIC);
     }
 
     @Override

@@ -75,7 +75,8 @@ final class XaWorkload extends FeatureWorkload {
     }
 
     private void start() {
-        Branch branch = new Branch(new XaId(1, HexFormat.of().toHexDigits(started++), "01"), random.nextInt(clients.size()));
+        Branch branch =
+                new Branch(new XaId(1, HexFormat.of().toHexDigits(started++), "01"), random.nextInt(clients.size()));
         branches.add(branch);
         call(branch.client, xa -> xa.start(branch.xid, XaSession.StartMode.NEW, 0, result -> {
             if (result.isOk()) {
@@ -118,7 +119,8 @@ final class XaWorkload extends FeatureWorkload {
                 }
             });
         } else if (branch.state == State.PREPARED) {
-            call(random.nextInt(clients.size()), choice < 2 ? xa -> rollBack(branch, xa) : xa -> commit(branch, xa, false));
+            call(random.nextInt(clients.size()),
+                    choice < 2 ? xa -> rollBack(branch, xa) : xa -> commit(branch, xa, false));
         }
     }
 
@@ -217,7 +219,8 @@ final class XaWorkload extends FeatureWorkload {
         super.connect();
         sessions.clear();
         clients.forEach(client -> client.loop.run(() -> sessions.add(client.session.openXa())));
-        List<XaId> inDoubt = new ArrayList<>(clients.getFirst().<List<XaId>>await("recover", sessions.getFirst()::recover));
+        List<XaId> inDoubt =
+                new ArrayList<>(clients.getFirst().<List<XaId>>await("recover", sessions.getFirst()::recover));
         List<Branch> undecided = new ArrayList<>();
         for (Branch branch : List.copyOf(branches)) {
             State state = branch.state;

@@ -73,8 +73,10 @@ final class BridgeWorkload implements SessionListener {
                 "x-max-length", oneOf(random, 3, 50, 50),
                 "x-max-length-bytes", 2 * MAX_BODY_BYTES,
                 "x-overflow", "reject-publish");
-        session.topology().declareQueue(new QueueSpec(BridgeLayout.WORK, true, false, false, priorities), expect(status -> {}));
-        session.topology().declareQueue(new QueueSpec(BridgeLayout.BOUNDED, true, false, false, limit), expect(status -> {}));
+        session.topology().declareQueue(new QueueSpec(BridgeLayout.WORK, true, false, false, priorities),
+                expect(status -> {}));
+        session.topology().declareQueue(new QueueSpec(BridgeLayout.BOUNDED, true, false, false, limit),
+                expect(status -> {}));
         session.topology().declareBoundQueue(
                 new QueueSpec(BridgeLayout.SUBSCRIPTION, true, false, false, Map.of()),
                 AddressOperations.TOPIC_EXCHANGE,
@@ -130,7 +132,8 @@ final class BridgeWorkload implements SessionListener {
                 ledger.onConfirmed(id, queue, node.index);
             }
         });
-        InvariantViolationError.unless(session.producers().publish(message, confirm).queueCount() > 0, "message %d has no route", id);
+        InvariantViolationError.unless(session.producers().publish(message, confirm).queueCount() > 0,
+                "message %d has no route", id);
         confirm.seal();
     }
 

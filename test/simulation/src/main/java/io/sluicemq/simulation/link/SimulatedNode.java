@@ -101,9 +101,9 @@ final class SimulatedNode {
     private static Amqp10Options protocolOptions(TerminusOptions termini) {
         Duration timeout = Duration.ofMillis(500);
         Amqp10Options defaults = new Amqp10Options(
-            "1", "sluicemq", Set.of("/"), 1023, 64 * 1024, 1023, Duration.ofSeconds(60), Duration.ofSeconds(10),
-            Duration.ofSeconds(10), 128L << 20, 256 * 1024, 1000,
-            termini);
+                "1", "sluicemq", Set.of("/"), 1023, 64 * 1024, 1023, Duration.ofSeconds(60), Duration.ofSeconds(10),
+                Duration.ofSeconds(10), 128L << 20, 256 * 1024, 1000,
+                termini);
         return new Amqp10Options(
                 defaults.version(),
                 defaults.containerId(),
@@ -197,7 +197,7 @@ final class SimulatedNode {
             if (queue.gauges().ready() + queue.gauges().unsettled() > 0) {
                 text.append(
                         "\n  " + queue.name() + ": " + queue.gauges().ready() + " ready, " + queue.gauges().unsettled()
-                        + " unsettled");
+                                + " unsettled");
             }
         }
         if (group.failures().count() == 0) {

@@ -53,7 +53,8 @@ final class LimitEnforcementScenario {
             BrokerCounters counters = broker.counters();
             out.printf("%d connections x %d bytes, limit %,d, %s: peak %,d bytes, %,d parked (%,d per connection)%n",
                     connections, BODY_BYTES, LIMIT, mode.name().toLowerCase(java.util.Locale.ROOT),
-                    state.peakBytes(), counters.get(Counter.PARKED_BYTES), counters.get(Counter.PARKED_BYTES) / connections);
+                    state.peakBytes(), counters.get(Counter.PARKED_BYTES),
+                    counters.get(Counter.PARKED_BYTES) / connections);
             channel.queueDelete(queue);
             return state.peakBytes() <= LIMIT && publishers.stream().allMatch(each -> each.failure() == null);
         } finally {

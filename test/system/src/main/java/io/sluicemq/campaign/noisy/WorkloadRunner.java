@@ -36,7 +36,9 @@ record WorkloadRunner(Duration maxLatency, Duration standstillTimeout, List<Clie
         // A fixed loop count makes a seed comparable between machines.
         return BrokerProcess.probed(heapMebibytes)
                 .config("io-threads: 2\nvirtual-hosts: [" + DEFAULT_HOST + ", " + OTHER_HOST + "]\n" + config)
-                .jvmOptions(System.getProperty(OPTIONS_PROPERTY) instanceof String extra ? extra.split(" +") : new String[0])
+                .jvmOptions(System.getProperty(OPTIONS_PROPERTY) instanceof String extra
+                        ? extra.split(" +")
+                        : new String[0])
                 .temporaryData()
                 .http();
     }

@@ -212,16 +212,19 @@ public final class SlowConsumersCampaign implements Callable<Integer> {
                     alone.peakBytes() / 1024, beside.peakBytes() / 1024);
             BrokerCounters counters = broker.counters();
             boolean ends = kind == SlowConsumerPolicy.DELETE;
-            expect(ends == (slow.closeReason() != null) && counters.get(Counter.CONSUMERS_DISCONNECTED) == (ends ? 1 : 0),
+            expect(ends == (slow.closeReason() != null)
+                    && counters.get(Counter.CONSUMERS_DISCONNECTED) == (ends ? 1 : 0),
                     ends ? "the slow subscriber alone is disconnected" : "no subscriber is disconnected");
             switch (kind) {
                 case DELETE -> {
                     expect("506 Consuming too slow.".equals(slow.closeReason()), "the reply code is 506");
                     expect(counters.queues() == 1, "its queue is deleted");
                 }
-                case CYCLE -> expect(counters.get(Counter.DROPPED_BY_POLICY) > 0 && counters.get(Counter.SLOW_CONSUMERS_FOUND) == 0,
+                case CYCLE -> expect(
+                        counters.get(Counter.DROPPED_BY_POLICY) > 0 && counters.get(Counter.SLOW_CONSUMERS_FOUND) == 0,
                         "its oldest messages are dropped");
-                case FLOW -> expect(beside.blocked() && counters.get(Counter.SLOW_CONSUMERS) == 1, "the producer is blocked");
+                case FLOW ->
+                    expect(beside.blocked() && counters.get(Counter.SLOW_CONSUMERS) == 1, "the producer is blocked");
                 case NOTIFY -> expect(counters.get(Counter.SLOW_CONSUMERS) == 1, "the slow subscriber is detected");
             }
             if (kind != SlowConsumerPolicy.FLOW) {

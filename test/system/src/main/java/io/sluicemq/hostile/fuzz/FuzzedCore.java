@@ -4,12 +4,12 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 
 import io.sluicemq.api.transport.Protocol;
 import io.sluicemq.protocol.amqp091.codec.RawFrames;
-import io.sluicemq.protocol.common.ProtocolContext;
-import io.sluicemq.protocol.common.address.JmsDestination;
 import io.sluicemq.protocol.artemis.CoreProvider;
 import io.sluicemq.protocol.artemis.codec.PacketType;
 import io.sluicemq.protocol.artemis.codec.PacketWriter;
 import io.sluicemq.protocol.artemis.message.CoreDialect;
+import io.sluicemq.protocol.common.ProtocolContext;
+import io.sluicemq.protocol.common.address.JmsDestination;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;

@@ -27,8 +27,8 @@ public final class CloseConnectionCommand extends CommandGroup {
             })
     int connection(
             @Parameters(paramLabel = "NAME", description = "Connection name, or a unique part of it.") String name,
-            @Option(names = "--reason", paramLabel = "TEXT", description = "Reason sent to the client.")
-                    @Nullable String reason,
+            @Option(names = "--reason", paramLabel = "TEXT",
+                    description = "Reason sent to the client.") @Nullable String reason,
             @Mixin BrokerConnectionOptions broker) {
         if (reason != null && !reason.matches("[\\x20-\\x7e]{1,200}")) {
             throw new ParameterException(

@@ -41,7 +41,8 @@ public final class ClusterCommand extends CommandGroup {
     /** Requests the action that has the subcommand's name, and prints the resulting status. */
     abstract static class Action extends BrokerCommand {
         /** Null if the command line names no node. */
-        @Nullable String node;
+        @Nullable
+        String node;
 
         @Mixin
         OutputFormatOption output;

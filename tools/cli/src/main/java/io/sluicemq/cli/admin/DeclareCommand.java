@@ -42,8 +42,8 @@ public final class DeclareCommand extends CommandGroup {
             @Parameters(paramLabel = "NAME", description = "Queue name.") String name,
             @Option(names = "--transient", description = "Do not keep the queue across restarts.") boolean nonDurable,
             @Option(names = "--auto-delete", description = "Delete when the last consumer leaves.") boolean autoDelete,
-            @Option(names = {"-a", "--argument"}, paramLabel = "NAME=VALUE", description = ARGUMENT)
-                    @Nullable Map<String, String> arguments,
+            @Option(names = {"-a", "--argument"}, paramLabel = "NAME=VALUE", description = ARGUMENT) @Nullable Map<
+                    String, String> arguments,
             @Mixin BrokerConnectionOptions broker) {
         return broker.report(api -> {
             ObjectNode body = JsonYamlCodec.object().put("durable", !nonDurable).put("auto_delete", autoDelete);
@@ -64,8 +64,8 @@ public final class DeclareCommand extends CommandGroup {
                     description = "Do not keep the exchange across restarts.") boolean nonDurable,
             @Option(names = "--auto-delete", description = "Delete with the last binding.") boolean autoDelete,
             @Option(names = "--internal", description = "Accept messages only from other exchanges.") boolean internal,
-            @Option(names = {"-a", "--argument"}, paramLabel = "NAME=VALUE", description = ARGUMENT)
-                    @Nullable Map<String, String> arguments,
+            @Option(names = {"-a", "--argument"}, paramLabel = "NAME=VALUE", description = ARGUMENT) @Nullable Map<
+                    String, String> arguments,
             @Mixin BrokerConnectionOptions broker) {
         return broker.report(api -> {
             ObjectNode body = JsonYamlCodec.object()
@@ -96,8 +96,8 @@ public final class DeclareCommand extends CommandGroup {
             @Option(names = "--key", defaultValue = "", paramLabel = "KEY",
                     description = "Routing key or topic pattern (default: empty).") String key,
             @Option(names = "--to-exchange", description = "The destination is an exchange.") boolean toExchange,
-            @Option(names = {"-a", "--argument"}, paramLabel = "NAME=VALUE", description = ARGUMENT)
-                    @Nullable Map<String, String> arguments,
+            @Option(names = {"-a", "--argument"}, paramLabel = "NAME=VALUE", description = ARGUMENT) @Nullable Map<
+                    String, String> arguments,
             @Mixin BrokerConnectionOptions broker) {
         return broker.report(api -> {
             ObjectNode body = JsonYamlCodec.object().put("routing_key", key);

@@ -74,8 +74,8 @@ public final class DeleteCommand extends CommandGroup {
                     description = "Routing key (default: empty).") String key,
             @Option(names = "--to-exchange", description = "The destination is an exchange.") boolean toExchange,
             @Option(names = {"-a", "--argument"}, paramLabel = "NAME=VALUE",
-                    description = "Selects among bindings with the same key. Repeatable.")
-                    @Nullable Map<String, String> arguments,
+                    description = "Selects among bindings with the same key. Repeatable.") @Nullable Map<String,
+                            String> arguments,
             @Mixin BrokerConnectionOptions broker) {
         return broker.report(api -> {
             String path = ApiPaths.bindings(api, source, destination, toExchange);

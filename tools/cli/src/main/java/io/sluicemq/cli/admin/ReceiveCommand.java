@@ -119,7 +119,7 @@ public final class ReceiveCommand extends BrokerCommand {
         requirePositive("--count", count);
         if (follow && outcome == Outcome.REQUEUE) {
             throw usageError("--follow with --outcome requeue would redeliver forever;"
-                            + " use 'sluicemq browse' to view messages without consuming them");
+                    + " use 'sluicemq browse' to view messages without consuming them");
         }
         return broker.run(this::receive);
     }

@@ -130,7 +130,8 @@ class AdminCommandsIT {
     void shouldNameTheLargestHolders() {
         var alarm = new ResourceAlarmView("no memory", 4_230, "producers of the largest holders", true, false);
         var holder = new ResourceHolderView("/", 1 << 20, "queue 'q'");
-        response = ApiResponse.of(new AddressReport(List.of(), 0, AddressReport.Alarm.of(alarm, List.of(holder))).toJson());
+        response = ApiResponse
+                .of(new AddressReport(List.of(), 0, AddressReport.Alarm.of(alarm, List.of(holder))).toJson());
 
         assertThat(run(new WhyBlockedCommand())).isZero();
 

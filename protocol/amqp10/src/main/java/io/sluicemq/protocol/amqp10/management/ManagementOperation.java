@@ -66,10 +66,12 @@ public final class ManagementOperation {
         switch (request.method() + " " + String.join("/", path)) {
             case "GET /queues/*" -> session.topology().findQueue(name(id), then(status -> describe(200, status)));
             case "PUT /queues/*" -> declareQueue(name(id), ManagementFields.ofBody(request.body()));
-            case "DELETE /queues/*" -> session.topology().deleteQueue(name(id), false, false, orIfMissing(count -> counted(count == null ? 0 : count)));
+            case "DELETE /queues/*" -> session.topology().deleteQueue(name(id), false, false,
+                    orIfMissing(count -> counted(count == null ? 0 : count)));
             case "DELETE /queues/*/messages" -> session.topology().purgeQueue(name(id), then(this::counted));
             case "PUT /exchanges/*" -> declareExchange(name(id), ManagementFields.ofBody(request.body()));
-            case "DELETE /exchanges/*" -> session.topology().deleteExchange(name(id), false, orIfMissing(_ -> noContent()));
+            case "DELETE /exchanges/*" ->
+                session.topology().deleteExchange(name(id), false, orIfMissing(_ -> noContent()));
             case "POST /bindings" -> session.topology().bind(
                     ManagementFields.ofBody(request.body())
                             .binding("source", "destination_queue", "destination_exchange", "binding_key"),
@@ -153,7 +155,8 @@ public final class ManagementOperation {
         session.topology().findBindings(binding(pairs), then(found -> found.stream()
                 .filter(each -> argumentsHash(each).equals(hash))
                 .findFirst()
-                .ifPresentOrElse(each -> session.topology().unbind(each, Callback.then(this::noContent, this::fail)), this::noContent)));
+                .ifPresentOrElse(each -> session.topology().unbind(each, Callback.then(this::noContent, this::fail)),
+                        this::noContent)));
     }
 
     private static Map<String, Object> toMap(BindingSpec binding) {

@@ -191,7 +191,9 @@ public final class Amqp10MessageEncoder {
         }
         prefix.section(MessageSectionCode.MESSAGE_ANNOTATIONS);
         int map = prefix.open(Amqp10TypeCode.MAP_32);
-        int kept = annotations < 0 ? 0 : copyEntries(head, annotations, key -> !DeadLetterAnnotations.isHistoryKey(head, key), prefix);
+        int kept = annotations < 0
+                ? 0
+                : copyEntries(head, annotations, key -> !DeadLetterAnnotations.isHistoryKey(head, key), prefix);
         prefix.close(map, kept + DeadLetterAnnotations.write(prefix, message.deaths()));
         headFrom = at;
         if (at < headTo && EncodedValueReader.section(head, at) == MessageSectionCode.PROPERTIES) {

@@ -406,7 +406,8 @@ public final class Amqp10MessageParser {
      * @param publisher the publishing broker session
      * @param nowMillis the current time in epoch milliseconds
      */
-    public Message toMessage(String exchange, String routingKey, @Nullable ConnectionIdentity publisher, long nowMillis) {
+    public Message toMessage(String exchange, String routingKey, @Nullable ConnectionIdentity publisher,
+            long nowMillis) {
         Message message = new Message(
                 Amqp10MessageFormat.INSTANCE,
                 exchange,

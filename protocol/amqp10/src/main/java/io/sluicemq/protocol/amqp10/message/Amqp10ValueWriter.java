@@ -204,7 +204,8 @@ final class Amqp10ValueWriter {
             case Integer number -> code(Amqp10TypeCode.INT, withCode).fourOctets(number);
             case Long number -> code(Amqp10TypeCode.LONG, withCode).eightOctets(number);
             case UnsignedInteger.OfByte number -> code(Amqp10TypeCode.UBYTE, withCode).octet((int) number.value());
-            case UnsignedInteger.OfShort number -> code(Amqp10TypeCode.USHORT, withCode).twoOctets((int) number.value());
+            case UnsignedInteger.OfShort number ->
+                code(Amqp10TypeCode.USHORT, withCode).twoOctets((int) number.value());
             case UnsignedInteger.OfInt number -> code(Amqp10TypeCode.UINT, withCode).fourOctets((int) number.value());
             case UnsignedLong number -> code(Amqp10TypeCode.ULONG, withCode).eightOctets(number.bits());
             case Float number -> code(Amqp10TypeCode.FLOAT, withCode).fourOctets(Float.floatToRawIntBits(number));
@@ -214,10 +215,12 @@ final class Amqp10ValueWriter {
             case UUID uuid -> code(Amqp10TypeCode.UUID, withCode).eightOctets(uuid.getMostSignificantBits())
                     .eightOctets(uuid.getLeastSignificantBits());
             case Binary binary -> code(Amqp10TypeCode.BINARY_32, withCode).sized(binary.bytes());
-            case Symbol symbol -> code(Amqp10TypeCode.SYMBOL_32, withCode).sized(symbol.name().getBytes(StandardCharsets.US_ASCII));
+            case Symbol symbol ->
+                code(Amqp10TypeCode.SYMBOL_32, withCode).sized(symbol.name().getBytes(StandardCharsets.US_ASCII));
             case List<?> list -> code(Amqp10TypeCode.LIST_32, withCode).list(list);
             case Map<?, ?> map -> code(Amqp10TypeCode.MAP_32, withCode).map(map);
-            default -> code(Amqp10TypeCode.STRING_32, withCode).sized(value.toString().getBytes(StandardCharsets.UTF_8));
+            default ->
+                code(Amqp10TypeCode.STRING_32, withCode).sized(value.toString().getBytes(StandardCharsets.UTF_8));
         }
     }
 

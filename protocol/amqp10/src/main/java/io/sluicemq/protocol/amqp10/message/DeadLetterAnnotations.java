@@ -194,11 +194,10 @@ final class DeadLetterAnnotations {
                 } else if (EncodedValueReader.isText(bytes, at, TTL)) {
                     ttl = Long.toString(EncodedValueReader.integer(bytes, value));
                 }
-            } else
-                if (named && EncodedValueReader.isText(bytes, at, ROUTING_KEYS)
-                        && StringListReader.isStringList(bytes, value)) {
-                            keys = StringListReader.read(bytes, value);
-                        }
+            } else if (named && EncodedValueReader.isText(bytes, at, ROUTING_KEYS)
+                    && StringListReader.isStringList(bytes, value)) {
+                keys = StringListReader.read(bytes, value);
+            }
             at = EncodedValueReader.end(bytes, value);
         }
         if (queue != null && reason != null && count > 0) {

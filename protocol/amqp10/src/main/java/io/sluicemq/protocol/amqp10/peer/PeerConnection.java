@@ -55,6 +55,7 @@ public interface PeerConnection {
     interface Acceptor {
 
         /** Returns null for an ordinary client, or throws to refuse the connection. */
-        @Nullable Handler accept(Open remote, UserPrincipal user, TransportConnection transport) throws Amqp10Exception;
+        @Nullable
+        Handler accept(Open remote, UserPrincipal user, TransportConnection transport) throws Amqp10Exception;
     }
 }

@@ -41,7 +41,8 @@ public enum DestinationKind {
     }
 
     /** Returns null for {@link #ANY}. */
-    @Nullable Symbol capability() {
+    @Nullable
+    Symbol capability() {
         return capability;
     }
 

@@ -23,7 +23,8 @@ final class DestinationResolver {
     }
 
     /** Returns null unless the address is a fully qualified queue name. */
-    @Nullable QualifiedQueueName qualifiedName(LinkAddress address) {
+    @Nullable
+    QualifiedQueueName qualifiedName(LinkAddress address) {
         return switch (address) {
             case LinkAddress.Name name -> addresses.qualifiedName(name.name(), false);
             case LinkAddress.Queue queue when queue.create() -> addresses.qualifiedName(queue.name(), false);

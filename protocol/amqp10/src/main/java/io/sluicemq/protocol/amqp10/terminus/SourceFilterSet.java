@@ -56,11 +56,13 @@ record SourceFilterSet(@Nullable MessageFilter selector, boolean noLocal, @Nulla
      * @param filters may be null
      * @throws IllegalArgumentException if a recognized filter is invalid
      */
-    static SourceFilterSet read(@Nullable Map<Symbol, Object> filters, Function<String, @Nullable MessageFilter> selectors) {
+    static SourceFilterSet read(@Nullable Map<Symbol, Object> filters,
+            Function<String, @Nullable MessageFilter> selectors) {
         Map<Kind, Map.Entry<Symbol, Object>> recognized = new LinkedHashMap<>();
         MessageFilter selector = null;
         String bindingKey = null;
-        for (Map.Entry<Symbol, Object> each : Objects.requireNonNullElse(filters, Map.<Symbol, Object>of()).entrySet()) {
+        for (Map.Entry<Symbol, Object> each : Objects.requireNonNullElse(filters, Map.<Symbol, Object>of())
+                .entrySet()) {
             Kind kind = each.getValue() instanceof DescribedType described ? Kind.of(described.getDescriptor()) : null;
             if (kind == null || recognized.containsKey(kind)) {
                 continue;
@@ -88,7 +90,8 @@ record SourceFilterSet(@Nullable MessageFilter selector, boolean noLocal, @Nulla
         throw new IllegalArgumentException("filter '" + key + "' needs a string, got '" + value + "'");
     }
 
-    private static @Nullable MessageFilter selector(Symbol key, String text, Function<String, @Nullable MessageFilter> selectors) {
+    private static @Nullable MessageFilter selector(Symbol key, String text,
+            Function<String, @Nullable MessageFilter> selectors) {
         if (text.isBlank()) {
             return null;
         }
@@ -100,7 +103,8 @@ record SourceFilterSet(@Nullable MessageFilter selector, boolean noLocal, @Nulla
     }
 
     /** Returns the filters for the attach response, or null if none. {@code bindings} includes binding key filters. */
-    @Nullable Map<Symbol, Object> applied(boolean bindings) {
+    @Nullable
+    Map<Symbol, Object> applied(boolean bindings) {
         Map<Symbol, Object> applied = new LinkedHashMap<>();
         recognized.forEach((kind, filter) -> {
             boolean binding = kind == Kind.DIRECT_BINDING || kind == Kind.TOPIC_BINDING;

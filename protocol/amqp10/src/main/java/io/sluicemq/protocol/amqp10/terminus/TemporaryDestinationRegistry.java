@@ -71,7 +71,8 @@ final class TemporaryDestinationRegistry {
     }
 
     /** Deletes the node if its lifetime ends with this link, then completes the callback. */
-    void onLinkEnded(TemporaryDestination.@Nullable LinkRef link, LinkEndCause cause, TerminusCallback<@Nullable Void> callback) {
+    void onLinkEnded(TemporaryDestination.@Nullable LinkRef link, LinkEndCause cause,
+            TerminusCallback<@Nullable Void> callback) {
         if (link == null || !link.expires(cause) || !nodes.remove(link.node().name(), link.node())) {
             callback.onSuccess(null);
             return;

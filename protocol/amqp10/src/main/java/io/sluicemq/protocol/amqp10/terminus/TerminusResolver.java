@@ -53,7 +53,8 @@ public final class TerminusResolver {
         }
         String address = requested.getAddress();
         if (address == null || address.isEmpty()) {
-            callback.onSuccess(new AnonymousRelay(responseTarget(requested, null), destinations, client.connectionMemory()));
+            callback.onSuccess(
+                    new AnonymousRelay(responseTarget(requested, null), destinations, client.connectionMemory()));
             return;
         }
         destinations.resolve(address, kind, callback.chain(destination -> {
@@ -190,25 +191,26 @@ public final class TerminusResolver {
             String linkName, Source requested, SourceFilterSet filters,
             TerminusCallback<ResolvedSource> callback) {
         LinkKey creator = new LinkKey(linkName, false);
-        dynamicNodes.create(DestinationKind.of(requested.getCapabilities()), requested.getDynamicNodeProperties(), creator, callback.chain(node -> {
-            Source named = requested.copy();
-            TerminusExpiryPolicy expiry = dynamicExpiry(expiry(requested));
-            named.setAddress(node.name());
-            named.setDurable(TerminusDurability.NONE);
-            named.setExpiryPolicy(expiry);
-            named.setTimeout(UnsignedInteger.ZERO);
-            TemporaryDestination.LinkRef link = node.link(creator, expiry);
-            if (!node.isTopic()) {
-                callback.onSuccess(dynamic(queueNode(linkName, named, node.name(), filters), link));
-                return;
-            }
-            TerminusCallback<ResolvedSource> subscribed = TerminusCallback.of(
-                    subscription -> callback.onSuccess(dynamic(subscription, link)),
-                    error -> dynamicNodes.onLinkEnded(link, LinkEndCause.CLOSED, TerminusCallback.of(
-                            _ -> callback.onFailure(error), _ -> callback.onFailure(error))));
-            subscriptions.toTopic(
-                    linkName, named, new LinkAddress.Topic(node.name(), true), filters, subscribed);
-        }));
+        dynamicNodes.create(DestinationKind.of(requested.getCapabilities()), requested.getDynamicNodeProperties(),
+                creator, callback.chain(node -> {
+                    Source named = requested.copy();
+                    TerminusExpiryPolicy expiry = dynamicExpiry(expiry(requested));
+                    named.setAddress(node.name());
+                    named.setDurable(TerminusDurability.NONE);
+                    named.setExpiryPolicy(expiry);
+                    named.setTimeout(UnsignedInteger.ZERO);
+                    TemporaryDestination.LinkRef link = node.link(creator, expiry);
+                    if (!node.isTopic()) {
+                        callback.onSuccess(dynamic(queueNode(linkName, named, node.name(), filters), link));
+                        return;
+                    }
+                    TerminusCallback<ResolvedSource> subscribed = TerminusCallback.of(
+                            subscription -> callback.onSuccess(dynamic(subscription, link)),
+                            error -> dynamicNodes.onLinkEnded(link, LinkEndCause.CLOSED, TerminusCallback.of(
+                                    _ -> callback.onFailure(error), _ -> callback.onFailure(error))));
+                    subscriptions.toTopic(
+                            linkName, named, new LinkAddress.Topic(node.name(), true), filters, subscribed);
+                }));
     }
 
     private static ResolvedSource dynamic(ResolvedSource node, TemporaryDestination.LinkRef link) {

@@ -76,7 +76,8 @@ final class TopicSubscriptionResolver {
                     callback);
         } else {
             SubscriptionInfo info = info(requested, topic.name(), null, filters);
-            open(new Request(linkName, requested, info, filters, false, route.exchange(), route.bindingKey()), callback);
+            open(new Request(linkName, requested, info, filters, false, route.exchange(), route.bindingKey()),
+                    callback);
         }
     }
 
@@ -189,7 +190,8 @@ final class TopicSubscriptionResolver {
             case PRIVATE, INDEPENDENT -> TerminusResolver.expiry(requested);
         });
         response.setTimeout(UnsignedInteger.valueOf(timeoutSeconds));
-        response.setCapabilities(capabilities(DestinationKind.of(requested.getCapabilities()), request.info.shared(), request.global()));
+        response.setCapabilities(
+                capabilities(DestinationKind.of(requested.getCapabilities()), request.info.shared(), request.global()));
         OutcomeNegotiator.negotiate(requested, response);
         boolean exclusive = lifetime == QueueLifetime.DURABLE || lifetime == QueueLifetime.NAMED;
         return new ResolvedSource(request.linkName, queue, response, false, false, exclusive, null, lifetime, null);
@@ -217,7 +219,8 @@ final class TopicSubscriptionResolver {
             String name = SubscriptionName.ofShared(linkName);
             boolean global = SubscriptionName.isGlobal(linkName);
             lookup(linkName, global ? null : container, name, callback,
-                    () -> callback.onFailure(new Amqp10Error(AmqpError.NOT_FOUND, "no subscription '" + linkName + "'")));
+                    () -> callback
+                            .onFailure(new Amqp10Error(AmqpError.NOT_FOUND, "no subscription '" + linkName + "'")));
         });
     }
 

@@ -57,7 +57,8 @@ class SubscriptionTest {
     }
 
     private static BrokerError refusedConsumer(TerminusTestClient at, ResolvedSource node) {
-        return at.failure(reply -> at.client.consumers().subscribe(node.consumer(false, 0), new Receiver(), consumerReply(reply)));
+        return at.failure(reply -> at.client.consumers().subscribe(node.consumer(false, 0), new Receiver(),
+                consumerReply(reply)));
     }
 
     @SuppressWarnings("unchecked")

@@ -175,7 +175,8 @@ class TemporaryDestinationTest {
     @Test
     void shouldTolerateAlreadyDeletedNode() {
         ResolvedTarget queue = temporary("temporary-queue");
-        owner.<Long>reply(reply -> owner.client.topology().deleteQueue(queue.response().getAddress(), false, false, reply));
+        owner.<Long>reply(
+                reply -> owner.client.topology().deleteQueue(queue.response().getAddress(), false, false, reply));
         assertThat(owner.end(queue, LinkEndCause.CLOSED).error()).isNull();
         ResolvedTarget topic = temporary("temporary-topic");
         owner.<Void>reply(reply -> owner.client.topology().deleteExchange(topic.response().getAddress(), false, reply));

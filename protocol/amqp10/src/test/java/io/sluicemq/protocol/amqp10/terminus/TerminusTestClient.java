@@ -341,7 +341,8 @@ final class TerminusTestClient {
     Receiver consume(ResolvedSource node) {
         Receiver receiver = new Receiver();
         receiver.consumer =
-                this.<ConsumerHandle>reply(reply -> client.consumers().subscribe(node.consumer(false, 0), receiver, reply));
+                this.<ConsumerHandle>reply(
+                        reply -> client.consumers().subscribe(node.consumer(false, 0), receiver, reply));
         loop.run(() -> receiver.consumer.limit(1_000));
         lab.settle();
         return receiver;

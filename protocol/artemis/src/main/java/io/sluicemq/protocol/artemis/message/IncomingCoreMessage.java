@@ -39,7 +39,8 @@ public record IncomingCoreMessage(@Nullable String address, CoreHeader header, b
         return checked.bytes() == header.bytes() ? this : new IncomingCoreMessage(address, checked, body);
     }
 
-    public Message toMessage(String exchange, String routingKey, @Nullable ConnectionIdentity publisher, long nowMillis) {
+    public Message toMessage(String exchange, String routingKey, @Nullable ConnectionIdentity publisher,
+            long nowMillis) {
         long ttl = header.expiration() <= 0 ? Message.NO_TTL : Math.max(0, header.expiration() - nowMillis);
         Message message = new Message(
                 CoreMessageFormat.INSTANCE, exchange, routingKey, List.of(), header.bytes(), body, header.durable(),

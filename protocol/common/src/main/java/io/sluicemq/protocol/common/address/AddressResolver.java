@@ -69,9 +69,10 @@ public final class AddressResolver {
     /** Returns the name that other protocols use. It differs only for a temporary topic that its client named. */
     public String brokerName(JmsDestination destination) {
         String name = destination.name();
-        return destination.topic() && destination.temporary() && !name.startsWith(TopologyOperations.TEMPORARY_TOPIC_PREFIX)
-                ? addresses.temporaryTopicName(name)
-                : name;
+        return destination.topic() && destination.temporary()
+                && !name.startsWith(TopologyOperations.TEMPORARY_TOPIC_PREFIX)
+                        ? addresses.temporaryTopicName(name)
+                        : name;
     }
 
     /** Creates a temporary destination under a name that the client chose, and returns its {@link #brokerName}. */
@@ -112,7 +113,8 @@ public final class AddressResolver {
             found.run();
         } else if (name.startsWith(ConsumerOperations.ReplyAddress.PREFIX)) {
             Runnable missing = () -> callback.onFailure(notFound(BrokerError.Kind.QUEUE, name));
-            session.consumers().findReplyAddress(name, Callback.of(open -> (open ? found : missing).run(), callback::onFailure));
+            session.consumers().findReplyAddress(name,
+                    Callback.of(open -> (open ? found : missing).run(), callback::onFailure));
         } else if (!failIfDenied("", name, callback)) {
             session.topology().describeQueue(name, creatingIfMissing(name, create, found, callback::onFailure));
         }

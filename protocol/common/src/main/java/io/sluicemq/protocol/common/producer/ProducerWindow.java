@@ -79,7 +79,8 @@ public abstract class ProducerWindow {
 
     /** While the message size is unknown, more than one credit could overrun the address or memory limit. */
     private boolean isProbing() {
-        return !estimated && ((credits != null && credits.isLimited()) || connection.session().producers().isResourceAlarmActive());
+        return !estimated && ((credits != null && credits.isLimited())
+                || connection.session().producers().isResourceAlarmActive());
     }
 
     /** Tops up the credit if possible. Call after each publish, and when parked publishes or alarms change. */
@@ -110,14 +111,13 @@ public abstract class ProducerWindow {
         int granted = reserved.isRequestPending() ? 0 : reserved.request(wanted, estimateBytes);
         if (granted > 0) {
             change(granted);
-        } else
-            if (isWaiting()
-                    && producer().parkedMessages() == 0
-                    && hasUncommittedAcknowledgements()
-                    && !reserved.isBlockedByAlarm()) {
-                        // The commit may free the capacity that the producer waits for. A message outside it is parked.
-                        change(1);
-                    }
+        } else if (isWaiting()
+                && producer().parkedMessages() == 0
+                && hasUncommittedAcknowledgements()
+                && !reserved.isBlockedByAlarm()) {
+            // The commit may free the capacity that the producer waits for. A message outside it is parked.
+            change(1);
+        }
     }
 
     private void change(int deltaMessages) {
