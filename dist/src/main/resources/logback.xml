@@ -10,6 +10,8 @@
   <logger name="org.apache.ratis" level="ERROR"/>
   <!-- Commands report their own connection errors. -->
   <logger name="com.rabbitmq.client" level="OFF"/>
+  <!-- The client of the load generator would log each closed consumer between the lines of its report. -->
+  <logger name="org.apache.qpid.jms" level="WARN"/>
   <!-- Admin changes and denied access. Add an appender to write them to a separate file. -->
   <logger name="audit" level="INFO"/>
   <root level="${SLUICEMQ_LOG_LEVEL:-INFO}">
