@@ -220,6 +220,22 @@ class TransferTest {
                 rejected -> assertThat(rejected.getError().getCondition()).isEqualTo(AmqpError.UNAUTHORIZED_ACCESS));
     }
 
+    /** A bridge removes the user-id for some peers, whose Qpid JMS consumers then see the property. */
+    @Test
+    void shouldRejectAnotherUserInJmsxUserIdBesideAValidUserId() {
+        peer.attachSender(0, "q");
+        byte[] valid = Amqp10TestFrames.encode(new Properties().setUserId("guest".getBytes(StandardCharsets.UTF_8)));
+        byte[] claim = Amqp10TestFrames.encode(new ApplicationProperties(Map.of("JMSXUserID", "somebody")));
+        byte[] body = Amqp10TestPeer.message("x");
+
+        peer.send(Amqp10TestFrames.frame(0, Amqp10TestPeer.transfer(0, 0), Amqp10TestFrames.join(valid, body)));
+        peer.expectOutcome(0, 0, Accepted.class);
+        peer.send(Amqp10TestFrames.frame(0, Amqp10TestPeer.transfer(0, 1), Amqp10TestFrames.join(valid, claim, body)));
+
+        assertThat(peer.expect(Disposition.class).getState()).isInstanceOfSatisfying(Rejected.class,
+                rejected -> assertThat(rejected.getError().getCondition()).isEqualTo(AmqpError.UNAUTHORIZED_ACCESS));
+    }
+
     // ---- aborted (§2.6.14)
 
     @Test

@@ -6,6 +6,7 @@ import io.sluicemq.api.message.PortableMessage;
 import io.sluicemq.api.message.PortableMessage.Property;
 import io.sluicemq.api.value.Symbol;
 import io.sluicemq.protocol.common.jms.JmsMessageFormat;
+import io.sluicemq.protocol.common.jms.JmsRules;
 import java.util.List;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
@@ -54,6 +55,9 @@ public final class Amqp10MessageFormat extends JmsMessageFormat<byte[]> {
     protected @Nullable Object field(byte[] header, Property property) {
         // The constants are in the order of the properties section (§3.2.4).
         int at = fieldAt(header, MessageSectionCode.PROPERTIES, property.ordinal());
+        if (at < 0 && property == Property.USER_ID) {
+            return JmsRules.userId(applicationHeader(header, JmsRules.USER_ID));
+        }
         Object value = at < 0 ? null : Amqp10ValueDecoder.decode(header, at);
         return value instanceof Symbol symbol ? symbol.name() : value;
     }

@@ -350,11 +350,12 @@ public final class Amqp10MessageParser {
         return at < 0 ? null : EncodedValueReader.octets(bytes, at);
     }
 
-    /** Checks the user-id, and the application property that Qpid JMS presents if there is no user-id. */
+    /** Checks the user-id, and the application property that Qpid JMS presents if it is absent or a bridge drops it. */
     public boolean hasValidUserId(UserPrincipal user) {
-        Object claimed = userId() instanceof byte[] id
-                ? new String(id, StandardCharsets.UTF_8)
-                : jmsUserIdAt < 0 ? null : Amqp10ValueDecoder.decode(bytes, jmsUserIdAt);
+        if (userId() instanceof byte[] id && !user.maySendAs(new String(id, StandardCharsets.UTF_8))) {
+            return false;
+        }
+        Object claimed = jmsUserIdAt < 0 ? null : Amqp10ValueDecoder.decode(bytes, jmsUserIdAt);
         return claimed == null || user.maySendAs(claimed.toString());
     }
 

@@ -54,6 +54,13 @@ final class Amqp10SelectorFieldsTest {
     }
 
     @Test
+    void shouldTakeTheUserIdFromTheApplicationPropertyIfTheFieldIsAbsent() throws MalformedMessageException {
+        SectionBuilder message = SectionBuilder.none().headers(Map.of("JMSXUserID", "guest")).data();
+
+        assertThat(of(message, "JMSXUserID")).isEqualTo("guest");
+    }
+
+    @Test
     void shouldFormatIdsLikeQpidJms() throws MalformedMessageException {
         UUID uuid = new UUID(1, 2);
 
