@@ -227,6 +227,19 @@ class HttpAdminActionsIT {
         assertThat(http.post(path, "[]").status()).isEqualTo(400);
     }
 
+    /** No protocol can carry a longer key to a consumer. */
+    @Test
+    void shouldRejectARoutingKeyOfMoreThan255Bytes() {
+        http.put("/api/queues/%2F/q", "{}");
+        String longest = "{\"payload\":\"\",\"routing_key\":\"" + "k".repeat(255) + "\"}";
+        String tooLong = longest.replace("k\"}", "é\"}");
+
+        assertThat(http.post("/api/exchanges/%2F/amq.topic/publish", longest).status()).isEqualTo(200);
+        assertThat(http.post("/api/exchanges/%2F/amq.topic/publish", tooLong).status()).isEqualTo(400);
+        assertThat(http.post("/api/bindings/%2F/e/amq.topic/q/q", longest).status()).isEqualTo(201);
+        assertThat(http.post("/api/bindings/%2F/e/amq.topic/q/q", tooLong).status()).isEqualTo(400);
+    }
+
     @Test
     void shouldEncodeBinaryAsBase64AndTruncate() throws Exception {
         http.put("/api/queues/%2F/q", "{}");

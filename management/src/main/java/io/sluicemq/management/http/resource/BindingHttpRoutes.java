@@ -168,7 +168,7 @@ public record BindingHttpRoutes(BrokerAdmin broker) {
         String host = call.virtualHost();
         BindingSpec binding = new BindingSpec(
                 ExchangeHttpRoutes.resolveName(call.path("source")), call.path("destination"), toExchange,
-                call.text("routing_key", ""), call.arguments("arguments"));
+                call.routingKey(), call.arguments("arguments"));
         call.await(broker.bind(call.actor(), host, binding));
         // Relative to the request's path. Clients decode the last segment to obtain the properties key.
         String location = formEncode(binding.destination()) + "/" + formEncode(propertiesKey(binding));

@@ -127,7 +127,7 @@ final class MessageJsonCodec {
         PropertyParser parser = new PropertyParser();
         given.forEachEntry((name, value) -> parser.read(call, name, value, properties));
         return new AdminPublishRequest(
-                exchange, call.text("routing_key", ""), parser.durable, parser.priority, parser.ttlMillis,
+                exchange, call.routingKey(), parser.durable, parser.priority, parser.ttlMillis,
                 parser.appId, properties, parser.headers, payload(call));
     }
 

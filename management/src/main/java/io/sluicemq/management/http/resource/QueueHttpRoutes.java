@@ -335,7 +335,7 @@ public final class QueueHttpRoutes {
                 ? new MoveTarget.ToExchange("", queue)
                 : new MoveTarget.ToExchange(
                         ExchangeHttpRoutes.resolveName(Objects.requireNonNull(exchange)),
-                        call.text("routing_key", "")));
+                        call.routingKey()));
     }
 
     private ApiResponse move(ApiRequest call, MoveTarget to) {

@@ -5,6 +5,7 @@ import io.sluicemq.api.admin.AdminLogin;
 import io.sluicemq.api.admin.OperationRejectedException;
 import io.sluicemq.api.auth.Authenticator.Peer;
 import io.sluicemq.api.users.AdminRole;
+import io.sluicemq.api.value.FieldValueConverter;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
@@ -199,6 +200,15 @@ public final class ApiRequest {
             throw ApiException.badRequest(name + " is missing from the request body");
         }
         return value;
+    }
+
+    /** Returns the body's {@code routing_key}, which is empty by default and as limited as in the protocols. */
+    public String routingKey() {
+        String key = text("routing_key", "");
+        if (!FieldValueConverter.fitsShortString(key)) {
+            throw ApiException.badRequest("routing_key is longer than 255 bytes");
+        }
+        return key;
     }
 
     /** Returns a boolean field of the body. Accepts strings, which some tools send. */
