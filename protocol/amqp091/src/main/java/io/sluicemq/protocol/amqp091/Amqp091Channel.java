@@ -5,6 +5,7 @@ import io.netty.buffer.Unpooled;
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.Callback;
 import io.sluicemq.api.consumer.ConsumerTarget;
+import io.sluicemq.api.consumer.Delivery.Outcome;
 import io.sluicemq.api.producer.Producer;
 import io.sluicemq.api.session.ConnectionDetails;
 import io.sluicemq.base.LoopOwned;
@@ -20,6 +21,7 @@ import io.sluicemq.protocol.common.connection.ProtocolChannel;
 import io.sluicemq.protocol.common.consumer.SessionTransaction;
 import java.util.List;
 import java.util.function.Consumer;
+import java.util.function.ObjIntConsumer;
 import java.util.function.Predicate;
 
 /**
@@ -197,14 +199,14 @@ final class Amqp091Channel implements ProtocolChannel, CommandQueue.Handler<Park
         }
     }
 
-    void onSettle(ParkedFrame.SettleKind kind, long deliveryTag, boolean multiple, boolean requeue) {
+    void onSettle(int method, long deliveryTag, boolean multiple, Outcome outcome) {
         if (phase != Phase.OPEN) {
             return;
         }
         if (transaction == null ? !commands.mayAcknowledgeNow() : commands.mustWait()) {
-            commands.park(new ParkedFrame.Settle(kind, deliveryTag, multiple, requeue));
+            commands.park(new ParkedFrame.Settle(method, deliveryTag, multiple, outcome));
         } else {
-            processSettle(kind, deliveryTag, multiple, requeue);
+            processSettle(method, deliveryTag, multiple, outcome);
         }
     }
 
@@ -239,7 +241,7 @@ final class Amqp091Channel implements ProtocolChannel, CommandQueue.Handler<Park
             case ParkedFrame.Header f -> publishHandler.onHeader(f.bodySize(), f.properties());
             case ParkedFrame.Body f -> publishHandler.onBody(Unpooled.wrappedBuffer(f.bytes()), 0, f.bytes().length);
             case ParkedFrame.Settle f ->
-                processSettle(f.kind(), f.deliveryTag(), f.multiple(), f.requeue());
+                processSettle(f.method(), f.deliveryTag(), f.multiple(), f.outcome());
         }
     }
 
@@ -251,14 +253,9 @@ final class Amqp091Channel implements ProtocolChannel, CommandQueue.Handler<Park
         }
     }
 
-    private void processSettle(ParkedFrame.SettleKind kind, long deliveryTag, boolean multiple, boolean requeue) {
-        if (!publishHandler.betweenMessages()) {
-            return;
-        }
-        switch (kind) {
-            case ACK -> consumeHandler.ack(deliveryTag, multiple);
-            case NACK -> consumeHandler.nack(deliveryTag, multiple, requeue);
-            case REJECT -> consumeHandler.reject(deliveryTag, requeue);
+    private void processSettle(int method, long deliveryTag, boolean multiple, Outcome outcome) {
+        if (publishHandler.betweenMessages()) {
+            consumeHandler.settle(method, deliveryTag, multiple, outcome);
         }
     }
 
@@ -283,24 +280,20 @@ final class Amqp091Channel implements ProtocolChannel, CommandQueue.Handler<Park
             case ChannelMethod.ExchangeBind m -> topology.bindExchange(m);
             case ChannelMethod.ExchangeUnbind m -> topology.unbindExchange(m);
             case ChannelMethod.QueueDeclare m -> topology.declareQueue(m);
-            case ChannelMethod.QueueBind m -> topology.bindQueue(m);
-            case ChannelMethod.QueuePurge m -> topology.purgeQueue(m);
-            case ChannelMethod.QueueDelete m -> topology.deleteQueue(m);
-            case ChannelMethod.QueueUnbind m -> topology.unbindQueue(m);
+            case ChannelMethod.QueueBind m ->
+                topology.withQueue(m.queue(), m.id(), queue -> topology.bindQueue(m, queue));
+            case ChannelMethod.QueuePurge m ->
+                topology.withQueue(m.queue(), m.id(), queue -> topology.purgeQueue(m, queue));
+            case ChannelMethod.QueueDelete m ->
+                topology.withQueue(m.queue(), m.id(), queue -> topology.deleteQueue(m, queue));
+            case ChannelMethod.QueueUnbind m ->
+                topology.withQueue(m.queue(), m.id(), queue -> topology.unbindQueue(m, queue));
             case ChannelMethod.BasicQos m -> consumeHandler.qos(m);
-            case ChannelMethod.BasicConsume m -> {
-                String queue = topology.resolveQueue(m.queue(), m.id());
-                if (queue != null) {
-                    consumeHandler.consume(m, queue);
-                }
-            }
+            case ChannelMethod.BasicConsume m ->
+                topology.withQueue(m.queue(), m.id(), queue -> consumeHandler.consume(m, queue));
             case ChannelMethod.BasicCancel m -> consumeHandler.cancel(m);
-            case ChannelMethod.BasicGet m -> {
-                String queue = topology.resolveQueue(m.queue(), m.id());
-                if (queue != null) {
-                    consumeHandler.get(m, queue);
-                }
-            }
+            case ChannelMethod.BasicGet m ->
+                topology.withQueue(m.queue(), m.id(), queue -> consumeHandler.get(m, queue));
             case ChannelMethod.BasicRecoverAsync m -> consumeHandler.recover(m.id(), m.requeue());
             case ChannelMethod.BasicRecover m -> consumeHandler.recover(m.id(), m.requeue());
             case ChannelMethod.BasicRecoverSync m -> consumeHandler.recover(m.id(), m.requeue());
@@ -318,9 +311,7 @@ final class Amqp091Channel implements ProtocolChannel, CommandQueue.Handler<Park
             return;
         }
         publishHandler.startConfirms();
-        if (!method.noWait()) {
-            FrameEncoder.confirmSelectOk(connection.out(), number);
-        }
+        respond(method.noWait(), FrameEncoder::confirmSelectOk);
     }
 
     private void selectTransactions(ChannelMethod.TxSelect method) {
@@ -365,6 +356,13 @@ final class Amqp091Channel implements ProtocolChannel, CommandQueue.Handler<Park
             fail(ReplyCode.PRECONDITION_FAILED, method, "channel is not transactional");
         }
         return transaction != null;
+    }
+
+    /** Writes a method's response, unless the client has set its no-wait bit. */
+    void respond(boolean noWait, ObjIntConsumer<ByteBuf> response) {
+        if (!noWait) {
+            response.accept(connection.out(), number);
+        }
     }
 
     // ---- requests to the broker
@@ -438,29 +436,21 @@ final class Amqp091Channel implements ProtocolChannel, CommandQueue.Handler<Park
     }
 
     void fail(ProtocolFault fault) {
+        fail(fault, Amqp091ErrorMapper.replyText(fault));
+    }
+
+    /** Clients match on the reply text, so it is sent without the code prefix. No method caused the close. */
+    void closeForSlowConsumer() {
+        fail(ProtocolFault.at(0, ReplyCode.RESOURCE_ERROR, ConsumerTarget.TOO_SLOW), ConsumerTarget.TOO_SLOW);
+    }
+
+    private void fail(ProtocolFault fault, String replyText) {
         if (phase != Phase.OPEN) {
             return;
         }
         phase = Phase.FAILED;
         connection.logChannelFault(this, fault);
-        FrameEncoder.channelClose(
-                connection.out(),
-                number,
-                fault.code().code(),
-                Amqp091ErrorMapper.replyText(fault),
-                fault.method());
-        release();
-    }
-
-    /** Clients match on the reply text, so it is sent without the code prefix. No method caused the close. */
-    void closeForSlowConsumer() {
-        if (phase != Phase.OPEN) {
-            return;
-        }
-        phase = Phase.FAILED;
-        connection.logChannelFault(this, ProtocolFault.at(0, ReplyCode.RESOURCE_ERROR, ConsumerTarget.TOO_SLOW));
-        FrameEncoder.channelClose(
-                connection.out(), number, ReplyCode.RESOURCE_ERROR.code(), ConsumerTarget.TOO_SLOW, 0);
+        FrameEncoder.channelClose(connection.out(), number, fault.code().code(), replyText, fault.method());
         release();
     }
 

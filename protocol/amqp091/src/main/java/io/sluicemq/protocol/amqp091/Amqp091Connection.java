@@ -3,6 +3,7 @@ package io.sluicemq.protocol.amqp091;
 import io.netty.buffer.ByteBuf;
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.auth.Authenticator;
+import io.sluicemq.api.consumer.Delivery.Outcome;
 import io.sluicemq.api.session.Broker;
 import io.sluicemq.api.session.BrokerSession;
 import io.sluicemq.api.transport.TransportConnection;
@@ -290,26 +291,25 @@ final class Amqp091Connection extends ProtocolConnection implements FrameHandler
 
     @Override
     public void onAck(int number, long deliveryTag, boolean multiple) {
-        onSettle(number, MethodId.BASIC_ACK, ParkedFrame.SettleKind.ACK, deliveryTag, multiple, false);
+        onSettle(number, MethodId.BASIC_ACK, deliveryTag, multiple, Outcome.ACCEPTED);
     }
 
     @Override
     public void onNack(int number, long deliveryTag, boolean multiple, boolean requeue) {
-        onSettle(number, MethodId.BASIC_NACK, ParkedFrame.SettleKind.NACK, deliveryTag, multiple, requeue);
+        onSettle(number, MethodId.BASIC_NACK, deliveryTag, multiple, requeue ? Outcome.REQUEUED : Outcome.REJECTED);
     }
 
     @Override
     public void onReject(int number, long deliveryTag, boolean requeue) {
-        onSettle(number, MethodId.BASIC_REJECT, ParkedFrame.SettleKind.REJECT, deliveryTag, false, requeue);
+        onSettle(number, MethodId.BASIC_REJECT, deliveryTag, false, requeue ? Outcome.REQUEUED : Outcome.REJECTED);
     }
 
-    private void onSettle(
-            int number, int method, ParkedFrame.SettleKind kind, long tag, boolean multiple, boolean requeue) {
+    private void onSettle(int number, int method, long tag, boolean multiple, Outcome outcome) {
         Amqp091Channel channel = channel(number);
         if (channel == null) {
             notOpen(number, method);
         } else {
-            channel.onSettle(kind, tag, multiple, requeue);
+            channel.onSettle(method, tag, multiple, outcome);
         }
     }
 

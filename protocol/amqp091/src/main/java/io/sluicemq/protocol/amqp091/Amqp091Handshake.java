@@ -138,10 +138,10 @@ final class Amqp091Handshake {
     }
 
     private void tuneOk(ConnectionMethod.TuneOk method) {
-        String error = ConnectionTuneValidator.validate("frame_max", method.frameMax(), FrameFormat.MIN_FRAME_MAX,
+        String error = validateLimit("frame_max", method.frameMax(), FrameFormat.MIN_FRAME_MAX,
                 options.frameMax());
         if (error == null) {
-            error = ConnectionTuneValidator.validate("channel_max", method.channelMax(), 1, options.channelMax());
+            error = validateLimit("channel_max", method.channelMax(), 1, options.channelMax());
         }
         if (error != null) {
             connection.fail(ProtocolFault.at(method.id(), ReplyCode.NOT_ALLOWED, error));
@@ -152,6 +152,17 @@ final class Amqp091Handshake {
                 method.channelMax() == 0 ? options.channelMax() : method.channelMax(),
                 method.frameMax() == 0 ? options.frameMax() : (int) method.frameMax(),
                 method.heartbeat());
+    }
+
+    /** Returns the error text, or null if the value is acceptable. The value 0 accepts the broker's offer. */
+    private static String validateLimit(String name, long value, long min, long max) {
+        if (value != 0 && value < min) {
+            return "negotiated " + name + " = " + value + " is lower than the minimum allowed value (" + min + ")";
+        }
+        if (value > max) {
+            return "negotiated " + name + " = " + value + " is higher than the maximum allowed value (" + max + ")";
+        }
+        return null;
     }
 
     private void open(ConnectionMethod.Open method) {

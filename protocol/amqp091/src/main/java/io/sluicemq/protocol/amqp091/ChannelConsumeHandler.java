@@ -35,7 +35,7 @@ final class ChannelConsumeHandler {
     private final Amqp091Channel channel;
     private final Amqp091Connection connection;
     private final Map<String, ChannelConsumer> consumers = new LinkedHashMap<>(0);
-    private final ChannelDeliveryLimiter limiter = new ChannelDeliveryLimiter(consumers.values(), new LimiterOutput());
+    private final ChannelDeliveryLimiter limiter = new ChannelDeliveryLimiter(consumers.values(), this);
     private final UnackedDeliveries<Delivery, ChannelConsumer> unacked = new UnackedDeliveries<>();
     private final UnackedDeliveries.Visitor<Delivery, ChannelConsumer> accept =
             (tag, delivery, consumer) -> settle(delivery, consumer, Outcome.ACCEPTED);
@@ -353,37 +353,18 @@ final class ChannelConsumeHandler {
         return connection.output();
     }
 
-    private final class LimiterOutput implements ChannelDeliveryLimiter.Output {
+    /** Returns false while the message is read from the journal; the limiter dispatches again afterwards. */
+    boolean load(Delivery delivery) {
+        return !(delivery instanceof ResentDelivery resent) || resent.load(connection.session(), this::onLoaded);
+    }
 
-        @Override
-        public boolean load(Delivery delivery) {
-            return !(delivery instanceof ResentDelivery resent)
-                    || resent.load(connection.session(), this::onLoaded);
-        }
-
-        private void onLoaded() {
-            if (channel.isOpen()) {
-                limiter.dispatch();
-            }
-        }
-
-        @Override
-        public void write(ChannelConsumer consumer, Delivery delivery) {
-            ChannelConsumeHandler.this.write(consumer, delivery);
-        }
-
-        @Override
-        public boolean isWritable() {
-            return output().isWritable();
-        }
-
-        @Override
-        public void whenWritable(Runnable resume) {
-            output().whenWritable(resume);
+    private void onLoaded() {
+        if (channel.isOpen()) {
+            limiter.dispatch();
         }
     }
 
-    private void write(ChannelConsumer consumer, Delivery delivery) {
+    void write(ChannelConsumer consumer, Delivery delivery) {
         if (delivery instanceof ResentDelivery resent && !resent.hasMessage()) {
             connection.settleLater(delivery, Outcome.RELEASED);
             return;
@@ -508,19 +489,7 @@ final class ChannelConsumeHandler {
 
     // ---- settlements
 
-    void ack(long deliveryTag, boolean multiple) {
-        settle(MethodId.BASIC_ACK, deliveryTag, multiple, Outcome.ACCEPTED);
-    }
-
-    void nack(long deliveryTag, boolean multiple, boolean requeues) {
-        settle(MethodId.BASIC_NACK, deliveryTag, multiple, requeues ? Outcome.REQUEUED : Outcome.REJECTED);
-    }
-
-    void reject(long deliveryTag, boolean requeues) {
-        settle(MethodId.BASIC_REJECT, deliveryTag, false, requeues ? Outcome.REQUEUED : Outcome.REJECTED);
-    }
-
-    private void settle(int method, long deliveryTag, boolean multiple, Outcome outcome) {
+    void settle(int method, long deliveryTag, boolean multiple, Outcome outcome) {
         boolean all = multiple && deliveryTag == 0;
         if (!all && !unacked.contains(deliveryTag)) {
             if (deliveryTag <= 0 || deliveryTag > maxRevokedTag) {

@@ -26,22 +26,10 @@ final class ChannelDeliveryLimiter {
     /** The credit granted at a time when there is no limit, in messages. */
     private static final int UNLIMITED_GRANT = 1000;
 
-    interface Output {
-        /** Returns false while the message is read from the journal; {@link #dispatch} is called afterwards. */
-        boolean load(Delivery delivery);
-
-        void write(ChannelConsumer consumer, Delivery delivery);
-
-        boolean isWritable();
-
-        /** Runs {@code resume} once, when the connection becomes writable. */
-        void whenWritable(Runnable resume);
-    }
-
     private record PendingDelivery(ChannelConsumer consumer, Delivery delivery) {}
 
     private final Collection<ChannelConsumer> consumers;
-    private final Output output;
+    private final ChannelConsumeHandler handler;
     private final Runnable resume = this::resume;
     private final ArrayDeque<ChannelConsumer> awaitingCredit = new ArrayDeque<>(0);
     private final ArrayDeque<PendingDelivery> pending = new ArrayDeque<>(0);
@@ -55,9 +43,9 @@ final class ChannelDeliveryLimiter {
     private int granted;
 
     /** @param consumers a live view of the channel's consumers */
-    ChannelDeliveryLimiter(Collection<ChannelConsumer> consumers, Output output) {
+    ChannelDeliveryLimiter(Collection<ChannelConsumer> consumers, ChannelConsumeHandler handler) {
         this.consumers = consumers;
-        this.output = output;
+        this.handler = handler;
     }
 
     boolean limited() {
@@ -100,8 +88,8 @@ final class ChannelDeliveryLimiter {
         boolean settled = delivery.settled();
         boolean sendNow = flowing
                 && (settled ? pendingSettled.isEmpty() : pending.isEmpty() && belowLimit())
-                && output.isWritable()
-                && output.load(delivery);
+                && handler.output().isWritable()
+                && handler.load(delivery);
         if (sendNow) {
             send(consumer, delivery);
         } else {
@@ -116,9 +104,9 @@ final class ChannelDeliveryLimiter {
     }
 
     private void awaitWritable() {
-        if (!awaitsWritable && !output.isWritable()) {
+        if (!awaitsWritable && !handler.output().isWritable()) {
             awaitsWritable = true;
-            output.whenWritable(resume);
+            handler.output().whenWritable(resume);
         }
     }
 
@@ -135,7 +123,7 @@ final class ChannelDeliveryLimiter {
         if (delivery.settled() && !consumer.browses()) {
             noAckDeliveries++;
         }
-        output.write(consumer, delivery);
+        handler.write(consumer, delivery);
     }
 
     void onSent() {
@@ -149,12 +137,12 @@ final class ChannelDeliveryLimiter {
 
     /** Sends pending deliveries, grants credit, and pauses or resumes consumers. */
     void dispatch() {
-        while (flowing && !pendingSettled.isEmpty() && output.isWritable()) {
+        while (flowing && !pendingSettled.isEmpty() && handler.output().isWritable()) {
             PendingDelivery next = pendingSettled.poll();
             send(next.consumer, next.delivery);
         }
-        while (flowing && !pending.isEmpty() && belowLimit() && output.isWritable()
-                && output.load(pending.peek().delivery)) {
+        while (flowing && !pending.isEmpty() && belowLimit() && handler.output().isWritable()
+                && handler.load(pending.peek().delivery)) {
             PendingDelivery next = pending.poll();
             send(next.consumer, next.delivery);
         }

@@ -2,7 +2,7 @@ package io.sluicemq.protocol.amqp091;
 
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.BrokerError.Kind;
-import io.sluicemq.api.session.BrokerSession;
+import io.sluicemq.api.topology.TopologyOperations;
 import io.sluicemq.api.topology.TopologyOperations.BindingSpec;
 import io.sluicemq.api.topology.TopologyOperations.BindingStatus;
 import io.sluicemq.api.topology.TopologyOperations.ExchangeSpec;
@@ -34,20 +34,18 @@ final class ChannelTopologyHandler {
         this.connection = connection;
     }
 
-    private BrokerSession session() {
-        return connection.session();
+    private TopologyOperations topology() {
+        return connection.session().topology();
     }
 
-    /** Resolves an empty name to the last queue declared here; if none, closes the channel and returns null. */
-    String resolveQueue(String name, int method) {
-        if (!name.isEmpty()) {
-            return name;
-        }
-        if (lastQueue.isEmpty()) {
+    /** Resolves an empty name to the last queue declared here; if none, closes the channel and skips the action. */
+    void withQueue(String name, int method, Consumer<String> action) {
+        String queue = name.isEmpty() ? lastQueue : name;
+        if (queue.isEmpty()) {
             channel.fail(ReplyCode.NOT_FOUND, method, "no previously declared queue");
-            return null;
+        } else {
+            action.accept(queue);
         }
-        return lastQueue;
     }
 
     // ---- exchanges
@@ -62,10 +60,9 @@ final class ChannelTopologyHandler {
             return;
         }
         if (method.passive()) {
-            session().topology().findExchange(name,
-                    channel.request(MethodId.EXCHANGE_DECLARE, found -> exchangeDeclared(method)));
+            topology().findExchange(name, channel.request(MethodId.EXCHANGE_DECLARE, found -> exchangeDeclared(method)));
         } else if (name.startsWith(RESERVED_PREFIX)) {
-            session().topology().findExchange(
+            topology().findExchange(
                     name,
                     channel.<Void>request(MethodId.EXCHANGE_DECLARE, found -> createExchange(method))
                             .onFailure(error -> rejectIfReserved(
@@ -83,14 +80,11 @@ final class ChannelTopologyHandler {
                 method.autoDelete(),
                 method.internal(),
                 method.arguments());
-        session().topology().declareExchange(spec,
-                channel.request(MethodId.EXCHANGE_DECLARE, done -> exchangeDeclared(method)));
+        topology().declareExchange(spec, channel.request(MethodId.EXCHANGE_DECLARE, done -> exchangeDeclared(method)));
     }
 
     private void exchangeDeclared(ChannelMethod.ExchangeDeclare method) {
-        if (!method.noWait()) {
-            FrameEncoder.exchangeDeclareOk(connection.out(), channel.number());
-        }
+        channel.respond(method.noWait(), FrameEncoder::exchangeDeclareOk);
     }
 
     void deleteExchange(ChannelMethod.ExchangeDelete method) {
@@ -102,41 +96,24 @@ final class ChannelTopologyHandler {
             refuse(MethodId.EXCHANGE_DELETE, "deletion of system " + describe(Kind.EXCHANGE, name) + " not allowed");
             return;
         }
-        session().topology().deleteExchange(
-                name,
-                method.ifUnused(),
-                channel.<Void>request(MethodId.EXCHANGE_DELETE, done -> exchangeDeleted(method))
-                        .onFailure(error -> doneIfMissing(error, () -> exchangeDeleted(method))));
-    }
-
-    private void exchangeDeleted(ChannelMethod.ExchangeDelete method) {
-        if (!method.noWait()) {
-            FrameEncoder.exchangeDeleteOk(connection.out(), channel.number());
-        }
+        Runnable done = () -> channel.respond(method.noWait(), FrameEncoder::exchangeDeleteOk);
+        topology().deleteExchange(name, method.ifUnused(), removal(MethodId.EXCHANGE_DELETE, done));
     }
 
     void bindExchange(ChannelMethod.ExchangeBind method) {
         BindingSpec binding = new BindingSpec(
                 method.source(), method.destination(), true, method.routingKey(), method.arguments());
-        bind(binding, MethodId.EXCHANGE_BIND, () -> {
-            if (!method.noWait()) {
-                FrameEncoder.exchangeBindOk(connection.out(), channel.number());
-            }
-        });
+        bind(binding, MethodId.EXCHANGE_BIND, () -> channel.respond(method.noWait(), FrameEncoder::exchangeBindOk));
     }
 
     void unbindExchange(ChannelMethod.ExchangeUnbind method) {
         BindingSpec binding = new BindingSpec(
                 method.source(), method.destination(), true, method.routingKey(), method.arguments());
-        unbind(binding, MethodId.EXCHANGE_UNBIND, () -> {
-            if (!method.noWait()) {
-                FrameEncoder.exchangeUnbindOk(connection.out(), channel.number());
-            }
-        });
+        unbind(binding, MethodId.EXCHANGE_UNBIND, () -> channel.respond(method.noWait(), FrameEncoder::exchangeUnbindOk));
     }
 
     void bound(ChannelMethod.ExchangeBound method) {
-        session().topology().isBound(
+        topology().isBound(
                 method.exchange(),
                 method.queue().isEmpty() ? null : method.queue(),
                 method.routingKey().isEmpty() ? null : method.routingKey(),
@@ -177,13 +154,10 @@ final class ChannelTopologyHandler {
         if (DirectReplyToConsumer.isReplyName(name)) {
             findReplyAddress(method);
         } else if (method.passive()) {
-            String queue = resolveQueue(name, MethodId.QUEUE_DECLARE);
-            if (queue != null) {
-                session().topology().findQueue(queue,
-                        channel.request(MethodId.QUEUE_DECLARE, status -> declared(status, method)));
-            }
+            withQueue(name, method.id(), queue -> topology()
+                    .findQueue(queue, channel.request(method.id(), status -> declared(status, method))));
         } else if (name.startsWith(RESERVED_PREFIX)) {
-            session().topology().findQueue(
+            topology().findQueue(
                     name,
                     channel.<QueueStatus>request(MethodId.QUEUE_DECLARE, found -> createQueue(method))
                             .onFailure(error -> rejectIfReserved(error, Kind.QUEUE, name, MethodId.QUEUE_DECLARE)));
@@ -202,7 +176,7 @@ final class ChannelTopologyHandler {
                 method.autoDelete(),
                 method.arguments());
         Consumer<QueueStatus> done = status -> declared(status, method);
-        session().topology().declareQueue(
+        topology().declareQueue(
                 spec, channel.request(method.id(), done).onFailure(error -> qpid().onDeclareFailed(spec, error, done)));
     }
 
@@ -225,7 +199,7 @@ final class ChannelTopologyHandler {
             declared(new QueueStatus(name, 0, 1), method);
             return;
         }
-        session().consumers().findReplyAddress(name, channel.request(MethodId.QUEUE_DECLARE, exists -> {
+        connection.session().consumers().findReplyAddress(name, channel.request(MethodId.QUEUE_DECLARE, exists -> {
             if (exists) {
                 declared(new QueueStatus(name, 0, 1), method);
             } else {
@@ -234,26 +208,14 @@ final class ChannelTopologyHandler {
         }));
     }
 
-    void bindQueue(ChannelMethod.QueueBind method) {
-        String queue = resolveQueue(method.queue(), MethodId.QUEUE_BIND);
-        if (queue == null) {
-            return;
-        }
+    void bindQueue(ChannelMethod.QueueBind method, String queue) {
         String key = resolveKey(method.queue(), queue, method.routingKey());
         BindingSpec binding = new BindingSpec(method.exchange(), queue, false, key, method.arguments());
-        Runnable done = () -> {
-            if (!method.noWait()) {
-                FrameEncoder.queueBindOk(connection.out(), channel.number());
-            }
-        };
+        Runnable done = () -> channel.respond(method.noWait(), FrameEncoder::queueBindOk);
         qpid().beforeBind(binding, () -> bind(binding, MethodId.QUEUE_BIND, done));
     }
 
-    void unbindQueue(ChannelMethod.QueueUnbind method) {
-        String queue = resolveQueue(method.queue(), MethodId.QUEUE_UNBIND);
-        if (queue == null) {
-            return;
-        }
+    void unbindQueue(ChannelMethod.QueueUnbind method, String queue) {
         String key = resolveKey(method.queue(), queue, method.routingKey());
         unbind(
                 new BindingSpec(method.exchange(), queue, false, key, method.arguments()),
@@ -266,24 +228,16 @@ final class ChannelTopologyHandler {
         return queueAsSent.isEmpty() && key.isEmpty() ? queue : key;
     }
 
-    void purgeQueue(ChannelMethod.QueuePurge method) {
-        String queue = resolveQueue(method.queue(), MethodId.QUEUE_PURGE);
-        if (queue == null) {
-            return;
-        }
-        session().topology().purgeQueue(queue, channel.request(MethodId.QUEUE_PURGE, count -> {
+    void purgeQueue(ChannelMethod.QueuePurge method, String queue) {
+        topology().purgeQueue(queue, channel.request(MethodId.QUEUE_PURGE, count -> {
             if (!method.noWait()) {
                 FrameEncoder.queuePurgeOk(connection.out(), channel.number(), count);
             }
         }));
     }
 
-    void deleteQueue(ChannelMethod.QueueDelete method) {
-        String queue = resolveQueue(method.queue(), MethodId.QUEUE_DELETE);
-        if (queue == null) {
-            return;
-        }
-        session().topology().deleteQueue(
+    void deleteQueue(ChannelMethod.QueueDelete method, String queue) {
+        topology().deleteQueue(
                 queue,
                 method.ifUnused(),
                 method.ifEmpty(),
@@ -301,17 +255,18 @@ final class ChannelTopologyHandler {
 
     private void bind(BindingSpec binding, int method, Runnable done) {
         if (!rejectIfDefault(binding, method)) {
-            session().topology().bind(binding, channel.request(method, bound -> done.run()));
+            topology().bind(binding, channel.request(method, bound -> done.run()));
         }
     }
 
     private void unbind(BindingSpec binding, int method, Runnable done) {
         if (!rejectIfDefault(binding, method)) {
-            session().topology().unbind(
-                    binding,
-                    channel.<Void>request(method, unbound -> done.run())
-                            .onFailure(error -> doneIfMissing(error, done)));
+            topology().unbind(binding, removal(method, done));
         }
+    }
+
+    private Amqp091Channel.Request<Void> removal(int method, Runnable done) {
+        return channel.<Void>request(method, _ -> done.run()).onFailure(error -> doneIfMissing(error, done));
     }
 
     private boolean rejectIfDefault(BindingSpec binding, int method) {

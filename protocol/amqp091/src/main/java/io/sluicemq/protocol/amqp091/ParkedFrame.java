@@ -1,5 +1,6 @@
 package io.sluicemq.protocol.amqp091;
 
+import io.sluicemq.api.consumer.Delivery.Outcome;
 import io.sluicemq.protocol.amqp091.codec.BasicProperties;
 import io.sluicemq.protocol.amqp091.codec.ChannelMethod;
 import io.sluicemq.protocol.amqp091.codec.ShortString;
@@ -10,53 +11,30 @@ sealed interface ParkedFrame {
     /** Estimated object overhead per frame. */
     int OVERHEAD_BYTES = 64;
 
+    int TABLE_GROWTH = 16;
+
     /** Returns the estimated heap usage. */
-    int sizeBytes();
+    default int sizeBytes() {
+        return switch (this) {
+            case Method frame -> 4 * OVERHEAD_BYTES + frame.wireBytes() * TABLE_GROWTH;
+            case Publish frame ->
+                OVERHEAD_BYTES + frame.exchange().wire().length + frame.routingKey().wire().length;
+            case Header frame -> OVERHEAD_BYTES + frame.properties().length();
+            case Body frame -> OVERHEAD_BYTES + frame.bytes().length;
+            case Settle _ -> OVERHEAD_BYTES;
+        };
+    }
 
     /** Any other method. A decoded table of small fields needs much more memory than {@code wireBytes}. */
-    record Method(ChannelMethod method, int wireBytes) implements ParkedFrame {
-
-        private static final int TABLE_GROWTH = 16;
-
-        @Override
-        public int sizeBytes() {
-            return 4 * OVERHEAD_BYTES + wireBytes * TABLE_GROWTH;
-        }
-    }
+    record Method(ChannelMethod method, int wireBytes) implements ParkedFrame {}
 
     record Publish(ShortString exchange, ShortString routingKey, boolean mandatory, boolean immediate)
-            implements ParkedFrame {
-        @Override
-        public int sizeBytes() {
-            return OVERHEAD_BYTES + exchange.wire().length + routingKey.wire().length;
-        }
-    }
+            implements ParkedFrame {}
 
-    record Header(long bodySize, BasicProperties properties) implements ParkedFrame {
-        @Override
-        public int sizeBytes() {
-            return OVERHEAD_BYTES + properties.length();
-        }
-    }
+    record Header(long bodySize, BasicProperties properties) implements ParkedFrame {}
 
-    record Body(byte[] bytes) implements ParkedFrame {
-        @Override
-        public int sizeBytes() {
-            return OVERHEAD_BYTES + bytes.length;
-        }
-    }
+    record Body(byte[] bytes) implements ParkedFrame {}
 
     /** basic.ack, basic.nack and basic.reject. */
-    record Settle(SettleKind kind, long deliveryTag, boolean multiple, boolean requeue) implements ParkedFrame {
-        @Override
-        public int sizeBytes() {
-            return OVERHEAD_BYTES;
-        }
-    }
-
-    enum SettleKind {
-        ACK,
-        NACK,
-        REJECT
-    }
+    record Settle(int method, long deliveryTag, boolean multiple, Outcome outcome) implements ParkedFrame {}
 }

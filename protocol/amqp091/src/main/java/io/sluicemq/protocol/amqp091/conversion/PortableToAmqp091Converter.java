@@ -25,8 +25,6 @@ public final class PortableToAmqp091Converter {
 
     private final PortableMessage message;
     private final BasicPropertiesEditor editor = BasicProperties.EMPTY.edit();
-    private String contentType;
-    private boolean encoded;
 
     private PortableToAmqp091Converter(PortableMessage message) {
         this.message = message;
@@ -42,8 +40,6 @@ public final class PortableToAmqp091Converter {
 
     private Content write(boolean durable, String expiration) {
         QpidBodyConverter.Content content = QpidBodyConverter.encode(message);
-        contentType = content.contentType();
-        encoded = content.sections();
         editor.set(BasicProperty.DELIVERY_MODE, durable ? 2 : 1);
         if (message.priority() != null) {
             editor.set(BasicProperty.PRIORITY, message.priority());
@@ -51,15 +47,15 @@ public final class PortableToAmqp091Converter {
         if (expiration != null) {
             editor.set(BasicProperty.EXPIRATION, expiration);
         }
-        writeHeaders();
-        text(BasicProperty.CONTENT_TYPE, contentType, MessageConversionConstants.CONTENT_TYPE);
+        writeHeaders(content);
+        text(BasicProperty.CONTENT_TYPE, content.contentType(), MessageConversionConstants.CONTENT_TYPE);
         text(BasicProperty.CONTENT_ENCODING, message.text(Property.CONTENT_ENCODING),
                 MessageConversionConstants.CONTENT_ENCODING);
         String replyTo = message.text(Property.REPLY_TO);
         text(BasicProperty.REPLY_TO, replyTo == null ? null : QpidAddressConverter.fromAddress(replyTo),
                 MessageConversionConstants.REPLY_TO);
         String subject = message.text(Property.SUBJECT);
-        if (encoded) {
+        if (content.sections()) {
             editor.set(BasicProperty.TYPE, MessageConversionConstants.AMQP_1_0_BODY);
             header(MessageConversionConstants.SUBJECT, subject);
         } else {
@@ -80,14 +76,14 @@ public final class PortableToAmqp091Converter {
         return new Content(editor.build(), content.body());
     }
 
-    private void writeHeaders() {
+    private void writeHeaders(QpidBodyConverter.Content content) {
         message.annotations().forEach((name, value) -> {
             switch (name) {
                 case PortableMessage.CC -> editor.setHeader("CC", FieldValueConverter.toField(value, 1));
                 case PortableMessage.APP_ID -> annotation(BasicProperty.APP_ID, name, value);
                 case MessageConversionConstants.CLUSTER_ID -> annotation(BasicProperty.CLUSTER_ID, name, value);
                 case PortableMessage.JMS_TYPE -> {
-                    if (!isImpliedByContentType()) {
+                    if (!isImpliedByContentType(content)) {
                         setHeader(name, value);
                     }
                 }
@@ -161,7 +157,8 @@ public final class PortableToAmqp091Converter {
 
     // ---- the body
 
-    private boolean isImpliedByContentType() {
-        return !encoded && contentType != null && contentType.equals(QpidBodyConverter.impliedContentType(message));
+    private boolean isImpliedByContentType(QpidBodyConverter.Content content) {
+        String type = content.contentType();
+        return !content.sections() && type != null && type.equals(QpidBodyConverter.impliedContentType(message));
     }
 }
