@@ -85,8 +85,7 @@ final class ListenerConnectionRegistry {
 
     private void refuse(
             LogEvent event, LogRateLimiter limiter, String kind, int limit, SocketAddress local, SocketAddress peer) {
-        authenticated();
-        decrementOpen();
+        onSetupFailed();
         refused.increment();
         event.log(LOG, limiter, System.nanoTime(), "Connection refused on {}: limit of {} {} reached, client {}",
                 local instanceof InetSocketAddress at

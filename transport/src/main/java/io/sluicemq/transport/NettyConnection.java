@@ -25,6 +25,7 @@ import io.sluicemq.base.TaskFailureHandler;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.util.List;
+import java.util.function.Consumer;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -491,12 +492,6 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Tran
             fail(e); // a partial frame may have been sent, so the stream is unusable
             return;
         }
-        if (closing) {
-            if (!flushScheduled) {
-                finish();
-            }
-            return;
-        }
         resumeOutput();
     }
 
@@ -506,17 +501,17 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Tran
             return;
         }
         writePending();
+        resumeOutput();
+    }
+
+    /** Also called after each flush, because pending output can drain without a writability event. */
+    private void resumeOutput() {
         if (closing) {
             if (!flushScheduled) {
                 finish();
             }
             return;
         }
-        resumeOutput();
-    }
-
-    /** Also called after each flush, because pending output can drain without a writability event. */
-    private void resumeOutput() {
         notifyWritability();
         if (canWrite()) {
             notifyEngine(ProtocolEngine::flushed);
@@ -672,16 +667,12 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Tran
         }
     }
 
-    private interface EngineCall {
-        void invoke(ProtocolEngine engine);
-    }
-
-    private void notifyEngine(EngineCall call) {
+    private void notifyEngine(Consumer<ProtocolEngine> call) {
         if (engine == null || closing) {
             return;
         }
         try {
-            call.invoke(engine);
+            call.accept(engine);
         } catch (RuntimeException | Error e) {
             fail(e);
         }

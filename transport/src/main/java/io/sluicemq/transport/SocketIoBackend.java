@@ -13,59 +13,27 @@ import io.netty.channel.socket.nio.NioSocketChannel;
 
 /** The operating system interface used for socket I/O. */
 public enum SocketIoBackend {
-    EPOLL {
-        @Override
-        public boolean isAvailable() {
-            return Epoll.isAvailable();
-        }
-
-        @Override
-        IoHandlerFactory handlerFactory() {
-            return EpollIoHandler.newFactory();
-        }
-
-        @Override
-        ServerChannel serverChannel() {
-            return new EpollServerSocketChannel();
-        }
-
-        @Override
-        DuplexChannel clientChannel() {
-            return new EpollSocketChannel();
-        }
-    },
-    NIO {
-        @Override
-        public boolean isAvailable() {
-            return true;
-        }
-
-        @Override
-        IoHandlerFactory handlerFactory() {
-            return NioIoHandler.newFactory();
-        }
-
-        @Override
-        ServerChannel serverChannel() {
-            return new NioServerSocketChannel();
-        }
-
-        @Override
-        DuplexChannel clientChannel() {
-            return new NioSocketChannel();
-        }
-    };
+    EPOLL,
+    NIO;
 
     /** Returns the default: epoll if its native library loads, otherwise NIO. */
     public static SocketIoBackend preferred() {
         return EPOLL.isAvailable() ? EPOLL : NIO;
     }
 
-    public abstract boolean isAvailable();
+    public boolean isAvailable() {
+        return this == NIO || Epoll.isAvailable();
+    }
 
-    abstract IoHandlerFactory handlerFactory();
+    IoHandlerFactory handlerFactory() {
+        return this == EPOLL ? EpollIoHandler.newFactory() : NioIoHandler.newFactory();
+    }
 
-    abstract ServerChannel serverChannel();
+    ServerChannel serverChannel() {
+        return this == EPOLL ? new EpollServerSocketChannel() : new NioServerSocketChannel();
+    }
 
-    abstract DuplexChannel clientChannel();
+    DuplexChannel clientChannel() {
+        return this == EPOLL ? new EpollSocketChannel() : new NioSocketChannel();
+    }
 }

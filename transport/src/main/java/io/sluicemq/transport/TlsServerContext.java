@@ -67,12 +67,6 @@ public final class TlsServerContext {
         this.fingerprint = fingerprint;
     }
 
-    /** Calls {@link #read(Path, Path, Path, ClientAuth, Version)} with TLS 1.2 as the minimum version. */
-    public static TlsServerContext read(Path certificate, Path key, Path clientCa, ClientAuth clientAuth)
-            throws TlsFileException {
-        return read(certificate, key, clientCa, clientAuth, Version.V1_2);
-    }
-
     /**
      * Loads a context from PEM files.
      *

@@ -88,7 +88,7 @@ class TcpListenerIT {
             TestCertificates certificates = TestCertificates.in(dir);
             tls = TlsServerContext.read(
                     certificates.certificate("server"), certificates.key("server"), null,
-                    TlsServerContext.ClientAuth.NONE);
+                    TlsServerContext.ClientAuth.NONE, TlsServerContext.Version.V1_2);
             client = certificates.client(null);
         }
     }

@@ -80,7 +80,7 @@ class TlsServerContextIT {
     private void listen(TlsServerContext.ClientAuth clientAuth, Duration detectionTimeout) throws Exception {
         Path issuer = clientAuth == TlsServerContext.ClientAuth.NONE ? null : certificates.certificate("ca");
         TlsServerContext tls = TlsServerContext.read(certificates.certificate("server"), certificates.key("server"),
-                issuer, clientAuth);
+                issuer, clientAuth, TlsServerContext.Version.V1_2);
         var protocol = new StubProtocol("PEER", wire -> {
             peers.add(wire.peer());
             wire.out().writeInt(7);
@@ -240,7 +240,7 @@ class TlsServerContextIT {
     @Test
     void shouldCountPeersWithoutHandshakeAsUnauthenticated() throws Exception {
         TlsServerContext tls = TlsServerContext.read(certificates.certificate("server"), certificates.key("server"),
-                null, TlsServerContext.ClientAuth.NONE);
+                null, TlsServerContext.ClientAuth.NONE, TlsServerContext.Version.V1_2);
         listener = TcpListener.open(
                 loops, List.of(StubProtocol.echo()), OPTIONS.withTls(tls).withLimits(10, 2));
         plain();
@@ -319,7 +319,7 @@ class TlsServerContextIT {
             Path certificate, Path key, Path clientCa, TlsFileException.Part part, String message) {
         assertThatThrownBy(() -> TlsServerContext.read(
                 certificate, key, clientCa,
-                clientCa == null ? TlsServerContext.ClientAuth.NONE : TlsServerContext.ClientAuth.REQUIRED))
+                clientCa == null ? TlsServerContext.ClientAuth.NONE : TlsServerContext.ClientAuth.REQUIRED, TlsServerContext.Version.V1_2))
                 .isInstanceOfSatisfying(
                         TlsFileException.class, e -> assertThat(e.part()).isEqualTo(part))
                 .hasMessageStartingWith(message);
