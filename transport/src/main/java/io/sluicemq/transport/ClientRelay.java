@@ -15,6 +15,7 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
 import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -35,7 +36,7 @@ public final class ClientRelay implements Protocol {
     private final List<Set<RelayedConnection>> connections = new ArrayList<>();
 
     private final LogRateLimiter failureLog = new LogRateLimiter(TimeUnit.SECONDS.toNanos(10));
-    private volatile Leader leader;
+    private volatile @Nullable Leader leader;
 
     public ClientRelay(List<Loop> loops, OutboundConnector connector) {
         this.loops = loops;
@@ -48,7 +49,7 @@ public final class ClientRelay implements Protocol {
      *
      * @param next null if no leader is known; all clients are then closed unless that changes within five seconds
      */
-    public void setLeader(Leader next) {
+    public void setLeader(@Nullable Leader next) {
         leader = next;
         for (Loop loop : loops) {
             loop.execute(() -> List.copyOf(connections.get(loop.index())).forEach(each -> each.follow(leader)));

@@ -18,6 +18,6 @@ public final class ListenException extends IOException {
             return "unknown host name";
         }
         // Native transports prefix the message with the system call and errno.
-        return cause.getMessage().replaceFirst("^\\w+\\(\\.\\.\\) failed with error\\(-?\\d+\\): ", "");
+        return String.valueOf(cause.getMessage()).replaceFirst("^\\w+\\(\\.\\.\\) failed with error\\(-?\\d+\\): ", "");
     }
 }

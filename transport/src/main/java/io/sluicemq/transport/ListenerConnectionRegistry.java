@@ -21,6 +21,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.LongAdder;
 import javax.net.ssl.SSLHandshakeException;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -63,7 +64,7 @@ final class ListenerConnectionRegistry {
     }
 
     /** Counts a new connection; returns false if it must be closed. The addresses, for logging, may be null. */
-    boolean admit(SocketAddress local, SocketAddress peer) {
+    boolean admit(@Nullable SocketAddress local, @Nullable SocketAddress peer) {
         if (stopping) {
             refused.increment();
             return false;
@@ -84,7 +85,7 @@ final class ListenerConnectionRegistry {
     }
 
     private void refuse(
-            LogEvent event, LogRateLimiter limiter, String kind, int limit, SocketAddress local, SocketAddress peer) {
+            LogEvent event, LogRateLimiter limiter, String kind, int limit, @Nullable SocketAddress local, @Nullable SocketAddress peer) {
         onSetupFailed();
         refused.increment();
         event.log(LOG, limiter, System.nanoTime(), "Connection refused on {}: limit of {} {} reached, client {}",
@@ -106,7 +107,7 @@ final class ListenerConnectionRegistry {
     }
 
     /** Describes the problem with the client certificate; returns null for other failures. */
-    private static String certificateError(Throwable cause) {
+    private static @Nullable String certificateError(Throwable cause) {
         for (Throwable each = cause; each != null; each = each.getCause()) {
             String error = switch (each) {
                 case CertificateExpiredException e -> "client certificate has expired: " + e.getMessage();

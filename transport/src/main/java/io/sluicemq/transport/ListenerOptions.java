@@ -1,6 +1,7 @@
 package io.sluicemq.transport;
 
 import java.time.Duration;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The settings of a {@link TcpListener}.
@@ -29,7 +30,7 @@ public record ListenerOptions(
         int lowWaterBytes,
         int highWaterBytes,
         int outputLimitBytes,
-        TlsServerContext tls) {
+        @Nullable TlsServerContext tls) {
 
     public ListenerOptions {
         if (lowWaterBytes <= 0 || highWaterBytes < lowWaterBytes || outputLimitBytes < highWaterBytes) {
@@ -85,7 +86,7 @@ public record ListenerOptions(
                 tls);
     }
 
-    public ListenerOptions withTls(TlsServerContext newTls) {
+    public ListenerOptions withTls(@Nullable TlsServerContext newTls) {
         return new ListenerOptions(
                 host,
                 port,

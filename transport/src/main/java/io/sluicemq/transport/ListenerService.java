@@ -8,6 +8,7 @@ import io.sluicemq.api.transport.Protocol;
 import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -45,7 +46,7 @@ public final class ListenerService {
     }
 
     /** Assigns a socket to the next event loop. {@code tls} is null for plain TCP. */
-    void accept(DuplexChannel accepted, TlsServerContext tls) {
+    void accept(DuplexChannel accepted, @Nullable TlsServerContext tls) {
         if (!connections.admit(accepted.localAddress(), accepted.remoteAddress())) {
             accepted.unsafe().closeForcibly();
             return;

@@ -1,5 +1,7 @@
 package io.sluicemq.transport;
 
+import static java.util.Objects.requireNonNull;
+
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.Unpooled;
 import io.netty.channel.ChannelFuture;
@@ -26,6 +28,7 @@ import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.util.List;
 import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -65,23 +68,23 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Tran
     private final SocketReadCoalescer coalescer;
     private final DuplexChannel channel;
     /** Null for plain TCP. */
-    private final SslHandler tls;
+    private final @Nullable SslHandler tls;
 
     private final List<Protocol> protocols;
     private final ListenerOptions options;
     private final ListenerConnectionRegistry connections;
     private final TaskFailureHandler failures;
     private final Runnable flushTask = this::flush;
-    private ChannelHandlerContext context;
-    private String name;
-    private Authenticator.Peer peer;
-    private Loop.Timer timeout;
-    private ProtocolEngine engine;
+    private @Nullable ChannelHandlerContext context;
+    private String name = "";
+    private Authenticator.@Nullable Peer peer;
+    private Loop.Timer timeout = () -> {};
+    private @Nullable ProtocolEngine engine;
 
     /** The coalescer period in which this connection was last counted. */
     private int period;
 
-    private ByteBuf input;
+    private @Nullable ByteBuf input;
     private boolean delivering;
     private boolean redeliveryDue;
     private boolean paused;
@@ -90,7 +93,7 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Tran
     private boolean registering;
     private boolean relayHeaderExpected;
 
-    private ByteBuf out;
+    private @Nullable ByteBuf out;
     private int outBytesExpected = MIN_OUT_BYTES;
     private boolean flushScheduled;
     private boolean transferring;
@@ -101,7 +104,7 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Tran
 
     private long receivedBytes;
     private long sentBytes;
-    private String failure;
+    private @Nullable String failure;
     private boolean authenticated;
     private boolean closing;
     private boolean finishing;
@@ -112,7 +115,7 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Tran
             Loop loop,
             SocketReadCoalescer coalescer,
             DuplexChannel channel,
-            SslHandler tls,
+            @Nullable SslHandler tls,
             List<Protocol> protocols,
             ListenerOptions options,
             ListenerConnectionRegistry connections,
@@ -172,8 +175,8 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Tran
         }
         delivering = true;
         try {
-            if (engine != null || detectProtocol()) {
-                engine.input(input);
+            if (engine != null || detectProtocol(input)) {
+                requireNonNull(engine).input(input);
             }
         } catch (RuntimeException | Error e) {
             fail(e);
@@ -293,7 +296,8 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Tran
             inputEnded = true;
             endInput();
         } else if (event instanceof SslHandshakeCompletionEvent handshake && handshake.isSuccess()) {
-            peer = new Authenticator.Peer(peer.address(), peer.loopback(), TlsServerContext.clientSubject(tls));
+            peer = new Authenticator.Peer(
+                    peer().address(), peer().loopback(), TlsServerContext.clientSubject(requireNonNull(tls)));
         }
     }
 
@@ -312,14 +316,14 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Tran
     // ---------------------------------------------------------------------------------------------- protocol
 
     /** Returns true if a protocol matched and its engine was created. */
-    private boolean detectProtocol() {
+    private boolean detectProtocol(ByteBuf in) {
         if (relayHeaderExpected) {
-            readRelayHeader();
+            readRelayHeader(in);
             return false; // the relay sends nothing more until the header is acknowledged
         }
         boolean undecided = false;
         for (Protocol protocol : protocols) {
-            Protocol.Match match = protocol.match(input);
+            Protocol.Match match = protocol.match(in);
             if (match == Protocol.Match.YES) {
                 timeout.cancel();
                 engine = protocol.open(this);
@@ -328,7 +332,7 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Tran
             }
             undecided |= match == Protocol.Match.NEED_MORE;
         }
-        if (!undecided || input.readableBytes() > MAX_DETECTION_BYTES) {
+        if (!undecided || in.readableBytes() > MAX_DETECTION_BYTES) {
             rejectProtocol();
         }
         return false;
@@ -338,9 +342,9 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Tran
         relayHeaderExpected = true;
     }
 
-    private void readRelayHeader() {
+    private void readRelayHeader(ByteBuf in) {
         try {
-            RelayHeader header = RelayHeader.read(input);
+            RelayHeader header = RelayHeader.read(in);
             if (header != null) {
                 relayHeaderExpected = false;
                 name = header.connection();
@@ -356,9 +360,9 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Tran
 
     /** Starts a connection that this broker opened. It has no protocols to detect. */
     void startOutbound(OutboundConnector.ConnectHandler handler) {
-        channelActive(context);
+        channelActive(requireNonNull(context));
         timeout.cancel();
-        name = SocketAddressFormatter.format(channel.localAddress()) + " -> " + peer.address();
+        name = SocketAddressFormatter.format(channel.localAddress()) + " -> " + peer().address();
         try {
             engine = handler.onConnected(this);
         } catch (RuntimeException | Error e) {
@@ -367,7 +371,7 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Tran
     }
 
     @Override
-    public String failure() {
+    public @Nullable String failure() {
         return failure;
     }
 
@@ -447,7 +451,7 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Tran
 
     /** Writes and flushes the current buffer, or queues it behind pending output. */
     private void transfer() {
-        ByteBuf bytes = out;
+        ByteBuf bytes = requireNonNull(out);
         out = null;
         int length = bytes.readableBytes();
         outBytesExpected = nextBufferSize(length);
@@ -470,7 +474,7 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Tran
             scheduleFlush();
         }
         transferring = true;
-        context.writeAndFlush(bytes, channel.voidPromise());
+        requireNonNull(context).writeAndFlush(bytes, channel.voidPromise());
         transferring = false;
         checkOutputLimit();
     }
@@ -589,7 +593,7 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Tran
             return;
         }
         finishing = true;
-        ChannelFuture last = tls == null ? context.writeAndFlush(Unpooled.EMPTY_BUFFER) : tls.closeOutbound();
+        ChannelFuture last = tls == null ? requireNonNull(context).writeAndFlush(Unpooled.EMPTY_BUFFER) : tls.closeOutbound();
         last.addListener(sent -> {
             lastBytesSent = true;
             if (!sent.isSuccess() || inputEnded) {
@@ -702,7 +706,7 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Tran
 
     @Override
     public Authenticator.Peer peer() {
-        return peer;
+        return requireNonNull(peer);
     }
 
     @Override

@@ -15,6 +15,7 @@ import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
 import java.util.stream.StreamSupport;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -158,7 +159,7 @@ final class NettyLoop implements Loop {
         /** The maximum time spent on tasks between I/O polls. */
         private static final long TASK_QUANTUM_MILLIS = 2;
 
-        private Runnable end;
+        private Runnable end = () -> {};
         private final SocketReadCoalescer coalescer;
         private boolean endPostponed;
         private long taskDeadlineNanos;
@@ -199,7 +200,7 @@ final class NettyLoop implements Loop {
          * 64 slices without an I/O poll. Earlier tasks and the final flush are exempt, so sockets cannot starve them.
          */
         @Override
-        protected Runnable pollTask() {
+        protected @Nullable Runnable pollTask() {
             if (earlierTasks < 0) {
                 earlierTasks = pendingTasks();
             }

@@ -6,6 +6,7 @@ import io.sluicemq.api.auth.Authenticator;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import javax.security.auth.x500.X500Principal;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Identifies a relayed client to the leader, which responds with {@link #ACCEPTED}. The encoding is {@code SMR1}, a
@@ -36,7 +37,7 @@ record RelayHeader(String connection, Authenticator.Peer client) {
     }
 
     /** Returns null, and consumes nothing, if the header is incomplete. */
-    static RelayHeader read(ByteBuf in) throws IOException {
+    static @Nullable RelayHeader read(ByteBuf in) throws IOException {
         if (in.readableBytes() < PREFIX_BYTES) {
             return null;
         }

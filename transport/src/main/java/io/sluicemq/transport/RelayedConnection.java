@@ -1,5 +1,7 @@
 package io.sluicemq.transport;
 
+import static java.util.Objects.requireNonNull;
+
 import io.netty.buffer.ByteBuf;
 import io.sluicemq.api.bridge.OutboundConnector;
 import io.sluicemq.api.transport.ProtocolEngine;
@@ -9,6 +11,7 @@ import io.sluicemq.base.LoopOwned;
 import io.sluicemq.base.option.HostPort;
 import java.util.Objects;
 import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
 
 /**
  * One client of a {@link ClientRelay}. Each side is read only while the other is writable. The client's input is left
@@ -24,13 +27,13 @@ final class RelayedConnection implements ProtocolEngine {
     private final Consumer<String> onTimeout;
 
     /** The current connection or attempt, or null. */
-    private Upstream upstream;
+    private @Nullable Upstream upstream;
 
     private boolean accepted;
     /** Null unless the client is waiting for a leader. */
-    private Loop.Timer timeout;
+    private Loop.@Nullable Timer timeout;
 
-    private String waitReason;
+    private String waitReason = "";
 
     RelayedConnection(
             TransportConnection client,
@@ -44,7 +47,7 @@ final class RelayedConnection implements ProtocolEngine {
     }
 
     /** @param leader null if none is known */
-    void follow(ClientRelay.Leader leader) {
+    void follow(ClientRelay.@Nullable Leader leader) {
         if (leader == null) {
             startWaiting("the cluster has no leader");
         } else if (!accepted) {
@@ -52,7 +55,7 @@ final class RelayedConnection implements ProtocolEngine {
             upstream = new Upstream(leader);
             upstream.awaitLeader("no response");
             connector.connect(leader.url(), leader.tls(), client.loop(), upstream);
-        } else if (upstream.leader.node().equals(leader.node())) {
+        } else if (requireNonNull(upstream).leader.node().equals(leader.node())) {
             stopWaiting();
         } else {
             close();
@@ -101,7 +104,7 @@ final class RelayedConnection implements ProtocolEngine {
     @Override
     public void input(ByteBuf in) {
         if (accepted) {
-            copy(in, client, upstream.transport);
+            copy(in, client, requireNonNull(upstream).transport());
         } else {
             client.pauseReading();
         }
@@ -115,7 +118,7 @@ final class RelayedConnection implements ProtocolEngine {
     @Override
     public void flushed() {
         if (accepted && client.isWritable()) {
-            upstream.transport.resumeReading();
+            requireNonNull(upstream).transport().resumeReading();
         }
     }
 
@@ -133,10 +136,14 @@ final class RelayedConnection implements ProtocolEngine {
     private final class Upstream implements OutboundConnector.ConnectHandler, ProtocolEngine {
 
         private final ClientRelay.Leader leader;
-        private TransportConnection transport;
+        private @Nullable TransportConnection transport;
 
         Upstream(ClientRelay.Leader leader) {
             this.leader = leader;
+        }
+
+        TransportConnection transport() {
+            return requireNonNull(transport);
         }
 
         void awaitLeader(String problem) {
@@ -165,7 +172,7 @@ final class RelayedConnection implements ProtocolEngine {
         @Override
         public void input(ByteBuf in) {
             if (accepted) {
-                copy(in, transport, client);
+                copy(in, transport(), client);
             } else if (in.readByte() == RelayHeader.ACCEPTED) {
                 accepted = true;
                 stopWaiting();
@@ -184,7 +191,7 @@ final class RelayedConnection implements ProtocolEngine {
 
         @Override
         public void flushed() {
-            if (accepted && transport.isWritable()) {
+            if (accepted && transport().isWritable()) {
                 client.resumeReading();
             }
         }
@@ -194,7 +201,7 @@ final class RelayedConnection implements ProtocolEngine {
             if (upstream == this && accepted) {
                 close();
             } else {
-                awaitLeader(Objects.requireNonNullElse(transport.failure(), "connection closed"));
+                awaitLeader(Objects.requireNonNullElse(transport().failure(), "connection closed"));
             }
         }
 

@@ -3,6 +3,7 @@ package io.sluicemq.transport;
 import java.net.Inet6Address;
 import java.net.InetSocketAddress;
 import java.net.SocketAddress;
+import org.jspecify.annotations.Nullable;
 
 /** Formats socket addresses without DNS lookups. */
 final class SocketAddressFormatter {
@@ -10,7 +11,7 @@ final class SocketAddressFormatter {
     private SocketAddressFormatter() {}
 
     /** {@code 127.0.0.1:5672}, {@code [::1]:5672}; {@code unknown} for a socket that is already closed. */
-    static String format(SocketAddress address) {
+    static String format(@Nullable SocketAddress address) {
         if (!(address instanceof InetSocketAddress inet) || inet.getAddress() == null) {
             return address == null ? "unknown" : address.toString();
         }
@@ -18,7 +19,7 @@ final class SocketAddressFormatter {
         return (inet.getAddress() instanceof Inet6Address ? "[" + host + "]" : host) + ":" + inet.getPort();
     }
 
-    static boolean isLoopback(SocketAddress address) {
+    static boolean isLoopback(@Nullable SocketAddress address) {
         return address instanceof InetSocketAddress inet
                 && inet.getAddress() != null
                 && inet.getAddress().isLoopbackAddress();

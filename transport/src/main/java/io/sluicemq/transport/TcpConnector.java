@@ -34,6 +34,7 @@ import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.RejectedExecutionException;
 import javax.net.ssl.SSLException;
+import org.jspecify.annotations.Nullable;
 
 /** Opens TCP and TLS connections to other brokers. Name resolution and TLS setup run off the event loops. */
 public final class TcpConnector implements OutboundConnector {
@@ -51,7 +52,7 @@ public final class TcpConnector implements OutboundConnector {
             Thread.ofPlatform().daemon().name("sluicemq-dns-", 0).factory());
 
     /** A relay opens many connections with the same settings, and a shared context lets them resume TLS sessions. */
-    private volatile Map.Entry<BridgeTlsConfig, SslContext> lastContext;
+    private volatile Map.@Nullable Entry<BridgeTlsConfig, SslContext> lastContext;
 
     @FunctionalInterface
     interface HostResolver {
@@ -132,12 +133,12 @@ public final class TcpConnector implements OutboundConnector {
         private final NettyLoop loop;
         private final ConnectHandler handler;
         private final ArrayDeque<InetAddress> addresses = new ArrayDeque<>();
-        private SslContext tlsContext;
-        private Loop.Timer timer;
+        private @Nullable SslContext tlsContext;
+        private Loop.Timer timer = () -> {};
         private boolean failed;
 
         /** Null unless a handshake is in progress. */
-        private DuplexChannel channel;
+        private @Nullable DuplexChannel channel;
 
         Attempt(BridgeUrl url, NettyLoop loop, ConnectHandler handler) {
             this.url = url;
@@ -224,7 +225,7 @@ public final class TcpConnector implements OutboundConnector {
         /** Holds the place of the {@link NettyConnection} until TLS is established. */
         private final class Handshake extends ChannelInboundHandlerAdapter {
             private final DuplexChannel socket;
-            private SslHandler tls;
+            private @Nullable SslHandler tls;
 
             Handshake(DuplexChannel socket) {
                 this.socket = socket;

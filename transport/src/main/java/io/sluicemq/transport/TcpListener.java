@@ -19,6 +19,7 @@ import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -38,7 +39,7 @@ public final class TcpListener {
     private final ListenerOptions options;
     private final Acceptor acceptor = new Acceptor();
     /** The TLS context for new connections; holds null for plain TCP. */
-    private final SnapshotRef<TlsServerContext> tls;
+    private final SnapshotRef<@Nullable TlsServerContext> tls;
     /** Guarded by this, as is the next field. */
     private final List<ListenerService> services = new ArrayList<>();
     /** The counts that belong to no running service. */
@@ -108,7 +109,7 @@ public final class TcpListener {
      *
      * @param service null to make new connections wait, for at most five seconds
      */
-    public void route(ListenerService service) {
+    public void route(@Nullable ListenerService service) {
         channel.eventLoop().execute(() -> acceptor.route(service));
     }
 
@@ -118,7 +119,7 @@ public final class TcpListener {
     }
 
     /** Returns the TLS context, or null for plain TCP. */
-    public TlsServerContext tls() {
+    public @Nullable TlsServerContext tls() {
         return tls.get();
     }
 
@@ -127,7 +128,7 @@ public final class TcpListener {
      *
      * @throws IllegalStateException if the listener does not use TLS or {@code next} is null
      */
-    public void tls(TlsServerContext next) {
+    public void tls(@Nullable TlsServerContext next) {
         if (tls.get() == null || next == null) {
             throw new IllegalStateException("TLS cannot be enabled or disabled on a running listener");
         }
@@ -164,7 +165,7 @@ public final class TcpListener {
         /** The sockets that wait for a service, with their timeouts. They belong to no loop and are not read. */
         private final Map<DuplexChannel, Future<?>> parked = new LinkedHashMap<>();
 
-        private ListenerService target;
+        private @Nullable ListenerService target;
 
         @Override
         public void channelRead(ChannelHandlerContext context, Object message) {
@@ -179,7 +180,7 @@ public final class TcpListener {
             }
         }
 
-        void route(ListenerService next) {
+        void route(@Nullable ListenerService next) {
             target = next;
             if (next != null) {
                 parked.forEach((accepted, timeout) -> {

@@ -1,5 +1,7 @@
 package io.sluicemq.transport;
 
+import org.jspecify.annotations.Nullable;
+
 /** Thrown when a certificate or key file is unreadable or invalid. The message does not name the file. */
 public final class TlsFileException extends Exception {
 
@@ -14,7 +16,7 @@ public final class TlsFileException extends Exception {
 
     private final Part part;
 
-    TlsFileException(Part part, String message, Throwable cause) {
+    TlsFileException(Part part, String message, @Nullable Throwable cause) {
         super(message, cause);
         this.part = part;
     }

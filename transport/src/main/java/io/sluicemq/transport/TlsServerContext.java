@@ -20,6 +20,7 @@ import javax.net.ssl.SSLContext;
 import javax.net.ssl.SSLException;
 import javax.net.ssl.SSLPeerUnverifiedException;
 import javax.security.auth.x500.X500Principal;
+import org.jspecify.annotations.Nullable;
 
 /** A listener's certificate, key and client authentication settings for TLS 1.2 or 1.3. Immutable. */
 public final class TlsServerContext {
@@ -75,7 +76,7 @@ public final class TlsServerContext {
      * @param clientCa the CAs trusted to issue client certificates; null if client authentication is disabled
      * @throws TlsFileException if a file is unreadable or invalid
      */
-    public static TlsServerContext read(Path certificate, Path key, Path clientCa, ClientAuth clientAuth,
+    public static TlsServerContext read(Path certificate, Path key, @Nullable Path clientCa, ClientAuth clientAuth,
             Version minVersion)
             throws TlsFileException {
         if ((clientCa == null) != (clientAuth == ClientAuth.NONE)) {
@@ -149,7 +150,7 @@ public final class TlsServerContext {
     }
 
     /** Returns the subject of the verified client certificate, or null if the client sent none. */
-    static X500Principal clientSubject(SslHandler tls) {
+    static @Nullable X500Principal clientSubject(SslHandler tls) {
         try {
             return ((X509Certificate) tls.engine().getSession().getPeerCertificates()[0]).getSubjectX500Principal();
         } catch (SSLPeerUnverifiedException e) {
