@@ -23,6 +23,7 @@ import java.util.List;
 import java.util.function.Consumer;
 import java.util.function.ObjIntConsumer;
 import java.util.function.Predicate;
+import org.jspecify.annotations.Nullable;
 
 /**
  * One AMQP 0-9-1 channel. Dispatches frames to its handlers in order, one broker request at a time.
@@ -49,7 +50,7 @@ final class Amqp091Channel implements ProtocolChannel, CommandQueue.Handler<Park
     private final ChannelTopologyHandler topology;
     private final CommandQueue<ParkedFrame> commands;
     private Phase phase = Phase.OPEN;
-    private SessionTransaction<ChannelConsumer> transaction;
+    private @Nullable SessionTransaction<@Nullable ChannelConsumer> transaction;
     private boolean peerClosedToo;
     /** Whether close-ok waits until parked publishes are stored and confirmed. Counts as one pending request. */
     private boolean closeDeferred;
@@ -96,12 +97,12 @@ final class Amqp091Channel implements ProtocolChannel, CommandQueue.Handler<Park
     }
 
     /** Returns the current transaction, or null if the channel is not transactional. */
-    SessionTransaction<ChannelConsumer> transaction() {
+    @Nullable SessionTransaction<@Nullable ChannelConsumer> transaction() {
         return transaction;
     }
 
     /** Returns the direct reply-to address, or null if there is none. */
-    String replyAddress() {
+    @Nullable String replyAddress() {
         return consumeHandler.replyAddress();
     }
 
@@ -327,35 +328,37 @@ final class Amqp091Channel implements ProtocolChannel, CommandQueue.Handler<Park
     }
 
     private void commit(ChannelMethod.TxCommit method) {
-        if (transactional(method.id())) {
-            transaction.commit(this.<Void>request(method.id(), done -> {
-                transaction.takeUnroutable().forEach(publishHandler::writeReturn);
+        SessionTransaction<@Nullable ChannelConsumer> current = requireTransaction(method.id());
+        if (current != null) {
+            current.commit(this.<@Nullable Void>request(method.id(), done -> {
+                current.takeUnroutable().forEach(publishHandler::writeReturn);
                 FrameEncoder.txCommitOk(connection.out(), number);
-                consumeHandler.committed(transaction);
+                consumeHandler.committed(current);
             })
                     .onFailure(error -> {
-                        transaction.onCommitFailed();
+                        current.onCommitFailed();
                         return false;
                     })
                     .onLateFailure(() -> {
-                        transaction.onCommitFailed();
-                        consumeHandler.requeueAll(transaction);
+                        current.onCommitFailed();
+                        consumeHandler.requeueAll(current);
                     }));
         }
     }
 
     private void rollback(ChannelMethod.TxRollback method) {
-        if (transactional(method.id())) {
-            consumeHandler.rolledBack(transaction);
+        SessionTransaction<@Nullable ChannelConsumer> current = requireTransaction(method.id());
+        if (current != null) {
+            consumeHandler.rolledBack(current);
             FrameEncoder.txRollbackOk(connection.out(), number);
         }
     }
 
-    private boolean transactional(int method) {
+    private @Nullable SessionTransaction<@Nullable ChannelConsumer> requireTransaction(int method) {
         if (transaction == null) {
             fail(ReplyCode.PRECONDITION_FAILED, method, "channel is not transactional");
         }
-        return transaction != null;
+        return transaction;
     }
 
     /** Writes a method's response, unless the client has set its no-wait bit. */
@@ -368,12 +371,12 @@ final class Amqp091Channel implements ProtocolChannel, CommandQueue.Handler<Park
     // ---- requests to the broker
 
     /** Starts a broker request for {@code method}; {@code done} gets the result if the channel is still open. */
-    <T> Request<T> request(int method, Consumer<T> done) {
+    <T extends @Nullable Object> Request<T> request(int method, Consumer<T> done) {
         return new Request<>(this, method, done);
     }
 
     /** The callback of a broker request. Later frames on the channel are parked until it completes. */
-    static final class Request<T> implements Callback<T> {
+    static final class Request<T extends @Nullable Object> implements Callback<T> {
 
         private final Amqp091Channel channel;
         private final int method;

@@ -2,6 +2,7 @@ package io.sluicemq.protocol.amqp091;
 
 import java.util.Locale;
 import java.util.Map;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The client properties from connection.start-ok that affect how the broker treats the client.
@@ -20,7 +21,7 @@ record Amqp091ClientCapabilities(
     /** Used until connection.start-ok has been received. */
     static final Amqp091ClientCapabilities UNKNOWN = new Amqp091ClientCapabilities("", "", "", Map.of(), false, false);
 
-    static Amqp091ClientCapabilities of(Map<String, Object> properties) {
+    static Amqp091ClientCapabilities of(Map<String, @Nullable Object> properties) {
         String product = text(properties, "product");
         String version = text(properties, "version");
         boolean qpid = product.toLowerCase(Locale.ROOT).contains("qpid")
@@ -38,7 +39,7 @@ record Amqp091ClientCapabilities(
                 qpid || rabbit);
     }
 
-    private static String text(Map<String, Object> properties, String name) {
+    private static String text(Map<String, @Nullable Object> properties, String name) {
         return properties.get(name) instanceof String text ? text : "";
     }
 

@@ -1,5 +1,7 @@
 package io.sluicemq.protocol.amqp091;
 
+import static java.util.Objects.requireNonNull;
+
 import io.netty.buffer.ByteBuf;
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.auth.Authenticator;
@@ -31,6 +33,7 @@ import java.util.Arrays;
 import java.util.List;
 import java.util.Objects;
 import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -51,8 +54,8 @@ final class Amqp091Connection extends ProtocolConnection implements FrameHandler
     private boolean closeDeferred;
     private int frameMax;
     private int channelMax;
-    private Amqp091Channel[] channels = {};
-    private PublishMetadata metadata;
+    private @Nullable Amqp091Channel[] channels = {};
+    private @Nullable PublishMetadata metadata;
 
     Amqp091Connection(TransportConnection transport, Broker broker, Authenticator authenticator, Amqp091Options options,
             LogRateLimiter preLoginLogLimiter, LogRateLimiter fullAddressLogLimiter) {
@@ -103,10 +106,10 @@ final class Amqp091Connection extends ProtocolConnection implements FrameHandler
 
     PublishMetadata publishMetadata(BasicProperties properties) {
         if (properties.length() > MAX_RETAINED_PROPERTY_BYTES) {
-            return PublishMetadata.of(properties, handshake.user(), peer().qpidJms());
+            return PublishMetadata.of(properties, requireNonNull(handshake.user()), peer().qpidJms());
         }
         if (metadata == null || metadata.properties() != properties) {
-            metadata = PublishMetadata.of(properties, handshake.user(), peer().qpidJms());
+            metadata = PublishMetadata.of(properties, requireNonNull(handshake.user()), peer().qpidJms());
         }
         return metadata;
     }
@@ -239,7 +242,7 @@ final class Amqp091Connection extends ProtocolConnection implements FrameHandler
         }
     }
 
-    private Amqp091Channel channel(int number) {
+    private @Nullable Amqp091Channel channel(int number) {
         return number < channels.length ? channels[number] : null;
     }
 
@@ -353,7 +356,7 @@ final class Amqp091Connection extends ProtocolConnection implements FrameHandler
 
     /** Sends connection.blocked and connection.unblocked (RabbitMQ extension). */
     @Override
-    protected void onBlockedChanged(String reason) {
+    protected void onBlockedChanged(@Nullable String reason) {
         // In AMQP 0-8 these method IDs mean connection.close.
         if (!peer().supports("connection.blocked") || version() == WireVersion.AMQP_0_8) {
             return;

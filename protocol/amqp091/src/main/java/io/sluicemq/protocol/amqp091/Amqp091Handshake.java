@@ -1,5 +1,7 @@
 package io.sluicemq.protocol.amqp091;
 
+import static java.util.Objects.requireNonNull;
+
 import io.netty.buffer.ByteBuf;
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.auth.UserPrincipal;
@@ -16,6 +18,7 @@ import io.sluicemq.protocol.amqp091.codec.ReplyCode;
 import io.sluicemq.protocol.amqp091.codec.WireVersion;
 import io.sluicemq.protocol.common.connection.LoginSequence;
 import java.util.Locale;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The connection handshake (spec §2.2.4): protocol header, authentication, tuning and opening the virtual host. Reading
@@ -51,7 +54,7 @@ final class Amqp091Handshake {
     }
 
     /** Returns the authenticated user, or null before authentication. */
-    UserPrincipal user() {
+    @Nullable UserPrincipal user() {
         return login.isAuthenticated() ? login.user() : null;
     }
 
@@ -70,7 +73,7 @@ final class Amqp091Handshake {
         switch (ProtocolHeader.examine(in)) {
             case NEED_MORE -> {}
             case SUPPORTED -> {
-                connection.version(WireVersion.of(ProtocolHeader.version(in)));
+                connection.version(requireNonNull(WireVersion.of(ProtocolHeader.version(in))));
                 in.skipBytes(ProtocolHeader.LENGTH);
                 step = Step.STARTING;
                 FrameEncoder.connectionStart(
@@ -125,7 +128,7 @@ final class Amqp091Handshake {
         }
 
         @Override
-        public void onAuthenticated(byte[] additionalData) {
+        public void onAuthenticated(byte @Nullable [] additionalData) {
             step = Step.TUNING;
             FrameEncoder.connectionTune(
                     connection.out(), options.channelMax(), options.frameMax(), options.heartbeatSeconds());
@@ -155,7 +158,7 @@ final class Amqp091Handshake {
     }
 
     /** Returns the error text, or null if the value is acceptable. The value 0 accepts the broker's offer. */
-    private static String validateLimit(String name, long value, long min, long max) {
+    private static @Nullable String validateLimit(String name, long value, long min, long max) {
         if (value != 0 && value < min) {
             return "negotiated " + name + " = " + value + " is lower than the minimum allowed value (" + min + ")";
         }

@@ -42,7 +42,7 @@ public final class Amqp091MessageFormat extends JmsMessageFormat<BasicProperties
     }
 
     @Override
-    public Map<String, Object> headers(Message message) {
+    public Map<String, @Nullable Object> headers(Message message) {
         return BasicProperties.of(message.header()).headers();
     }
 
@@ -52,7 +52,7 @@ public final class Amqp091MessageFormat extends JmsMessageFormat<BasicProperties
     }
 
     @Override
-    public String originalExpiration(Message message) {
+    public @Nullable String originalExpiration(Message message) {
         return BasicProperties.of(message.header()).expiration();
     }
 
@@ -62,7 +62,7 @@ public final class Amqp091MessageFormat extends JmsMessageFormat<BasicProperties
      * @throws IllegalArgumentException if a name is too long or a header value cannot be encoded
      */
     public static Message message(AdminPublishRequest publication) {
-        Map<String, Object> annotations =
+        Map<String, @Nullable Object> annotations =
                 publication.appId() == null ? Map.of() : Map.of(PortableMessage.APP_ID, publication.appId());
         PortableMessage portable = new PortableMessage(
                 publication.priority(), publication.properties(), annotations, publication.headers(), List.of(),

@@ -3,6 +3,7 @@ package io.sluicemq.protocol.amqp091;
 import io.sluicemq.api.message.MessageFilter;
 import java.time.Duration;
 import java.util.function.Function;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Limits and timeouts of AMQP 0-9-1 connections.
@@ -32,7 +33,7 @@ public record Amqp091Options(
         int maxConsumersPerChannel,
         int maxParkedBytes,
         int handshakeFrameMax,
-        Function<String, MessageFilter> selectors) {
+        Function<String, @Nullable MessageFilter> selectors) {
 
     private static final int MIN_FRAME_MAX = 4096;
 

@@ -1,5 +1,7 @@
 package io.sluicemq.protocol.amqp091;
 
+import static java.util.Objects.requireNonNull;
+
 import io.sluicemq.api.Callback;
 import io.sluicemq.api.consumer.ConsumerHandle;
 import io.sluicemq.api.consumer.ConsumerSpec;
@@ -22,6 +24,7 @@ import io.sluicemq.protocol.common.consumer.SessionTransaction;
 import io.sluicemq.protocol.common.consumer.UnackedDeliveries;
 import java.util.LinkedHashMap;
 import java.util.Map;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The consuming side of a channel: consumers, deliveries, acknowledgements, basic.get, basic.qos and channel.flow.
@@ -36,16 +39,16 @@ final class ChannelConsumeHandler {
     private final Amqp091Connection connection;
     private final Map<String, ChannelConsumer> consumers = new LinkedHashMap<>(0);
     private final ChannelDeliveryLimiter limiter = new ChannelDeliveryLimiter(consumers.values(), this);
-    private final UnackedDeliveries<Delivery, ChannelConsumer> unacked = new UnackedDeliveries<>();
-    private final UnackedDeliveries.Visitor<Delivery, ChannelConsumer> accept =
+    private final UnackedDeliveries<Delivery, @Nullable ChannelConsumer> unacked = new UnackedDeliveries<>();
+    private final UnackedDeliveries.Visitor<Delivery, @Nullable ChannelConsumer> accept =
             (tag, delivery, consumer) -> settle(delivery, consumer, Outcome.ACCEPTED);
-    private final UnackedDeliveries.Visitor<Delivery, ChannelConsumer> reject =
+    private final UnackedDeliveries.Visitor<Delivery, @Nullable ChannelConsumer> reject =
             (tag, delivery, consumer) -> settle(delivery, consumer, Outcome.REJECTED);
-    private final UnackedDeliveries.Visitor<Delivery, ChannelConsumer> requeue =
+    private final UnackedDeliveries.Visitor<Delivery, @Nullable ChannelConsumer> requeue =
             (tag, delivery, consumer) -> settle(delivery, consumer, Outcome.REQUEUED);
-    private final UnackedDeliveries.Visitor<Delivery, ChannelConsumer> addToTransaction = this::addToTransaction;
-    private final UnackedDeliveries.Visitor<Delivery, ChannelConsumer> resend = this::resend;
-    private DirectReplyToConsumer replies;
+    private final UnackedDeliveries.Visitor<Delivery, @Nullable ChannelConsumer> addToTransaction = this::addToTransaction;
+    private final UnackedDeliveries.Visitor<Delivery, @Nullable ChannelConsumer> resend = this::resend;
+    private @Nullable DirectReplyToConsumer replies;
     private int prefetch;
     private long lastDeliveryTag;
     private long lastConsumerNumber;
@@ -127,7 +130,7 @@ final class ChannelConsumeHandler {
         try {
             arguments = ConsumerArguments.of(method.arguments(), connection.options().selectors());
         } catch (ConsumerArguments.InvalidArgumentException e) {
-            precondition(MethodId.BASIC_CONSUME, e.getMessage());
+            precondition(MethodId.BASIC_CONSUME, String.valueOf(e.getMessage()));
             return;
         }
         boolean settled = method.noAck() || arguments.browse();
@@ -197,7 +200,7 @@ final class ChannelConsumeHandler {
         ChannelConsumer consumer = consumers.get(tag);
         if (consumer != null) {
             consumer.handle()
-                    .cancel(channel.<Void>request(MethodId.BASIC_CANCEL, done -> {
+                    .cancel(channel.<@Nullable Void>request(MethodId.BASIC_CANCEL, done -> {
                         end(consumer);
                         cancelOk(method);
                     }));
@@ -279,12 +282,12 @@ final class ChannelConsumeHandler {
     // ---- direct replies
 
     /** Returns the direct reply-to address, or null if the channel has no reply consumer. */
-    String replyAddress() {
+    @Nullable String replyAddress() {
         return replies == null ? null : replies.address();
     }
 
     private void endReplies() {
-        replies.close();
+        requireNonNull(replies).close();
         replies = null;
     }
 
@@ -373,7 +376,7 @@ final class ChannelConsumeHandler {
         send(consumer.tag(), consumer, delivery);
     }
 
-    private void send(ShortString tag, ChannelConsumer consumer, Delivery delivery) {
+    private void send(ShortString tag, @Nullable ChannelConsumer consumer, Delivery delivery) {
         Message message = delivery.message();
         ConvertedMessageContent converted = converted(delivery);
         byte[] header = converted == null ? DeliveryHeaderEncoder.of(delivery) : converted.header();
@@ -404,17 +407,17 @@ final class ChannelConsumeHandler {
     }
 
     /** Converts a message from another protocol; returns null if no conversion is needed. */
-    private ConvertedMessageContent converted(Delivery delivery) {
+    private @Nullable ConvertedMessageContent converted(Delivery delivery) {
         return delivery.message().format() == Amqp091MessageFormat.INSTANCE
                 ? null
                 : ConvertedMessageContent.of(delivery, connection.peer().qpidJms());
     }
 
-    private static String routingKey(Message message, ConvertedMessageContent converted) {
+    private static String routingKey(Message message, @Nullable ConvertedMessageContent converted) {
         return converted == null ? message.routingKey() : ConvertedMessageContent.truncate(message.routingKey());
     }
 
-    private void writeContent(byte[] header, Message message, ConvertedMessageContent converted) {
+    private void writeContent(byte[] header, Message message, @Nullable ConvertedMessageContent converted) {
         if (converted == null) {
             ContentFrameWriter.write(connection, channel.number(), header, message.body());
         } else {
@@ -451,14 +454,14 @@ final class ChannelConsumeHandler {
                         method.noAck(),
                         constraint(),
                         this::onAckTimeout,
-                        channel.<Delivery>request(MethodId.BASIC_GET, this::onGetResult).onLateResult(delivery -> {
+                        channel.<@Nullable Delivery>request(MethodId.BASIC_GET, this::onGetResult).onLateResult(delivery -> {
                             if (delivery != null && !delivery.settled()) {
                                 delivery.settle(Outcome.RELEASED);
                             }
                         }));
     }
 
-    private void onGetResult(Delivery delivery) {
+    private void onGetResult(@Nullable Delivery delivery) {
         if (delivery == null) {
             FrameEncoder.basicGetEmpty(connection.out(), channel.number());
             return;
@@ -500,8 +503,8 @@ final class ChannelConsumeHandler {
                 return;
             }
         }
-        SessionTransaction<ChannelConsumer> transaction = transactionFor(outcome);
-        UnackedDeliveries.Visitor<Delivery, ChannelConsumer> visitor =
+        SessionTransaction<@Nullable ChannelConsumer> transaction = transactionFor(outcome);
+        UnackedDeliveries.Visitor<Delivery, @Nullable ChannelConsumer> visitor =
                 transaction != null ? addToTransaction : visitor(outcome);
         if (!multiple) {
             unacked.remove(deliveryTag, visitor);
@@ -516,11 +519,11 @@ final class ChannelConsumeHandler {
     }
 
     /** Qpid JMS rejects prefetched messages before a rollback and expects that to bypass the transaction. */
-    private SessionTransaction<ChannelConsumer> transactionFor(Outcome outcome) {
+    private @Nullable SessionTransaction<@Nullable ChannelConsumer> transactionFor(Outcome outcome) {
         return outcome != Outcome.ACCEPTED && connection.peer().qpidJms() ? null : channel.transaction();
     }
 
-    private UnackedDeliveries.Visitor<Delivery, ChannelConsumer> visitor(Outcome outcome) {
+    private UnackedDeliveries.Visitor<Delivery, @Nullable ChannelConsumer> visitor(Outcome outcome) {
         return switch (outcome) {
             case ACCEPTED -> accept;
             case REJECTED, POISONED -> reject;
@@ -530,23 +533,23 @@ final class ChannelConsumeHandler {
         };
     }
 
-    private void settle(Delivery delivery, ChannelConsumer consumer, Outcome outcome) {
+    private void settle(Delivery delivery, @Nullable ChannelConsumer consumer, Outcome outcome) {
         onSettled(consumer);
         delivery.settle(outcome);
     }
 
     /** @param consumer null for basic.get, which does not count against the prefetch limit */
-    private void onSettled(ChannelConsumer consumer) {
+    private void onSettled(@Nullable ChannelConsumer consumer) {
         if (consumer != null) {
             limiter.onSettled();
         }
     }
 
-    private void addToTransaction(long tag, Delivery delivery, ChannelConsumer consumer) {
-        channel.transaction().addAck(tag, delivery, consumer);
+    private void addToTransaction(long tag, Delivery delivery, @Nullable ChannelConsumer consumer) {
+        requireNonNull(channel.transaction()).addAck(tag, delivery, consumer);
     }
 
-    void committed(SessionTransaction<ChannelConsumer> transaction) {
+    void committed(SessionTransaction<@Nullable ChannelConsumer> transaction) {
         transaction.onCommitted(this::onSettled);
         limiter.dispatch();
     }
@@ -555,8 +558,8 @@ final class ChannelConsumeHandler {
      * After a rollback, acknowledged deliveries become unacknowledged again, as in RabbitMQ. Qpid JMS acknowledges only
      * just before a commit and expects redelivery instead.
      */
-    void rolledBack(SessionTransaction<ChannelConsumer> transaction) {
-        UnackedDeliveries<Delivery, ChannelConsumer> taken = transaction.rollback();
+    void rolledBack(SessionTransaction<@Nullable ChannelConsumer> transaction) {
+        UnackedDeliveries<Delivery, @Nullable ChannelConsumer> taken = transaction.rollback();
         if (connection.peer().qpidJms()) {
             taken.removeUpTo(lastDeliveryTag, requeue);
             limiter.dispatchAfterAck();
@@ -577,7 +580,7 @@ final class ChannelConsumeHandler {
         limiter.dispatch();
     }
 
-    private void resend(long tag, Delivery delivery, ChannelConsumer consumer) {
+    private void resend(long tag, Delivery delivery, @Nullable ChannelConsumer consumer) {
         if (consumer == null || consumer.ended() || delivery.hasRedeliveryPolicy()) {
             settle(delivery, consumer, Outcome.REQUEUED);
         } else {
@@ -589,10 +592,10 @@ final class ChannelConsumeHandler {
     // ---- closing
 
     /** Cancels all consumers and requeues their deliveries, oldest first because redelivery can be immediate. */
-    void release(SessionTransaction<ChannelConsumer> transaction) {
+    void release(@Nullable SessionTransaction<@Nullable ChannelConsumer> transaction) {
         for (ChannelConsumer consumer : consumers.values()) {
             consumer.end();
-            if (consumer.handle() != null) {
+            if (consumer.isSubscribed()) {
                 cancelAtRelease(consumer);
             }
         }
@@ -605,7 +608,7 @@ final class ChannelConsumeHandler {
     }
 
     /** Requeues all unacknowledged deliveries, including those acknowledged in the uncommitted transaction. */
-    void requeueAll(SessionTransaction<ChannelConsumer> transaction) {
+    void requeueAll(@Nullable SessionTransaction<@Nullable ChannelConsumer> transaction) {
         if (transaction != null) {
             unacked.restore(transaction.discard());
         }
@@ -614,7 +617,7 @@ final class ChannelConsumeHandler {
 
     private void cancelAtRelease(ChannelConsumer consumer) {
         consumer.end();
-        consumer.handle().cancel(channel.<Void>request(MethodId.BASIC_CANCEL, done -> {}));
+        consumer.handle().cancel(channel.<@Nullable Void>request(MethodId.BASIC_CANCEL, done -> {}));
     }
 
     private void failConnection(int method, String text) {

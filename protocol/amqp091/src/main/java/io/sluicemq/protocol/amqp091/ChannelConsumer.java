@@ -1,5 +1,7 @@
 package io.sluicemq.protocol.amqp091;
 
+import static java.util.Objects.requireNonNull;
+
 import io.sluicemq.api.consumer.ConsumerHandle;
 import io.sluicemq.api.consumer.ConsumerSpec.CreditMode;
 import io.sluicemq.api.consumer.ConsumerTarget;
@@ -8,6 +10,7 @@ import io.sluicemq.api.consumer.DeliveryConstraint;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.protocol.amqp091.codec.ShortString;
 import io.sluicemq.protocol.common.connection.OutputScheduler;
+import org.jspecify.annotations.Nullable;
 
 /** A consumer on a channel: its tag, granted credit and window usage. */
 @LoopOwned
@@ -18,7 +21,7 @@ final class ChannelConsumer implements ConsumerTarget {
     private final CreditMode credit;
     private final boolean browses;
     private boolean draining;
-    private ConsumerHandle handle;
+    private @Nullable ConsumerHandle handle;
     private boolean ended;
     private ConsumerHandle.PauseReason paused = ConsumerHandle.PauseReason.NONE;
     private int granted;
@@ -49,9 +52,13 @@ final class ChannelConsumer implements ConsumerTarget {
         handle = accepted;
     }
 
-    /** Returns the broker's consumer, or null until the subscription has succeeded. */
+    boolean isSubscribed() {
+        return handle != null;
+    }
+
+    /** Returns the broker's consumer. Must not be called until the subscription has succeeded. */
     ConsumerHandle handle() {
-        return handle;
+        return requireNonNull(handle);
     }
 
     /** Stops all further deliveries to the client. */
@@ -67,7 +74,7 @@ final class ChannelConsumer implements ConsumerTarget {
 
     void grant(int messages) {
         granted += messages;
-        handle.grant(messages);
+        handle().grant(messages);
     }
 
     /** Deducts used or returned credit; returns the amount that was outstanding. */
@@ -98,7 +105,7 @@ final class ChannelConsumer implements ConsumerTarget {
 
     private void onWritten(long bytes) {
         if (!ended) {
-            handle.written(bytes);
+            handle().written(bytes);
         }
     }
 

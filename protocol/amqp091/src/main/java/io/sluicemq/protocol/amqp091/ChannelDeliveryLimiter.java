@@ -138,12 +138,12 @@ final class ChannelDeliveryLimiter {
     /** Sends pending deliveries, grants credit, and pauses or resumes consumers. */
     void dispatch() {
         while (flowing && !pendingSettled.isEmpty() && handler.output().isWritable()) {
-            PendingDelivery next = pendingSettled.poll();
+            PendingDelivery next = pendingSettled.remove();
             send(next.consumer, next.delivery);
         }
         while (flowing && !pending.isEmpty() && belowLimit() && handler.output().isWritable()
-                && handler.load(pending.peek().delivery)) {
-            PendingDelivery next = pending.poll();
+                && handler.load(pending.element().delivery)) {
+            PendingDelivery next = pending.remove();
             send(next.consumer, next.delivery);
         }
         if (flowing && (!pendingSettled.isEmpty() || !pending.isEmpty() && belowLimit())) {
@@ -200,7 +200,7 @@ final class ChannelDeliveryLimiter {
                 messages = Math.max(1, free / awaitingCredit.size());
             }
             granted += messages;
-            awaitingCredit.poll().grant(messages);
+            awaitingCredit.remove().grant(messages);
         }
     }
 
@@ -236,7 +236,7 @@ final class ChannelDeliveryLimiter {
         awaitingCredit.clear();
         pendingSettled.clear();
         while (!pending.isEmpty()) {
-            connection.settleLater(pending.poll().delivery, Outcome.RELEASED);
+            connection.settleLater(pending.remove().delivery, Outcome.RELEASED);
         }
     }
 }

@@ -1,5 +1,7 @@
 package io.sluicemq.protocol.amqp091;
 
+import static java.util.Objects.requireNonNull;
+
 import io.netty.buffer.ByteBuf;
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.BrokerError.Kind;
@@ -20,6 +22,7 @@ import io.sluicemq.protocol.common.consumer.SessionTransaction;
 import io.sluicemq.protocol.common.conversion.QpidAddressConverter;
 import io.sluicemq.protocol.common.producer.BodyAssembler;
 import java.util.List;
+import org.jspecify.annotations.Nullable;
 
 /** The publishing side of a channel: assembles frames into messages, publishes them, and sends returns and confirms. */
 @LoopOwned
@@ -34,14 +37,14 @@ final class ChannelPublishHandler implements BodyAssembler.Listener {
     private final Amqp091Channel channel;
     private final Amqp091Connection connection;
     private ExpectedFrame expecting = ExpectedFrame.METHOD;
-    private ShortString exchange;
-    private ShortString routingKey;
+    private ShortString exchange = ShortString.EMPTY;
+    private ShortString routingKey = ShortString.EMPTY;
     private boolean mandatory;
-    private PublishMetadata metadata;
+    private @Nullable PublishMetadata metadata;
     private final BodyAssembler body;
     private final ChannelProducer producer;
-    private PublisherConfirmTracker confirms;
-    private Runnable flushConfirms;
+    private @Nullable PublisherConfirmTracker confirms;
+    private final Runnable flushConfirms = this::flushConfirms;
 
     ChannelPublishHandler(Amqp091Channel channel, Amqp091Connection connection) {
         this.channel = channel;
@@ -150,6 +153,7 @@ final class ChannelPublishHandler implements BodyAssembler.Listener {
     // ---- messages
 
     private void complete() {
+        PublishMetadata metadata = requireNonNull(this.metadata);
         byte[] complete = body.take();
         expecting = ExpectedFrame.METHOD;
         if (metadata.error() != null) {
@@ -218,7 +222,7 @@ final class ChannelPublishHandler implements BodyAssembler.Listener {
     }
 
     private void send(Message message) {
-        SessionTransaction<ChannelConsumer> transaction = channel.transaction();
+        SessionTransaction<@Nullable ChannelConsumer> transaction = channel.transaction();
         PublishCompletion completion =
                 confirms == null || transaction != null ? null : new PublishCompletion(this, confirms.nextSequence());
         PublishResult result = producer.publish(message, completion, transaction);
@@ -248,7 +252,7 @@ final class ChannelPublishHandler implements BodyAssembler.Listener {
         }
     }
 
-    private void unroutable(Message message, SessionTransaction<ChannelConsumer> transaction) {
+    private void unroutable(Message message, @Nullable SessionTransaction<@Nullable ChannelConsumer> transaction) {
         if (!mandatory) {
             return;
         }
@@ -281,12 +285,11 @@ final class ChannelPublishHandler implements BodyAssembler.Listener {
     void startConfirms() {
         if (confirms == null) {
             confirms = new PublisherConfirmTracker(this::writeConfirm);
-            flushConfirms = this::flushConfirms;
         }
     }
 
     private void resolved(long sequence, boolean accepted) {
-        if (channel.sendsConfirms() && confirms.resolve(sequence, accepted)) {
+        if (channel.sendsConfirms() && requireNonNull(confirms).resolve(sequence, accepted)) {
             connection.loop().atIterationEnd(flushConfirms);
             // Requesting the buffer now schedules its flush after the confirms, in the same iteration.
             connection.out();
@@ -295,7 +298,7 @@ final class ChannelPublishHandler implements BodyAssembler.Listener {
 
     private void flushConfirms() {
         if (channel.sendsConfirms()) {
-            confirms.flush();
+            requireNonNull(confirms).flush();
             channel.onConfirmsSent();
         }
     }
@@ -338,7 +341,7 @@ final class ChannelPublishHandler implements BodyAssembler.Listener {
         }
 
         @Override
-        protected void complete(BrokerError error) {
+        protected void complete(@Nullable BrokerError error) {
             publishHandler.resolved(sequence, error == null && !unroutable);
         }
     }

@@ -14,6 +14,7 @@ import io.sluicemq.protocol.amqp091.codec.FrameEncoder;
 import io.sluicemq.protocol.amqp091.codec.MethodId;
 import io.sluicemq.protocol.amqp091.codec.ReplyCode;
 import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Handles a channel's exchange and queue methods. Adds the AMQP 0-9-1 rules to the broker's checks: {@code amq.} names
@@ -64,7 +65,7 @@ final class ChannelTopologyHandler {
         } else if (name.startsWith(RESERVED_PREFIX)) {
             topology().findExchange(
                     name,
-                    channel.<Void>request(MethodId.EXCHANGE_DECLARE, found -> createExchange(method))
+                    channel.<@Nullable Void>request(MethodId.EXCHANGE_DECLARE, found -> createExchange(method))
                             .onFailure(error -> rejectIfReserved(
                                     error, Kind.EXCHANGE, name, MethodId.EXCHANGE_DECLARE)));
         } else {
@@ -265,8 +266,8 @@ final class ChannelTopologyHandler {
         }
     }
 
-    private Amqp091Channel.Request<Void> removal(int method, Runnable done) {
-        return channel.<Void>request(method, _ -> done.run()).onFailure(error -> doneIfMissing(error, done));
+    private Amqp091Channel.Request<@Nullable Void> removal(int method, Runnable done) {
+        return channel.<@Nullable Void>request(method, _ -> done.run()).onFailure(error -> doneIfMissing(error, done));
     }
 
     private boolean rejectIfDefault(BindingSpec binding, int method) {

@@ -5,6 +5,7 @@ import io.sluicemq.protocol.amqp091.codec.FieldTable;
 import java.util.Map;
 import java.util.OptionalLong;
 import java.util.function.Function;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The basic.consume arguments interpreted here: RabbitMQ's {@code x-priority} and those sent by Qpid JMS. Other
@@ -16,7 +17,7 @@ import java.util.function.Function;
  * @param browse whether {@code x-filter-no-consume} is set
  * @param autoClose whether the browser ends at the end of the queue ({@code x-filter-auto-close})
  */
-record ConsumerArguments(int priority, boolean noLocal, MessageFilter selector, boolean browse, boolean autoClose) {
+record ConsumerArguments(int priority, boolean noLocal, @Nullable MessageFilter selector, boolean browse, boolean autoClose) {
 
     private static final String PRIORITY = "x-priority";
     static final String SELECTOR = "x-filter-jms-selector";
@@ -25,7 +26,7 @@ record ConsumerArguments(int priority, boolean noLocal, MessageFilter selector, 
     private static final String NO_LOCAL = "x-qpid-no-local";
 
     /** @throws InvalidArgumentException if a value is invalid or requests an unsupported feature */
-    static ConsumerArguments of(Map<String, Object> arguments, Function<String, MessageFilter> selectors) {
+    static ConsumerArguments of(Map<String, @Nullable Object> arguments, Function<String, @Nullable MessageFilter> selectors) {
         boolean browse = isSet(arguments, BROWSE);
         boolean autoClose = isSet(arguments, AUTO_CLOSE);
         if (autoClose && !browse) {
@@ -35,7 +36,7 @@ record ConsumerArguments(int priority, boolean noLocal, MessageFilter selector, 
         return new ConsumerArguments(priority(arguments), isSet(arguments, NO_LOCAL), selector, browse, autoClose);
     }
 
-    private static MessageFilter selector(Object value, Function<String, MessageFilter> selectors) {
+    private static @Nullable MessageFilter selector(@Nullable Object value, Function<String, @Nullable MessageFilter> selectors) {
         try {
             return switch (value) {
                 case null -> null;
@@ -47,7 +48,7 @@ record ConsumerArguments(int priority, boolean noLocal, MessageFilter selector, 
         }
     }
 
-    private static int priority(Map<String, Object> arguments) {
+    private static int priority(Map<String, @Nullable Object> arguments) {
         if (!arguments.containsKey(PRIORITY)) {
             return 0;
         }
@@ -59,7 +60,7 @@ record ConsumerArguments(int priority, boolean noLocal, MessageFilter selector, 
     }
 
     /** A Qpid flag is set if it is present with any value, including void, other than false or zero. */
-    private static boolean isSet(Map<String, Object> arguments, String name) {
+    private static boolean isSet(Map<String, @Nullable Object> arguments, String name) {
         if (!arguments.containsKey(name)) {
             return false;
         }
@@ -74,7 +75,7 @@ record ConsumerArguments(int priority, boolean noLocal, MessageFilter selector, 
     static final class InvalidArgumentException extends RuntimeException {
         private static final long serialVersionUID = 1L;
 
-        InvalidArgumentException(String argument, String reason) {
+        InvalidArgumentException(String argument, @Nullable String reason) {
             super("invalid arg '" + argument + "': " + reason, null, false, false);
         }
     }

@@ -12,12 +12,13 @@ import io.sluicemq.protocol.common.conversion.ForeignMessageCache;
 import java.nio.charset.StandardCharsets;
 import java.time.Instant;
 import java.util.List;
+import org.jspecify.annotations.Nullable;
 
 /** The AMQP 0-9-1 property bytes and body of a message from another protocol. */
 record ConvertedMessageContent(byte[] header, PortableMessage.Body.Data body) {
 
     /** @param created the creation time at full precision; null if absent */
-    private record ConvertedHeader(BasicProperties properties, List<DeadLetterEvent> deaths, Instant created) {}
+    private record ConvertedHeader(BasicProperties properties, List<DeadLetterEvent> deaths, @Nullable Instant created) {}
 
     private static final ForeignMessageCache<ConvertedHeader> CACHE =
             new ForeignMessageCache<>(ConvertedMessageContent::convert);
@@ -47,7 +48,7 @@ record ConvertedMessageContent(byte[] header, PortableMessage.Body.Data body) {
                 new ConvertedHeader(content.properties(), portable.deaths(), created), content.body());
     }
 
-    private static String expiration(Delivery delivery, boolean absoluteExpiry) {
+    private static @Nullable String expiration(Delivery delivery, boolean absoluteExpiry) {
         long ttl = delivery.message().ttlMillis();
         if (ttl == Message.NO_TTL) {
             return null;

@@ -61,7 +61,7 @@ final class DirectReplyToConsumer implements ConsumerTarget {
 
     private void deliverWaiting() {
         while (!closed && !waiting.isEmpty() && consumeHandler.output().isWritable()) {
-            Delivery delivery = waiting.poll();
+            Delivery delivery = waiting.remove();
             window.add(delivery.windowBytes());
             consumeHandler.deliverReply(tag, delivery);
         }

@@ -8,6 +8,7 @@ import io.sluicemq.protocol.amqp091.codec.BasicProperty;
 import io.sluicemq.protocol.common.jms.JmsRules;
 import java.util.ArrayList;
 import java.util.List;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The values the broker needs from message properties, parsed once for consecutive messages with equal properties.
@@ -30,10 +31,10 @@ record PublishMetadata(
         List<String> ccKeys,
         List<String> bccKeys,
         boolean directReplyTo,
-        String group,
+        @Nullable String group,
         long notBeforeMillis,
-        DuplicateId duplicateId,
-        String error) {
+        @Nullable DuplicateId duplicateId,
+        @Nullable String error) {
 
     /** Values from here on are timestamps (2001-09-09) rather than a time-to-live (31 years). */
     private static final long MIN_EPOCH_MILLIS = 1_000_000_000_000L;
@@ -49,7 +50,8 @@ record PublishMetadata(
         try {
             return read(properties, user, qpidJms);
         } catch (InvalidPropertyException e) {
-            return new PublishMetadata(properties, null, 0, 0, List.of(), List.of(), false, null, 0, null,
+            return new PublishMetadata(
+                    properties, properties.bytes(), 0, 0, List.of(), List.of(), false, null, 0, null,
                     e.getMessage());
         }
     }
@@ -91,10 +93,10 @@ record PublishMetadata(
     }
 
     private static long expiration(BasicProperties properties) {
-        if (!properties.has(BasicProperty.EXPIRATION)) {
+        String text = properties.expiration();
+        if (text == null) {
             return Message.NO_TTL;
         }
-        String text = properties.expiration();
         boolean digits = !text.isEmpty() && text.length() <= MAX_EXPIRATION_DIGITS;
         for (int i = 0; i < text.length() && digits; i++) {
             digits = text.charAt(i) >= '0' && text.charAt(i) <= '9';

@@ -8,6 +8,7 @@ import io.sluicemq.api.topology.TopologyOperations.QueueStatus;
 import io.sluicemq.protocol.amqp091.codec.MethodId;
 import java.util.List;
 import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
 
 /** Handles the declarations and bindings that Qpid JMS repeats whenever it creates a consumer. */
 record QpidRedeclarations(Amqp091Channel channel, Amqp091Connection connection) {
@@ -59,7 +60,7 @@ record QpidRedeclarations(Amqp091Channel channel, Amqp091Connection connection) 
                 channel.request(method, _ -> session.topology().declareQueue(spec, channel.request(method, done))));
     }
 
-    private static String selectorOf(BindingSpec binding) {
+    private static @Nullable String selectorOf(BindingSpec binding) {
         return binding.arguments().get(ConsumerArguments.SELECTOR) instanceof String text ? text.strip() : null;
     }
 }

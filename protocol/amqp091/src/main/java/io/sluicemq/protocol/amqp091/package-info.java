@@ -7,4 +7,7 @@
  *
  * <p>All state is confined to the connection's event loop, which also provides the clock and timers.
  */
+@NullMarked
 package io.sluicemq.protocol.amqp091;
+
+import org.jspecify.annotations.NullMarked;

@@ -6,6 +6,7 @@ import io.netty.buffer.Unpooled;
 import java.nio.charset.StandardCharsets;
 import java.util.Arrays;
 import java.util.Map;
+import org.jspecify.annotations.Nullable;
 
 /**
  * An immutable, lazily decoded view of a message's property bytes. May be shared between event loops.
@@ -184,44 +185,44 @@ public final class BasicProperties {
         return priority & 0xFF;
     }
 
-    public String contentType() {
+    public @Nullable String contentType() {
         return shortString(BasicProperty.CONTENT_TYPE);
     }
 
-    public String contentEncoding() {
+    public @Nullable String contentEncoding() {
         return shortString(BasicProperty.CONTENT_ENCODING);
     }
 
-    public String correlationId() {
+    public @Nullable String correlationId() {
         return shortString(BasicProperty.CORRELATION_ID);
     }
 
-    public String replyTo() {
+    public @Nullable String replyTo() {
         return shortString(BasicProperty.REPLY_TO);
     }
 
     /** Returns the unvalidated expiration, by convention a decimal number of milliseconds. */
-    public String expiration() {
+    public @Nullable String expiration() {
         return shortString(BasicProperty.EXPIRATION);
     }
 
-    public String messageId() {
+    public @Nullable String messageId() {
         return shortString(BasicProperty.MESSAGE_ID);
     }
 
-    public String type() {
+    public @Nullable String type() {
         return shortString(BasicProperty.TYPE);
     }
 
-    public String userId() {
+    public @Nullable String userId() {
         return shortString(BasicProperty.USER_ID);
     }
 
-    public String appId() {
+    public @Nullable String appId() {
         return shortString(BasicProperty.APP_ID);
     }
 
-    public String clusterId() {
+    public @Nullable String clusterId() {
         return shortString(BasicProperty.CLUSTER_ID);
     }
 
@@ -231,7 +232,7 @@ public final class BasicProperties {
     }
 
     /** Invalid UTF-8 decodes to U+FFFD, because clients send binary ids. The original bytes are still forwarded. */
-    private String shortString(BasicProperty property) {
+    private @Nullable String shortString(BasicProperty property) {
         if (!has(property)) {
             return null;
         }
@@ -242,7 +243,7 @@ public final class BasicProperties {
     // ---- the headers -------------------------------------------------------------------------------------------
 
     /** Decodes all headers to {@link FieldTable} types on each call; empty if there are none. */
-    public Map<String, Object> headers() {
+    public Map<String, @Nullable Object> headers() {
         if (!has(BasicProperty.HEADERS)) {
             return Map.of();
         }
@@ -251,7 +252,7 @@ public final class BasicProperties {
     }
 
     /** Decodes a single header; returns null if it is absent or void. */
-    public Object header(String name) {
+    public @Nullable Object header(String name) {
         int at = headerValueAt(name);
         return at < 0 ? null : FieldTable.readValue(bytes, at, FieldTable.valueEnd(bytes, at, bytes.length), 1);
     }
@@ -286,7 +287,7 @@ public final class BasicProperties {
     }
 
     @Override
-    public boolean equals(Object other) {
+    public boolean equals(@Nullable Object other) {
         return other instanceof BasicProperties that && Arrays.equals(bytes, that.bytes);
     }
 

@@ -1,9 +1,12 @@
 package io.sluicemq.protocol.amqp091.codec;
 
+import static java.util.Objects.requireNonNull;
+
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.Unpooled;
 import java.util.LinkedHashMap;
 import java.util.Map;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Builds a modified copy of {@link BasicProperties}, preserving the bytes and order of everything unchanged. Setting a
@@ -15,8 +18,8 @@ public final class BasicPropertiesEditor {
     private static final Object REMOVED = new Object();
 
     private final BasicProperties original;
-    private final byte[][] replaced = new byte[PROPERTIES.length][];
-    private final Map<String, Object> headers = new LinkedHashMap<>();
+    private final byte[] @Nullable [] replaced = new byte[PROPERTIES.length][];
+    private final Map<String, @Nullable Object> headers = new LinkedHashMap<>();
     private int flags;
 
     BasicPropertiesEditor(BasicProperties original) {
@@ -60,7 +63,7 @@ public final class BasicPropertiesEditor {
     }
 
     /** Sets a header to any {@link FieldTable} value; null is encoded as void. */
-    public BasicPropertiesEditor setHeader(String name, Object value) {
+    public BasicPropertiesEditor setHeader(String name, @Nullable Object value) {
         headers.put(name, value);
         return this;
     }
@@ -121,14 +124,14 @@ public final class BasicPropertiesEditor {
     /** Writes the original entries in [from, end) with edits applied, followed by the new entries. */
     private void writeHeaders(ByteBuf out, int from, int end) {
         byte[] bytes = original.bytes();
-        Map<String, Object> left = new LinkedHashMap<>(headers);
+        Map<String, @Nullable Object> left = new LinkedHashMap<>(headers);
         int lengthAt = out.writerIndex();
         out.writeInt(0);
         int at = from;
         while (at < end) {
             int nameEnd = FieldTable.shortStringEnd(bytes, at, end);
             int valueEnd = FieldTable.valueEnd(bytes, nameEnd, end);
-            String name = Utf8.decode(bytes, at + 1, nameEnd);
+            String name = requireNonNull(Utf8.decode(bytes, at + 1, nameEnd));
             if (!headers.containsKey(name)) {
                 out.writeBytes(bytes, at, valueEnd - at);
             } else if (left.containsKey(name)) {
@@ -140,7 +143,7 @@ public final class BasicPropertiesEditor {
         out.setInt(lengthAt, out.writerIndex() - lengthAt - Integer.BYTES);
     }
 
-    private static void writeHeader(ByteBuf out, String name, Object value) {
+    private static void writeHeader(ByteBuf out, String name, @Nullable Object value) {
         if (value != REMOVED) {
             FieldTable.writeName(out, name);
             FieldTable.writeValue(out, value, 1);

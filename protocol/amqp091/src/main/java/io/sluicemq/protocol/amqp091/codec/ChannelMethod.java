@@ -1,6 +1,7 @@
 package io.sluicemq.protocol.amqp091.codec;
 
 import java.util.Map;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The methods a client can send on a channel, except publish, ack, nack and reject, which are {@link FrameHandler}
@@ -58,7 +59,7 @@ public sealed interface ChannelMethod extends ClientMethod {
     /** Includes the reserved auto-delete and internal bits, interpreted as RabbitMQ does. */
     record ExchangeDeclare(
             String exchange, String type, boolean passive, boolean durable, boolean autoDelete, boolean internal,
-            boolean noWait, Map<String, Object> arguments)
+            boolean noWait, Map<String, @Nullable Object> arguments)
             implements ChannelMethod {
         @Override
         public int id() {
@@ -83,7 +84,7 @@ public sealed interface ChannelMethod extends ClientMethod {
 
     /** RabbitMQ extension. */
     record ExchangeBind(
-            String destination, String source, String routingKey, boolean noWait, Map<String, Object> arguments)
+            String destination, String source, String routingKey, boolean noWait, Map<String, @Nullable Object> arguments)
             implements ChannelMethod {
         @Override
         public int id() {
@@ -93,7 +94,7 @@ public sealed interface ChannelMethod extends ClientMethod {
 
     /** RabbitMQ extension. */
     record ExchangeUnbind(
-            String destination, String source, String routingKey, boolean noWait, Map<String, Object> arguments)
+            String destination, String source, String routingKey, boolean noWait, Map<String, @Nullable Object> arguments)
             implements ChannelMethod {
         @Override
         public int id() {
@@ -104,7 +105,7 @@ public sealed interface ChannelMethod extends ClientMethod {
     /** An empty name requests a server-generated name. */
     record QueueDeclare(
             String queue, boolean passive, boolean durable, boolean exclusive, boolean autoDelete, boolean noWait,
-            Map<String, Object> arguments)
+            Map<String, @Nullable Object> arguments)
             implements ChannelMethod {
         @Override
         public int id() {
@@ -113,7 +114,7 @@ public sealed interface ChannelMethod extends ClientMethod {
     }
 
     record QueueBind(
-            String queue, String exchange, String routingKey, boolean noWait, Map<String, Object> arguments)
+            String queue, String exchange, String routingKey, boolean noWait, Map<String, @Nullable Object> arguments)
             implements ChannelMethod {
         @Override
         public int id() {
@@ -136,7 +137,7 @@ public sealed interface ChannelMethod extends ClientMethod {
     }
 
     record QueueUnbind(
-            String queue, String exchange, String routingKey, Map<String, Object> arguments)
+            String queue, String exchange, String routingKey, Map<String, @Nullable Object> arguments)
             implements ChannelMethod {
         @Override
         public int id() {
@@ -155,7 +156,7 @@ public sealed interface ChannelMethod extends ClientMethod {
     /** An empty tag requests a server-generated tag. */
     record BasicConsume(
             String queue, String consumerTag, boolean noLocal, boolean noAck, boolean exclusive, boolean noWait,
-            Map<String, Object> arguments)
+            Map<String, @Nullable Object> arguments)
             implements ChannelMethod {
         @Override
         public int id() {

@@ -1,6 +1,7 @@
 package io.sluicemq.protocol.amqp091.codec;
 
 import java.util.Map;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The connection methods a client can send on channel 0. Components follow the specification (reference §1.4), with
@@ -10,7 +11,7 @@ public sealed interface ConnectionMethod extends ClientMethod {
 
     /** The selected SASL mechanism and its initial response, which is secret and never printed. */
     record StartOk(
-            Map<String, Object> clientProperties, String mechanism, byte[] response, String locale)
+            Map<String, @Nullable Object> clientProperties, String mechanism, byte[] response, String locale)
             implements ConnectionMethod {
         @Override
         public int id() {

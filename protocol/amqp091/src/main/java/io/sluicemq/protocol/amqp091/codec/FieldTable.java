@@ -15,6 +15,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.OptionalLong;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Encodes and decodes field tables (spec §4.2.5.5) with RabbitMQ's type codes, which clients use in practice:
@@ -49,7 +50,7 @@ public final class FieldTable {
      *
      * @throws ProtocolFaultException 502 if the table is malformed
      */
-    public static Map<String, Object> decode(byte[] bytes, int from, int end) {
+    public static Map<String, @Nullable Object> decode(byte[] bytes, int from, int end) {
         int start = bodyOf(bytes, from, end);
         return readTable(bytes, start, end, 1);
     }
@@ -138,12 +139,12 @@ public final class FieldTable {
         return qpidTypes;
     }
 
-    private static Map<String, Object> readTable(byte[] bytes, int from, int end, int depth) {
+    private static Map<String, @Nullable Object> readTable(byte[] bytes, int from, int end, int depth) {
         checkDepth(depth);
         if (from == end) {
             return Map.of();
         }
-        Map<String, Object> table = new LinkedHashMap<>();
+        Map<String, @Nullable Object> table = new LinkedHashMap<>();
         int at = from;
         while (at < end) {
             int nameEnd = shortStringEnd(bytes, at, end);
@@ -158,12 +159,12 @@ public final class FieldTable {
         return Collections.unmodifiableMap(table);
     }
 
-    private static List<Object> readArray(byte[] bytes, int from, int end, int depth) {
+    private static List<@Nullable Object> readArray(byte[] bytes, int from, int end, int depth) {
         checkDepth(depth);
         if (from == end) {
             return List.of();
         }
-        List<Object> array = new ArrayList<>();
+        List<@Nullable Object> array = new ArrayList<>();
         int at = from;
         while (at < end) {
             int valueEnd = valueEnd(bytes, at, end);
@@ -174,7 +175,7 @@ public final class FieldTable {
     }
 
     /** Decodes the value in {@code bytes[from, end)}, starting with its type octet. */
-    static Object readValue(byte[] bytes, int from, int end, int depth) {
+    static @Nullable Object readValue(byte[] bytes, int from, int end, int depth) {
         int at = from + 1;
         return switch (bytes[from]) {
             case 't' -> bytes[at] != 0;
@@ -276,7 +277,7 @@ public final class FieldTable {
     }
 
     /** Writes the type octet and the value. */
-    static void writeValue(ByteBuf out, Object value, int depth) {
+    static void writeValue(ByteBuf out, @Nullable Object value, int depth) {
         switch (value) {
             case null -> out.writeByte('V');
             case String text -> writeBlock(out, 'S', text.getBytes(StandardCharsets.UTF_8));
@@ -336,7 +337,7 @@ public final class FieldTable {
     // ---- values ------------------------------------------------------------------------------------------------
 
     /** Returns the value of any signed or unsigned integer type; empty for other types. */
-    public static OptionalLong integer(Object value) {
+    public static OptionalLong integer(@Nullable Object value) {
         return switch (value) {
             case Byte number -> OptionalLong.of(number);
             case Short number -> OptionalLong.of(number);

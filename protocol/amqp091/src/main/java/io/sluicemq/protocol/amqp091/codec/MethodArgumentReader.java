@@ -2,11 +2,14 @@ package io.sluicemq.protocol.amqp091.codec;
 
 import java.util.Arrays;
 import java.util.Map;
+import org.jspecify.annotations.Nullable;
 
 /** A reusable cursor over one method's arguments. Reading past the end of the payload is a 502. */
 final class MethodArgumentReader {
 
-    private byte[] bytes;
+    private static final byte[] EMPTY = {};
+
+    private byte[] bytes = EMPTY;
     private int position;
     private int end;
 
@@ -49,7 +52,7 @@ final class MethodArgumentReader {
         return Arrays.copyOfRange(bytes, from + Integer.BYTES, position);
     }
 
-    Map<String, Object> table() {
+    Map<String, @Nullable Object> table() {
         int from = position;
         position = FieldTable.blockEnd(bytes, from, end);
         return FieldTable.decode(bytes, from, position);
@@ -69,7 +72,7 @@ final class MethodArgumentReader {
         if (position != end) {
             throw ProtocolFaultException.syntax((end - position) + " unexpected bytes after the last argument");
         }
-        bytes = null;
+        bytes = EMPTY;
     }
 
     private int advance(int size) {

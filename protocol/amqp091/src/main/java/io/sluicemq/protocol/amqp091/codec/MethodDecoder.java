@@ -1,6 +1,7 @@
 package io.sluicemq.protocol.amqp091.codec;
 
 import java.util.Map;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Decodes control methods into records, reading arguments in wire order. Consecutive bit fields share an octet, lowest
@@ -11,7 +12,7 @@ final class MethodDecoder {
     private MethodDecoder() {}
 
     /** Returns null if {@code method} is not a connection method that a client may send. */
-    static ConnectionMethod connectionMethod(int method, MethodArgumentReader in) {
+    static @Nullable ConnectionMethod connectionMethod(int method, MethodArgumentReader in) {
         return switch (method) {
             case MethodId.CONNECTION_START_OK ->
                 new ConnectionMethod.StartOk(in.table(), in.shortString(), in.longString(), in.shortString());
@@ -34,7 +35,7 @@ final class MethodDecoder {
     }
 
     /** Returns null if {@code method} is not a channel method that a client may send. */
-    static ChannelMethod channelMethod(int method, MethodArgumentReader in, WireVersion version) {
+    static @Nullable ChannelMethod channelMethod(int method, MethodArgumentReader in, WireVersion version) {
         return switch (method) {
             case MethodId.CHANNEL_OPEN -> {
                 in.shortString();
@@ -56,7 +57,7 @@ final class MethodDecoder {
                 String exchange = in.shortString();
                 String type = in.shortString();
                 int bits = in.octet();
-                Map<String, Object> arguments = in.table();
+                Map<String, @Nullable Object> arguments = in.table();
                 yield new ChannelMethod.ExchangeDeclare(
                         exchange, type, bit(bits, 0), bit(bits, 1), bit(bits, 2), bit(bits, 3), bit(bits, 4),
                         arguments);
@@ -75,7 +76,7 @@ final class MethodDecoder {
                 String source = in.shortString();
                 String routingKey = in.shortString();
                 boolean noWait = bit(in.octet(), 0);
-                Map<String, Object> arguments = in.table();
+                Map<String, @Nullable Object> arguments = in.table();
                 yield new ChannelMethod.ExchangeBind(destination, source, routingKey, noWait, arguments);
             }
             case MethodId.EXCHANGE_UNBIND -> {
@@ -84,14 +85,14 @@ final class MethodDecoder {
                 String source = in.shortString();
                 String routingKey = in.shortString();
                 boolean noWait = bit(in.octet(), 0);
-                Map<String, Object> arguments = in.table();
+                Map<String, @Nullable Object> arguments = in.table();
                 yield new ChannelMethod.ExchangeUnbind(destination, source, routingKey, noWait, arguments);
             }
             case MethodId.QUEUE_DECLARE -> {
                 in.skipTicket();
                 String queue = in.shortString();
                 int bits = in.octet();
-                Map<String, Object> arguments = in.table();
+                Map<String, @Nullable Object> arguments = in.table();
                 yield new ChannelMethod.QueueDeclare(
                         queue, bit(bits, 0), bit(bits, 1), bit(bits, 2), bit(bits, 3), bit(bits, 4), arguments);
             }
@@ -101,7 +102,7 @@ final class MethodDecoder {
                 String exchange = in.shortString();
                 String routingKey = in.shortString();
                 boolean noWait = bit(in.octet(), 0);
-                Map<String, Object> arguments = in.table();
+                Map<String, @Nullable Object> arguments = in.table();
                 yield new ChannelMethod.QueueBind(queue, exchange, routingKey, noWait, arguments);
             }
             case MethodId.QUEUE_PURGE -> {
@@ -121,7 +122,7 @@ final class MethodDecoder {
                 String queue = in.shortString();
                 String exchange = in.shortString();
                 String routingKey = in.shortString();
-                Map<String, Object> arguments = in.table();
+                Map<String, @Nullable Object> arguments = in.table();
                 yield new ChannelMethod.QueueUnbind(queue, exchange, routingKey, arguments);
             }
             case MethodId.BASIC_QOS -> new ChannelMethod.BasicQos(in.longUint(), in.shortUint(), bit(in.octet(), 0));
@@ -131,7 +132,7 @@ final class MethodDecoder {
                 String consumerTag = in.shortString();
                 int bits = in.octet();
                 // Qpid added the table to 0-8.
-                Map<String, Object> arguments = version == WireVersion.AMQP_0_8 && in.isAtEnd() ? Map.of() : in.table();
+                Map<String, @Nullable Object> arguments = version == WireVersion.AMQP_0_8 && in.isAtEnd() ? Map.of() : in.table();
                 yield new ChannelMethod.BasicConsume(
                         queue, consumerTag, bit(bits, 0), bit(bits, 1), bit(bits, 2), bit(bits, 3), arguments);
             }

@@ -1,5 +1,7 @@
 package io.sluicemq.protocol.amqp091.codec;
 
+import org.jspecify.annotations.Nullable;
+
 /**
  * Identifiers of the AMQP 0-9-1 methods, RabbitMQ's extensions and Qpid's exchange.bound. As on the wire, the class id
  * is in the upper 16 bits and the method id in the lower 16 bits. The value 0 means no method.
@@ -99,7 +101,7 @@ public final class MethodId {
         return name != null ? name : "method " + classOf(method) + "." + methodOf(method);
     }
 
-    private static String knownName(int method) {
+    private static @Nullable String knownName(int method) {
         return switch (method) {
             case CONNECTION_START -> "connection.start";
             case CONNECTION_START_OK -> "connection.start-ok";

@@ -1,6 +1,7 @@
 package io.sluicemq.protocol.amqp091.codec;
 
 import java.nio.charset.StandardCharsets;
+import org.jspecify.annotations.Nullable;
 
 /** An immutable shortstr (spec §4.2.5.3) that keeps both text and wire form, to avoid repeated conversion. */
 public final class ShortString {
@@ -50,7 +51,7 @@ public final class ShortString {
     }
 
     @Override
-    public boolean equals(Object other) {
+    public boolean equals(@Nullable Object other) {
         return other == this || other instanceof ShortString that && value.equals(that.value);
     }
 

@@ -1,6 +1,7 @@
 package io.sluicemq.protocol.amqp091.codec;
 
 import java.util.Arrays;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Two fixed-size, direct-mapped caches of {@link ShortString}s, for decoding and for encoding. A hit does not allocate,
@@ -12,8 +13,8 @@ public final class ShortStringCache {
     private static final int SLOTS = 1 << SLOT_BITS;
     private static final long MIX = 0x9E37_79B9_7F4A_7C15L;
 
-    private ShortString[] received;
-    private ShortString[] sent;
+    private ShortString @Nullable [] received;
+    private ShortString @Nullable [] sent;
 
     /** @throws ProtocolFaultException 502 if {@code bytes[from, from + length)} is not valid UTF-8 */
     ShortString decode(byte[] bytes, int from, int length) {

@@ -5,6 +5,7 @@ import java.lang.invoke.VarHandle;
 import java.nio.ByteOrder;
 import java.nio.charset.StandardCharsets;
 import java.util.Arrays;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Strict UTF-8 decoding (RFC 3629) with an ASCII fast path. Rejects overlong forms, surrogates and code points above
@@ -85,7 +86,7 @@ final class Utf8 {
     }
 
     /** The range as a String, or null if it is not UTF-8. */
-    static String decode(byte[] bytes, int from, int to) {
+    static @Nullable String decode(byte[] bytes, int from, int to) {
         if (from == to) {
             return "";
         }

@@ -1,5 +1,7 @@
 package io.sluicemq.protocol.amqp091.codec;
 
+import org.jspecify.annotations.Nullable;
+
 /** The protocol versions that share this codec. The rest of the module uses the method IDs of 0-9-1. */
 public enum WireVersion {
     /** Closes connections with 10.60 and 10.61; channel.open-ok is empty and basic.consume has no arguments table. */
@@ -20,7 +22,7 @@ public enum WireVersion {
     }
 
     /** Returns the version that a {@link ProtocolHeader#version} requests, or null if this codec does not speak it. */
-    public static WireVersion of(int header) {
+    public static @Nullable WireVersion of(int header) {
         return switch (header) {
             case 0x00_00_09_01 -> AMQP_0_9_1;
             case 0x01_01_00_09 -> AMQP_0_9;

@@ -11,4 +11,7 @@
  * {@link BasicPropertiesEditor} creates modified copies. {@link FieldTable} uses RabbitMQ's type codes, which differ
  * from the specification's.
  */
+@NullMarked
 package io.sluicemq.protocol.amqp091.codec;
+
+import org.jspecify.annotations.NullMarked;

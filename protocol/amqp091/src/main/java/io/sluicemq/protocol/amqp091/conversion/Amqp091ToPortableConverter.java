@@ -28,8 +28,8 @@ public final class Amqp091ToPortableConverter {
 
     private final BasicProperties basic;
     private final Map<Property, Object> properties;
-    private final Map<String, Object> annotations = new LinkedHashMap<>();
-    private final Map<String, Object> headers = new LinkedHashMap<>();
+    private final Map<String, @Nullable Object> annotations = new LinkedHashMap<>();
+    private final Map<String, @Nullable Object> headers = new LinkedHashMap<>();
 
     /** @param properties the standard properties that have a field or a JMS header */
     public Amqp091ToPortableConverter(BasicProperties basic, Map<Property, Object> properties) {
@@ -46,7 +46,7 @@ public final class Amqp091ToPortableConverter {
      * Returns the timestamp property, or null if it is absent or its milliseconds overflow. Its unit is seconds
      * (§4.2.5.4), but Qpid JMS 0-x, which marks each message with a destination type, sends milliseconds.
      */
-    public static Instant creationTime(BasicProperties basic) {
+    public static @Nullable Instant creationTime(BasicProperties basic) {
         if (!basic.has(BasicProperty.TIMESTAMP)) {
             return null;
         }
@@ -77,14 +77,14 @@ public final class Amqp091ToPortableConverter {
         return new PortableMessage(priority, properties, annotations, headers, message.format().deaths(message), body);
     }
 
-    private void annotate(String name, String value) {
+    private void annotate(String name, @Nullable String value) {
         if (value != null) {
             annotations.put(name, value);
         }
     }
 
     /** Headers that start with {@code x-} are infrastructure metadata and become annotations. */
-    private void mapHeader(String name, Object value) {
+    private void mapHeader(String name, @Nullable Object value) {
         if (DeadLetterHeaders.isHistory(name)) {
             return;
         }
@@ -98,7 +98,7 @@ public final class Amqp091ToPortableConverter {
     }
 
     /** An id that is not text, or is too long for a property, is carried in a separate header. */
-    private Object id(String text, String header) {
+    private @Nullable Object id(@Nullable String text, String header) {
         Object value = annotations.get(header);
         if (text == null) {
             if (value instanceof Binary || value instanceof String) {
@@ -119,7 +119,7 @@ public final class Amqp091ToPortableConverter {
         return text;
     }
 
-    private static UUID uuid(String text) {
+    private static @Nullable UUID uuid(String text) {
         try {
             return UUID.fromString(text);
         } catch (IllegalArgumentException e) {

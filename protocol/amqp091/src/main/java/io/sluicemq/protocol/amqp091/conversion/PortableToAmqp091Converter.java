@@ -19,6 +19,7 @@ import java.nio.charset.CharacterCodingException;
 import java.nio.charset.StandardCharsets;
 import java.time.Instant;
 import java.util.UUID;
+import org.jspecify.annotations.Nullable;
 
 /** Converts a protocol-neutral message to AMQP 0-9-1 properties and a body. */
 public final class PortableToAmqp091Converter {
@@ -34,11 +35,11 @@ public final class PortableToAmqp091Converter {
     public record Content(BasicProperties properties, Body.Data body) {}
 
     /** Converts a message; never fails. A null {@code expiration} omits that property. */
-    public static Content of(PortableMessage message, boolean durable, String expiration) {
+    public static Content of(PortableMessage message, boolean durable, @Nullable String expiration) {
         return new PortableToAmqp091Converter(message).write(durable, expiration);
     }
 
-    private Content write(boolean durable, String expiration) {
+    private Content write(boolean durable, @Nullable String expiration) {
         QpidBodyConverter.Content content = QpidBodyConverter.encode(message);
         editor.set(BasicProperty.DELIVERY_MODE, durable ? 2 : 1);
         if (message.priority() != null) {
@@ -93,7 +94,7 @@ public final class PortableToAmqp091Converter {
         message.headers().forEach(this::setHeader);
     }
 
-    private void annotation(BasicProperty property, String name, Object value) {
+    private void annotation(BasicProperty property, String name, @Nullable Object value) {
         if (value instanceof String text && FieldValueConverter.fitsShortString(text)) {
             editor.set(property, text);
         } else {
@@ -101,20 +102,20 @@ public final class PortableToAmqp091Converter {
         }
     }
 
-    private void setHeader(String name, Object value) {
+    private void setHeader(String name, @Nullable Object value) {
         if (FieldValueConverter.fitsShortString(name) && !DeadLetterHeaders.isHistory(name)
                 && !name.equals("BCC")) {
             editor.setHeader(name, FieldValueConverter.toField(value, 1));
         }
     }
 
-    private void header(String name, String value) {
+    private void header(String name, @Nullable String value) {
         if (value != null) {
             editor.setHeader(name, value);
         }
     }
 
-    private void text(BasicProperty property, String text, String header) {
+    private void text(BasicProperty property, @Nullable String text, String header) {
         if (text != null && FieldValueConverter.fitsShortString(text)) {
             editor.set(property, text);
         } else {
@@ -122,7 +123,7 @@ public final class PortableToAmqp091Converter {
         }
     }
 
-    private void id(BasicProperty property, Object id, String header) {
+    private void id(BasicProperty property, @Nullable Object id, String header) {
         switch (id) {
             case String text -> text(property, text, header);
             case UUID uuid -> editor.set(property, "urn:uuid:" + uuid);
@@ -147,7 +148,7 @@ public final class PortableToAmqp091Converter {
         }
     }
 
-    private static String utf8(byte[] bytes) {
+    private static @Nullable String utf8(byte[] bytes) {
         try {
             return StandardCharsets.UTF_8.newDecoder().decode(ByteBuffer.wrap(bytes)).toString();
         } catch (CharacterCodingException e) {
