@@ -142,7 +142,7 @@ public final class SluiceMQExtension
         try {
             running = broker();
         } catch (IllegalStateException e) {
-            throw new ParameterResolutionException(e.getMessage(), e);
+            throw new ParameterResolutionException(String.valueOf(e.getMessage()), e);
         }
         Class<?> type = parameter.getParameter().getType();
         if (type == SluiceMQ.class) {
