@@ -13,7 +13,7 @@
   <properties>
     <!-- Password hashing and TLS need the optimizing compiler. -->
     <test.jit>${test.jit.optimizing}</test.jit>
-    <integration.forks>2</integration.forks>
+    <integration.forks>3</integration.forks>
     <activemq5.version>5.19.9</activemq5.version>
     <broker-j.version>10.1.0</broker-j.version>
     <hornetq.version>2.4.7.Final</hornetq.version>

@@ -21,6 +21,7 @@ import java.util.Set;
 import java.util.TreeSet;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -28,6 +29,7 @@ import org.junit.jupiter.api.io.TempDir;
  * Runs every command in docs/reference/cli.md, in order. A real shell parses each line and records the arguments, and
  * the command then runs in this JVM, because one process per command as in {@link DocExamplesIT} would be too slow.
  */
+@Tag("full")
 class CliDocsIT {
 
     /** Local commands, which are documented on other pages. */

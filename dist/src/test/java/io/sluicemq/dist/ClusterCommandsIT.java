@@ -22,10 +22,12 @@ import java.util.Map;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Operates three nodes in this JVM from the command line, from their creation to a forced recovery. */
+@Tag("full")
 class ClusterCommandsIT {
     private static final List<String> NAMES = List.of("a", "b", "c");
     private static final String GUEST = "users:\n- {name: guest, password: guest, role: administrator}\n";

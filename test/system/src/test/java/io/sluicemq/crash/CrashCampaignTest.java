@@ -7,7 +7,6 @@ import java.io.PrintStream;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -41,7 +40,6 @@ class CrashCampaignTest {
 
     /** A kill does not lose the page cache, so unsynced writes must survive it. */
     @Test
-    @Tag("extended")
     void shouldLoseNothingToAKillBetweenSyncs() {
         int exit = run("--rounds", "2", "--max-load-millis", "1500", "--sync", "interval",
                 "--dir", temp.resolve("campaign").toString());

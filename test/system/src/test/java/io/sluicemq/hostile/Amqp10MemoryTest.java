@@ -248,7 +248,6 @@ class Amqp10MemoryTest {
 
     /** Several links on several connections start 100 MiB transfers and never finish. Only they may be affected. */
     @Test
-    @Tag("extended")
     void shouldBoundMemoryOfUnfinishedMessages() throws Exception {
         broker = BrokerProcess.probed(128).jvmOptions(ChildJvm.QUICK_JIT).start();
         List<Thread> floods = new ArrayList<>();
@@ -283,7 +282,6 @@ class Amqp10MemoryTest {
     }
 
     @Test
-    @Tag("extended")
     void shouldBoundDeliveriesToNonReadingPeers() throws Exception {
         broker = BrokerProcess.probed(128).jvmOptions(ChildJvm.QUICK_JIT).start();
         Amqp10HostileClient publisher = peer(0).attachSender(0, "q");

@@ -30,6 +30,7 @@ import org.apache.qpid.protonj2.client.Receiver;
 import org.apache.qpid.protonj2.client.ReceiverOptions;
 import org.apache.qpid.protonj2.client.Sender;
 import org.apache.qpid.protonj2.client.exceptions.ClientConnectionSecuritySaslException;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
@@ -39,6 +40,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 /** protonj2-client connections: authentication, idle timeouts and reconnection. */
 @ExtendWith(InteropExtension.class)
 @DisabledOnRabbitMq("speaks AMQP 1.0 with a plugin only")
+@Tag("full")
 class ProtonConnectionsTest {
 
     private static void carry(Connection connection, String queue) throws Exception {

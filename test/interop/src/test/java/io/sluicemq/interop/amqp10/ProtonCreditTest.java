@@ -43,6 +43,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 /** Link credit with protonj2-client: automatic, manual, drained and withheld. */
 @ExtendWith(InteropExtension.class)
 @DisabledOnRabbitMq("speaks AMQP 1.0 with a plugin only")
+@Tag("full")
 class ProtonCreditTest {
 
     private static final int TINY_MESSAGES = 150_000;

@@ -40,6 +40,7 @@ import org.apache.qpid.protonj2.types.messaging.AmqpSequence;
 import org.apache.qpid.protonj2.types.messaging.AmqpValue;
 import org.apache.qpid.protonj2.types.messaging.Data;
 import org.apache.qpid.protonj2.types.messaging.Section;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -49,6 +50,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 /** Messages sent by protonj2-client are delivered unchanged. */
 @ExtendWith(InteropExtension.class)
 @DisabledOnRabbitMq("keeps not every type of AMQP 1.0")
+@Tag("full")
 class ProtonMessagesTest {
 
     static Stream<List<Section<?>>> bodies() {

@@ -27,6 +27,7 @@ import org.apache.qpid.protonj2.client.StreamReceiverOptions;
 import org.apache.qpid.protonj2.client.StreamSender;
 import org.apache.qpid.protonj2.client.StreamSenderMessage;
 import org.apache.qpid.protonj2.client.StreamTracker;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -35,6 +36,7 @@ import org.junit.jupiter.params.provider.CsvSource;
 /** Streaming large messages with protonj2-client. */
 @ExtendWith(InteropExtension.class)
 @DisabledOnRabbitMq("has other limits")
+@Tag("full")
 class ProtonStreamsTest {
 
     private static final long WAIT_SECONDS = 60;

@@ -15,11 +15,13 @@ import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 
 /** RabbitMQ's AMQP 1.0 Java client, which declares its topology through {@code /management}. */
 @ExtendWith(InteropExtension.class)
+@Tag("full")
 class RabbitMqAmqp10ClientTest {
 
     private static final String ODD = " a+b/c;d=e&f%é?";

@@ -20,10 +20,12 @@ import java.util.stream.IntStream;
 import org.apache.qpid.jms.JmsConnectionFactory;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Two clusters, of which one redirects its clients and the other forwards them. */
+@Tag("full")
 class FederatedClustersTest {
 
     private static InteropCluster east;

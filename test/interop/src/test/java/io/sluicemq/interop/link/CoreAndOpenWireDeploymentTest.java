@@ -25,11 +25,13 @@ import java.util.concurrent.FutureTask;
 import java.util.concurrent.TimeUnit;
 import org.apache.activemq.ActiveMQSslConnectionFactory;
 import org.apache.activemq.artemis.jms.client.ActiveMQConnectionFactory;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** Core and OpenWire clients across a bridge, over TLS and in the management API. */
+@Tag("full")
 class CoreAndOpenWireDeploymentTest extends LinkedBrokers {
 
     private static final long TIMEOUT_MILLIS = 30_000;

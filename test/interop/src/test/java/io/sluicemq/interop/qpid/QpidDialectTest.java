@@ -19,6 +19,7 @@ import javax.jms.Message;
 import javax.jms.MessageConsumer;
 import javax.jms.Queue;
 import javax.jms.Session;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -26,6 +27,7 @@ import org.junit.jupiter.params.provider.CsvSource;
 
 /** Qpid's extensions of AMQP 0-8, 0-9 and 0-9-1 that the contract suite does not cover. */
 @ExtendWith(InteropExtension.class)
+@Tag("full")
 class QpidDialectTest {
 
     private static final String NO_DIALECT = "does not implement Qpid's extensions";

@@ -43,6 +43,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 
 /** Narayana commits across a broker process and H2. The broker is killed, and recovery must give one outcome. */
+@Tag("full")
 class NarayanaRecoveryTest {
 
     /** When the broker is killed. After a call, the transaction manager does not receive the response. */
