@@ -85,7 +85,8 @@ final class ListenerConnectionRegistry {
     }
 
     private void refuse(
-            LogEvent event, LogRateLimiter limiter, String kind, int limit, @Nullable SocketAddress local, @Nullable SocketAddress peer) {
+            LogEvent event, LogRateLimiter limiter, String kind, int limit, @Nullable SocketAddress local,
+            @Nullable SocketAddress peer) {
         onSetupFailed();
         refused.increment();
         event.log(LOG, limiter, System.nanoTime(), "Connection refused on {}: limit of {} {} reached, client {}",

@@ -593,7 +593,8 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Tran
             return;
         }
         finishing = true;
-        ChannelFuture last = tls == null ? requireNonNull(context).writeAndFlush(Unpooled.EMPTY_BUFFER) : tls.closeOutbound();
+        ChannelFuture last =
+                tls == null ? requireNonNull(context).writeAndFlush(Unpooled.EMPTY_BUFFER) : tls.closeOutbound();
         last.addListener(sent -> {
             lastBytesSent = true;
             if (!sent.isSuccess() || inputEnded) {

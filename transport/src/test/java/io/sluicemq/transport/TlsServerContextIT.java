@@ -319,7 +319,8 @@ class TlsServerContextIT {
             Path certificate, Path key, Path clientCa, TlsFileException.Part part, String message) {
         assertThatThrownBy(() -> TlsServerContext.read(
                 certificate, key, clientCa,
-                clientCa == null ? TlsServerContext.ClientAuth.NONE : TlsServerContext.ClientAuth.REQUIRED, TlsServerContext.Version.V1_2))
+                clientCa == null ? TlsServerContext.ClientAuth.NONE : TlsServerContext.ClientAuth.REQUIRED,
+                TlsServerContext.Version.V1_2))
                 .isInstanceOfSatisfying(
                         TlsFileException.class, e -> assertThat(e.part()).isEqualTo(part))
                 .hasMessageStartingWith(message);

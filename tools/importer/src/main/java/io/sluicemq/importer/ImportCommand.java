@@ -24,7 +24,6 @@ import picocli.CommandLine.Spec;
             "",
             "  sluicemq import broker.xml > sluicemq.yaml"
         })
-@SuppressWarnings("NullAway.Init") // picocli sets the fields
 public final class ImportCommand implements Callable<Integer> {
 
     @Spec

@@ -97,12 +97,14 @@ final class Amqp091Channel implements ProtocolChannel, CommandQueue.Handler<Park
     }
 
     /** Returns the current transaction, or null if the channel is not transactional. */
-    @Nullable SessionTransaction<@Nullable ChannelConsumer> transaction() {
+    @Nullable
+    SessionTransaction<@Nullable ChannelConsumer> transaction() {
         return transaction;
     }
 
     /** Returns the direct reply-to address, or null if there is none. */
-    @Nullable String replyAddress() {
+    @Nullable
+    String replyAddress() {
         return consumeHandler.replyAddress();
     }
 

@@ -54,7 +54,8 @@ final class Amqp091Handshake {
     }
 
     /** Returns the authenticated user, or null before authentication. */
-    @Nullable UserPrincipal user() {
+    @Nullable
+    UserPrincipal user() {
         return login.isAuthenticated() ? login.user() : null;
     }
 

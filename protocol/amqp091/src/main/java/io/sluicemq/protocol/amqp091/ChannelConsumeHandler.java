@@ -46,7 +46,8 @@ final class ChannelConsumeHandler {
             (tag, delivery, consumer) -> settle(delivery, consumer, Outcome.REJECTED);
     private final UnackedDeliveries.Visitor<Delivery, @Nullable ChannelConsumer> requeue =
             (tag, delivery, consumer) -> settle(delivery, consumer, Outcome.REQUEUED);
-    private final UnackedDeliveries.Visitor<Delivery, @Nullable ChannelConsumer> addToTransaction = this::addToTransaction;
+    private final UnackedDeliveries.Visitor<Delivery, @Nullable ChannelConsumer> addToTransaction =
+            this::addToTransaction;
     private final UnackedDeliveries.Visitor<Delivery, @Nullable ChannelConsumer> resend = this::resend;
     private @Nullable DirectReplyToConsumer replies;
     private int prefetch;
@@ -282,7 +283,8 @@ final class ChannelConsumeHandler {
     // ---- direct replies
 
     /** Returns the direct reply-to address, or null if the channel has no reply consumer. */
-    @Nullable String replyAddress() {
+    @Nullable
+    String replyAddress() {
         return replies == null ? null : replies.address();
     }
 
@@ -454,11 +456,12 @@ final class ChannelConsumeHandler {
                         method.noAck(),
                         constraint(),
                         this::onAckTimeout,
-                        channel.<@Nullable Delivery>request(MethodId.BASIC_GET, this::onGetResult).onLateResult(delivery -> {
-                            if (delivery != null && !delivery.settled()) {
-                                delivery.settle(Outcome.RELEASED);
-                            }
-                        }));
+                        channel.<@Nullable Delivery>request(MethodId.BASIC_GET, this::onGetResult)
+                                .onLateResult(delivery -> {
+                                    if (delivery != null && !delivery.settled()) {
+                                        delivery.settle(Outcome.RELEASED);
+                                    }
+                                }));
     }
 
     private void onGetResult(@Nullable Delivery delivery) {

@@ -61,7 +61,8 @@ final class ChannelTopologyHandler {
             return;
         }
         if (method.passive()) {
-            topology().findExchange(name, channel.request(MethodId.EXCHANGE_DECLARE, found -> exchangeDeclared(method)));
+            topology().findExchange(name,
+                    channel.request(MethodId.EXCHANGE_DECLARE, found -> exchangeDeclared(method)));
         } else if (name.startsWith(RESERVED_PREFIX)) {
             topology().findExchange(
                     name,
@@ -110,7 +111,8 @@ final class ChannelTopologyHandler {
     void unbindExchange(ChannelMethod.ExchangeUnbind method) {
         BindingSpec binding = new BindingSpec(
                 method.source(), method.destination(), true, method.routingKey(), method.arguments());
-        unbind(binding, MethodId.EXCHANGE_UNBIND, () -> channel.respond(method.noWait(), FrameEncoder::exchangeUnbindOk));
+        unbind(binding, MethodId.EXCHANGE_UNBIND,
+                () -> channel.respond(method.noWait(), FrameEncoder::exchangeUnbindOk));
     }
 
     void bound(ChannelMethod.ExchangeBound method) {

@@ -17,7 +17,8 @@ import org.jspecify.annotations.Nullable;
  * @param browse whether {@code x-filter-no-consume} is set
  * @param autoClose whether the browser ends at the end of the queue ({@code x-filter-auto-close})
  */
-record ConsumerArguments(int priority, boolean noLocal, @Nullable MessageFilter selector, boolean browse, boolean autoClose) {
+record ConsumerArguments(int priority, boolean noLocal, @Nullable MessageFilter selector, boolean browse,
+        boolean autoClose) {
 
     private static final String PRIORITY = "x-priority";
     static final String SELECTOR = "x-filter-jms-selector";
@@ -26,7 +27,8 @@ record ConsumerArguments(int priority, boolean noLocal, @Nullable MessageFilter 
     private static final String NO_LOCAL = "x-qpid-no-local";
 
     /** @throws InvalidArgumentException if a value is invalid or requests an unsupported feature */
-    static ConsumerArguments of(Map<String, @Nullable Object> arguments, Function<String, @Nullable MessageFilter> selectors) {
+    static ConsumerArguments of(Map<String, @Nullable Object> arguments,
+            Function<String, @Nullable MessageFilter> selectors) {
         boolean browse = isSet(arguments, BROWSE);
         boolean autoClose = isSet(arguments, AUTO_CLOSE);
         if (autoClose && !browse) {
@@ -36,7 +38,8 @@ record ConsumerArguments(int priority, boolean noLocal, @Nullable MessageFilter 
         return new ConsumerArguments(priority(arguments), isSet(arguments, NO_LOCAL), selector, browse, autoClose);
     }
 
-    private static @Nullable MessageFilter selector(@Nullable Object value, Function<String, @Nullable MessageFilter> selectors) {
+    private static @Nullable MessageFilter selector(@Nullable Object value,
+            Function<String, @Nullable MessageFilter> selectors) {
         try {
             return switch (value) {
                 case null -> null;

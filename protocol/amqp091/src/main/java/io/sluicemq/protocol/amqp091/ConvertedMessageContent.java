@@ -18,7 +18,8 @@ import org.jspecify.annotations.Nullable;
 record ConvertedMessageContent(byte[] header, PortableMessage.Body.Data body) {
 
     /** @param created the creation time at full precision; null if absent */
-    private record ConvertedHeader(BasicProperties properties, List<DeadLetterEvent> deaths, @Nullable Instant created) {}
+    private record ConvertedHeader(BasicProperties properties, List<DeadLetterEvent> deaths,
+            @Nullable Instant created) {}
 
     private static final ForeignMessageCache<ConvertedHeader> CACHE =
             new ForeignMessageCache<>(ConvertedMessageContent::convert);

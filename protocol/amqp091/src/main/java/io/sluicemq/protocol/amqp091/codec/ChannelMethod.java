@@ -84,7 +84,8 @@ public sealed interface ChannelMethod extends ClientMethod {
 
     /** RabbitMQ extension. */
     record ExchangeBind(
-            String destination, String source, String routingKey, boolean noWait, Map<String, @Nullable Object> arguments)
+            String destination, String source, String routingKey, boolean noWait,
+            Map<String, @Nullable Object> arguments)
             implements ChannelMethod {
         @Override
         public int id() {
@@ -94,7 +95,8 @@ public sealed interface ChannelMethod extends ClientMethod {
 
     /** RabbitMQ extension. */
     record ExchangeUnbind(
-            String destination, String source, String routingKey, boolean noWait, Map<String, @Nullable Object> arguments)
+            String destination, String source, String routingKey, boolean noWait,
+            Map<String, @Nullable Object> arguments)
             implements ChannelMethod {
         @Override
         public int id() {

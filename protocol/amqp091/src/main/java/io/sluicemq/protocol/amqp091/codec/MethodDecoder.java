@@ -132,7 +132,8 @@ final class MethodDecoder {
                 String consumerTag = in.shortString();
                 int bits = in.octet();
                 // Qpid added the table to 0-8.
-                Map<String, @Nullable Object> arguments = version == WireVersion.AMQP_0_8 && in.isAtEnd() ? Map.of() : in.table();
+                Map<String, @Nullable Object> arguments =
+                        version == WireVersion.AMQP_0_8 && in.isAtEnd() ? Map.of() : in.table();
                 yield new ChannelMethod.BasicConsume(
                         queue, consumerTag, bit(bits, 0), bit(bits, 1), bit(bits, 2), bit(bits, 3), arguments);
             }
