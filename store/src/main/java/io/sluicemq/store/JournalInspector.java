@@ -136,7 +136,7 @@ public final class JournalInspector {
     private int lastUsed(List<Disk.Entry> segments) {
         for (int i = segments.size() - 1; i > 0; i--) {
             try (DiskFile file = disk.openReadOnly(segments.get(i).name())) {
-                SegmentHeader header = SegmentHeader.read(file, disk.location());
+                SegmentHeader header = SegmentHeader.read(file, disk.location(), file.name());
                 JournalSegment segment =
                         new JournalSegment(header.start(), header.start() + segments.get(i).sizeBytes());
                 if (!new SegmentScanner(file, segment, SegmentHeader.maskOf(header.journalId()), 0).isUnused()) {
@@ -151,7 +151,7 @@ public final class JournalInspector {
 
     private void checkSegment(Disk.Entry entry, boolean mustBeSealed, boolean isSpare) {
         try (DiskFile file = disk.openReadOnly(entry.name())) {
-            SegmentHeader header = SegmentHeader.read(file, disk.location());
+            SegmentHeader header = SegmentHeader.read(file, disk.location(), file.name());
             if (journalId == null) {
                 journalId = header.journalId();
             } else if (!journalId.equals(header.journalId())) {

@@ -127,7 +127,7 @@ final class JournalRecovery {
 
     private SegmentHeader header(JournalSegment segment) throws IOException {
         try (DiskFile file = disk.openReadOnly(segment.fileName())) {
-            SegmentHeader header = SegmentHeader.read(file, disk.location());
+            SegmentHeader header = SegmentHeader.read(file, disk.location(), segment.fileName());
             if (journalId != null && !header.journalId().equals(journalId)) {
                 throw new UnsupportedJournalFormatException(disk.location(),
                         segment.fileName() + " belongs to another journal");

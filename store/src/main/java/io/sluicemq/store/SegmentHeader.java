@@ -117,10 +117,10 @@ record SegmentHeader(long start, UUID journalId) {
         return new SegmentHeader(start, journalId);
     }
 
-    /** Reads and decodes the header of a segment file. */
-    static SegmentHeader read(DiskFile file, String directory) throws IOException {
+    /** Reads and decodes the header of the named segment. On a replica, the file itself may have another name. */
+    static SegmentHeader read(DiskFile file, String directory, String name) throws IOException {
         ByteBuffer block = ByteBuffer.allocate(BYTES);
         file.read(block, 0);
-        return decode(block.flip(), directory, file.name());
+        return decode(block.flip(), directory, name);
     }
 }
