@@ -123,6 +123,7 @@ final class ArgumentCodec {
     static final class Output {
 
         private final ByteArrayOutputStream bytes = new ByteArrayOutputStream();
+        private final ByteBuffer number = ByteBuffer.allocate(NumberCodec.MAX_VARINT_BYTES);
 
         Output octet(int value) {
             bytes.write(value);
@@ -138,8 +139,7 @@ final class ArgumentCodec {
         }
 
         Output varint(long value) {
-            ByteBuffer number = ByteBuffer.allocate(NumberCodec.MAX_VARINT_BYTES);
-            NumberCodec.putVarint(number, value);
+            NumberCodec.putVarint(number.clear(), value);
             bytes.write(number.array(), 0, number.position());
             return this;
         }

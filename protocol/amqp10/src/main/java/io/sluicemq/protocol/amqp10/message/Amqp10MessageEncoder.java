@@ -8,7 +8,6 @@ import io.sluicemq.api.session.OutputHold;
 import io.sluicemq.base.SharedArrayCache;
 import java.util.Arrays;
 import java.util.function.BiConsumer;
-import java.util.function.IntPredicate;
 
 /**
  * Encodes a {@link Delivery} as a new header section (§3.2.1) followed by the sender's original bytes. A dead-lettered
@@ -25,6 +24,7 @@ public final class Amqp10MessageEncoder {
 
     private static final long MAX_TTL = 0xFFFF_FFFFL;
     private static final byte[] NO_BYTES = {};
+    private static final KeyFilter NOT_HISTORY = (head, key) -> !DeadLetterAnnotations.isHistoryKey(head, key);
 
     /** Describes an array with all sections of a converted message except the header section. */
     private record ConvertedLayout(int priority, int bodyFrom, int length) {}
@@ -191,9 +191,7 @@ public final class Amqp10MessageEncoder {
         }
         prefix.section(MessageSectionCode.MESSAGE_ANNOTATIONS);
         int map = prefix.open(Amqp10TypeCode.MAP_32);
-        int kept = annotations < 0
-                ? 0
-                : copyEntries(head, annotations, key -> !DeadLetterAnnotations.isHistoryKey(head, key), prefix);
+        int kept = annotations < 0 ? 0 : copyEntries(head, annotations, NOT_HISTORY, prefix);
         prefix.close(map, kept + DeadLetterAnnotations.write(prefix, message.deaths()));
         headFrom = at;
         if (at < headTo && EncodedValueReader.section(head, at) == MessageSectionCode.PROPERTIES) {
@@ -205,13 +203,18 @@ public final class Amqp10MessageEncoder {
         }
     }
 
+    /** Tests the key at an offset. It receives the array as an argument, so that a lambda needs no allocation. */
+    interface KeyFilter {
+        boolean test(byte[] head, int key);
+    }
+
     /** Copies the entries of a map whose key offsets pass the filter; returns the number of keys plus values. */
-    static int copyEntries(byte[] head, int map, IntPredicate keep, Amqp10ValueWriter prefix) {
+    static int copyEntries(byte[] head, int map, KeyFilter keep, Amqp10ValueWriter prefix) {
         int kept = 0;
         int at = EncodedValueReader.firstItem(head, map);
         for (int left = EncodedValueReader.items(head, map); left > 0; left -= 2) {
             int end = EncodedValueReader.end(head, EncodedValueReader.end(head, at));
-            if (keep.test(at)) {
+            if (keep.test(head, at)) {
                 prefix.copy(head, at, end);
                 kept += 2;
             }

@@ -45,12 +45,12 @@ public final class ForeignMessageCodec {
     }
 
     private static int copyAnnotations(byte[] head, int section, Amqp10ValueWriter out) {
-        return Amqp10MessageEncoder.copyEntries(head, EncodedValueReader.end(head, section + 1), at -> {
-            boolean symbol = Amqp10TypeCode.isSymbol(EncodedValueReader.code(head, at));
-            String key = symbol ? EncodedValueReader.text(head, at) : "";
+        return Amqp10MessageEncoder.copyEntries(head, EncodedValueReader.end(head, section + 1), (bytes, at) -> {
+            boolean symbol = Amqp10TypeCode.isSymbol(EncodedValueReader.code(bytes, at));
+            String key = symbol ? EncodedValueReader.text(bytes, at) : "";
             // The delay has already elapsed on this broker.
             return key.startsWith("x-") && !key.equals(PATH)
-                    && !EncodedValueReader.isText(head, at, Amqp10MessageParser.DELIVERY_DELAY);
+                    && !EncodedValueReader.isText(bytes, at, Amqp10MessageParser.DELIVERY_DELAY);
         }, out);
     }
 
