@@ -73,12 +73,13 @@ final class ClientRouter {
     }
 
     private ClientRelay.@Nullable Leader relayTarget() {
-        ClusterOptions.NodeAddress address = leader == null ? null : config.options().nodes().get(leader);
-        if (address == null) {
+        String node = leader;
+        ClusterOptions.NodeAddress address = node == null ? null : config.options().nodes().get(node);
+        if (node == null || address == null) {
             return null;
         }
         BridgeUrl url = new BridgeUrl(config.serverTls() != null, address.host(), address.forwardPort());
-        return new ClientRelay.Leader(leader, url, config.clientTls());
+        return new ClientRelay.Leader(node, url, config.clientTls());
     }
 
     synchronized void reload(ClusterConfig next) {
