@@ -15,7 +15,7 @@ import java.util.SplittableRandom;
 import java.util.concurrent.CompletableFuture;
 
 /** One node: a real replica on simulated disks, and a broker engine for as long as the node believes that it leads. */
-final class SimulatedMember implements ReplicaListener {
+final class SimulatedMember {
     final SimulatedDisk files = new SimulatedDisk();
     Replica replica;
     SimulatedLeader engine;
@@ -26,6 +26,7 @@ final class SimulatedMember implements ReplicaListener {
     private final int id;
     private final SimulatedDisk meta = new SimulatedDisk();
     private NestedWorkerScheduler workers;
+    private FailureListener listener;
     private CompletableFuture<Epoch> epoch;
     private long epochTerm;
     private long partitionedUntil;
@@ -42,6 +43,7 @@ final class SimulatedMember implements ReplicaListener {
 
     private void open() throws IOException {
         failed = false;
+        listener = new FailureListener();
         workers = new NestedWorkerScheduler(simulation);
         Disk markerDisk = new ForwardingDisk(meta) {
             @Override
@@ -52,7 +54,7 @@ final class SimulatedMember implements ReplicaListener {
                 }
             }
         };
-        replica = Replica.open(files, markerDisk, workers, this);
+        replica = Replica.open(files, markerDisk, workers, listener);
     }
 
     void crash() throws IOException {
@@ -162,15 +164,20 @@ final class SimulatedMember implements ReplicaListener {
         }
     }
 
-    @Override
-    public void onMarker(LogPosition position) {}
+    private final class FailureListener implements ReplicaListener {
+        @Override
+        public void onMarker(LogPosition position) {}
 
-    @Override
-    public void onDocumentsChanged() {}
+        @Override
+        public void onDocumentsChanged() {}
 
-    @Override
-    public void onFailure(IOException cause) {
-        failed = true;
-        simulation.onError(cause);
+        @Override
+        public void onFailure(IOException cause) {
+            // A worker that was waiting when its process crashed still finishes its step, on files that have changed.
+            if (listener == this) {
+                failed = true;
+                simulation.onError(cause);
+            }
+        }
     }
 }
