@@ -398,15 +398,19 @@ final class AccountInvariantChecker {
     /**
      * Checks after each step that all accounted memory fits into the budget, whatever the state of the messages. Each
      * loop may have 64 KiB that it has not reported. The only other excess allowed is what clients published before an
-     * alarm could reach them, or in spite of it.
+     * alarm could reach them, or in spite of it, and the journal reads that let consumers drain a broker that is
+     * already over its budget. The allowance for reads does not accumulate.
      */
     void checkBudget(SimulationProfile plan) {
         long used = counters().messageBytes();
         long excess = used - plan.memoryBytes() - plan.loops() * (64L << 10);
-        InvariantViolationError.unless(excess <= unavoidableBytes + (overBudget ? 0 : recentBytes),
+        long published = unavoidableBytes + (overBudget ? 0 : recentBytes);
+        // Reads get an eighth of the budget, but each loop may always read one message, which has at most 12 KiB here.
+        long reads = overBudget ? Math.max(plan.memoryBytes() / 8, plan.loops() * (12L << 10)) : 0;
+        InvariantViolationError.unless(excess <= published + reads,
                 "%d bytes of message memory are in use with a budget of %d", used, plan.memoryBytes());
         if (!broker.isAnyLoopReady()) {
-            unavoidableBytes = used <= plan.memoryBytes() ? 0 : Math.max(unavoidableBytes, excess);
+            unavoidableBytes = used <= plan.memoryBytes() ? 0 : Math.clamp(excess, unavoidableBytes, published);
             overBudget = excess > 0;
             recentBytes = 0;
         }
