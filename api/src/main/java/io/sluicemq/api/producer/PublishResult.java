@@ -1,7 +1,7 @@
 package io.sluicemq.api.producer;
 
 /**
- * What routing a message found: its queues, or a {@link PublishRefusal}. A result is a constant or the cached route
+ * The outcome of routing: the target queues, or a {@link PublishRefusal}. A result is a constant or the cached route
  * itself, so returning one allocates nothing.
  */
 public interface PublishResult {

@@ -89,12 +89,12 @@ public record MessageMemoryLimits(long budgetBytes) {
 
     // ---- shares during an alarm
 
-    /** What one queue, or the transactions of one session, may hold. Less than this does not sustain an alarm. */
+    /** The bytes that one queue, or the transactions of one session, may hold. Fewer do not sustain an alarm. */
     public long holderShareBytes() {
         return budgetBytes / 16;
     }
 
-    /** What all queues may hold together. */
+    /** The bytes that all queues may hold together. */
     long queueShareBytes() {
         return budgetBytes / 2;
     }

@@ -151,7 +151,7 @@ public final class HttpApi {
         }
     }
 
-    /** What a server needs of the API; see {@link HttpApi#respond(Request)}. */
+    /** The part of the API that an HTTP server calls; see {@link HttpApi#respond(Request)}. */
     public interface Responder {
         ApiResponse respond(Request request);
     }

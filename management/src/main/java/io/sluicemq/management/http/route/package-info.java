@@ -1,4 +1,4 @@
-/** What every route of the HTTP API uses: requests, responses, errors, routing, pagination and JSON. */
+/** The types that all HTTP routes share: requests, responses, errors, routing, pagination and JSON. */
 @NullMarked
 package io.sluicemq.management.http.route;
 

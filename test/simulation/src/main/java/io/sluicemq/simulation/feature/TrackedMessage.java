@@ -6,7 +6,7 @@ import io.sluicemq.simulation.SimulatedMessageFormat;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
-/** What the clients know about one persistent message. */
+/** The state of one persistent message, as the clients observed it. */
 final class TrackedMessage {
 
     final long id;
