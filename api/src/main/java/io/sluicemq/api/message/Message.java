@@ -13,7 +13,8 @@ import org.jspecify.annotations.Nullable;
  * Setters may be called only before the message is passed to queues. After that it is effectively immutable and is
  * shared between queues and event loops.
  *
- * <p>The dead-letter history is stored separately from the bytes; the format encodes it on delivery.
+ * <p>The dead-letter history is stored separately from the bytes; the format encodes it on delivery. A large body is
+ * not on the heap; see {@link #chunks}.
  */
 public sealed class Message {
 
@@ -117,7 +118,7 @@ public sealed class Message {
             List<DeadLetterEvent> deaths) {
         return new Message(
                 format, exchange, routingKey, extraKeys, header, body, durable, priority(), NO_TTL, null, deaths)
-                .group(group);
+                .group(group).withChunksOf(this);
     }
 
     /** Returns a copy that has arrived from another broker with this {@link #path} and dead-letter history. */
@@ -130,7 +131,42 @@ public sealed class Message {
         Message copy = new Message(
                 format, exchange, routingKey, keys, header, body, durable, priority(), ttlMillis, null, history);
         copy.path = nodes;
-        return copy.group(group).notBefore(notBeforeMillis);
+        return copy.group(group).notBefore(notBeforeMillis).withChunksOf(this);
+    }
+
+    private Message withChunksOf(Message source) {
+        return source.chunks() == null ? this : withBodyOf(source);
+    }
+
+    /**
+     * Returns a copy with a chunked body. The copy does not own a reference to it.
+     *
+     * @param prefix a copy of the first bytes of {@code chunks}, which formats can inspect without reading
+     */
+    public Message withBody(ChunkedBody chunks, byte[] prefix) {
+        return copyTo(new ChunkedMessage(this, chunks, prefix));
+    }
+
+    /** Returns a copy with a body on the heap. */
+    public Message withBody(byte[] bytes) {
+        return copyTo(new Message(this, bytes));
+    }
+
+    /** Returns a copy that shares the body of {@code source}, chunked or not. */
+    public Message withBodyOf(Message source) {
+        return source.chunks() instanceof ChunkedBody chunks ? withBody(chunks, source.body) : withBody(source.body());
+    }
+
+    private Message(Message original, byte[] body) {
+        this(original.format, original.exchange, original.routingKey, original.extraKeys, original.header(), body,
+                original.durable, original.priority(), original.ttlMillis, original.publisher(), original.deaths);
+    }
+
+    /** Copies what the setters have set, except the state that belongs to queues. */
+    private Message copyTo(Message copy) {
+        copy.path = path;
+        return copy.hiddenKeys(hiddenKeys).notBefore(notBeforeMillis).published(publishedMillis).group(group)
+                .duplicateId(duplicateId);
     }
 
     /** Returns the IDs of the nodes that the message has left, oldest first; empty if it was published here. */
@@ -225,8 +261,22 @@ public sealed class Message {
         return header;
     }
 
-    /** Returns the shared body array, which must not be modified. */
+    /**
+     * Returns the shared body array, which must not be modified.
+     *
+     * @throws IllegalStateException if the body is {@linkplain #chunks chunked}
+     */
     public byte[] body() {
+        return body;
+    }
+
+    /** Returns the whole body if it is stored in chunks, or null if it is on the heap. */
+    public @Nullable ChunkedBody chunks() {
+        return null;
+    }
+
+    /** Returns the part of the body that is on the heap: all of it, or the first bytes of a chunked body. */
+    public byte[] bodyPrefix() {
         return body;
     }
 
@@ -314,9 +364,45 @@ public sealed class Message {
         return format().headers(this);
     }
 
-    /** Returns the memory used by the message when it is in one queue. */
+    /** Returns the size that counts against the limits of an address, including a chunked body. */
     public int sizeBytes() {
         return headerBytes() + bodyBytes() + OVERHEAD_BYTES;
+    }
+
+    /** Returns the memory used by the message when it is in one queue: its size without a chunked body. */
+    public int memoryBytes() {
+        return sizeBytes();
+    }
+
+    /** A subclass, so that ordinary messages need no field for chunks. */
+    private static final class ChunkedMessage extends Message {
+
+        private final ChunkedBody chunks;
+
+        ChunkedMessage(Message original, ChunkedBody chunks, byte[] prefix) {
+            super(original, prefix);
+            this.chunks = chunks;
+        }
+
+        @Override
+        public byte[] body() {
+            throw new IllegalStateException("the message body is stored in chunks");
+        }
+
+        @Override
+        public ChunkedBody chunks() {
+            return chunks;
+        }
+
+        @Override
+        public int bodyBytes() {
+            return chunks.length();
+        }
+
+        @Override
+        public int memoryBytes() {
+            return headerBytes() + bodyPrefix().length + OVERHEAD_BYTES;
+        }
     }
 
     /** A subclass, so that ordinary messages need no fields for their sizes. */

@@ -1,0 +1,45 @@
+package io.sluicemq.api.message;
+
+import io.sluicemq.api.Callback;
+import io.sluicemq.base.LoopOwned;
+
+/**
+ * One event loop's access to {@linkplain ChunkedBody chunked bodies}. It stays usable after the session that supplied it
+ * has closed.
+ *
+ * <p>Chunks are records in the journal and count against its disk limits. A broker without a data directory keeps them
+ * on the heap as message memory instead. Its writers never wait: they fail when that memory is exhausted.
+ */
+@LoopOwned
+public interface BodyStore {
+
+    /** Protocols store a body in chunks if it is longer than this. */
+    int THRESHOLD_BYTES = 128 << 10;
+
+    /** The length of {@link BodyWriter#prefix}. */
+    int PREFIX_BYTES = 128;
+
+    /** The maximum length of a body. It leaves room for a header in sizes of type {@code int}. */
+    int MAX_BYTES = 2000 << 20;
+
+    /** Starts a body. The caller enforces the configured size limits; the writer fails beyond {@link #MAX_BYTES}. */
+    BodyWriter openWriter(BodyWriter.Listener listener);
+
+    /** Starts reading at offset 0. If the body has been deleted, the first read fails. */
+    BodyReader openReader(ChunkedBody body, BodyReader.Listener listener);
+
+    /**
+     * Moves the body of a message that is not chunked out of the heap. The callback receives a copy of the message and one
+     * reference to its body; it runs before this method returns unless the journal has no capacity. The copy can be
+     * published as it is, but one with a small body should be {@linkplain #load loaded} first.
+     *
+     * @return the writer, which the caller may only {@linkplain BodyWriter#abort abort}
+     */
+    BodyWriter spill(Message message, Callback<Message> callback);
+
+    /**
+     * Returns a copy of the message with the first {@code maxBytes} of its body on the heap, or the message itself if it is
+     * not chunked. The caller accounts for that memory, and may release its reference as soon as this method returns.
+     */
+    void load(Message message, int maxBytes, Callback<Message> callback);
+}
