@@ -539,3 +539,6 @@ federations:
   #catch-up-log: 1GiB
   # Maximum bytes per second for copying journal files to a follower.
   #catch-up-rate: 100MiB
+  # Highest journal record version that this node accepts. Set it before an upgrade to keep a downgrade
+  # possible. Defaults to the newest that this release reads.
+  #max-record-version: 1

@@ -283,6 +283,9 @@ public enum LogEvent {
     SETTINGS_COPY_FAILED(5532, Level.WARN,
             "The local copy of the cluster's users or settings could not be written, so backups are out of date.",
             "Check file permissions and free disk space."),
+    CLUSTER_RECORD_VERSION_RAISED(5540, Level.INFO,
+            "All members can read a newer record version, so the cluster writes it from now on.",
+            "None. A release that does not read this version can no longer be a member."),
 
     // ---- 6: management
 

@@ -17,6 +17,7 @@ import org.jspecify.annotations.Nullable;
  * @param catchUpLogBytes how much of the consensus log is kept for lagging followers
  * @param catchUpBytesPerSecond the limit for copying files to a follower; 0 for none
  * @param version the product version
+ * @param maxRecordVersion the highest record version that this node accepts
  */
 public record ClusterOptions(
         Path data,
@@ -27,7 +28,8 @@ public record ClusterOptions(
         Duration electionTimeout,
         long catchUpLogBytes,
         long catchUpBytesPerSecond,
-        String version) {
+        String version,
+        int maxRecordVersion) {
 
     /** A node's ports for consensus, for requests and file transfer, and for forwarded clients. */
     public record NodeAddress(String host, int port, int transferPort, int forwardPort) {}

@@ -50,7 +50,8 @@ record ClusterStatusView(LocalMember local, NodeMonitor monitor, LeadershipContr
                 waitingFor,
                 members(options, self, commitIndex),
                 replica == null ? Histogram.ofLatencies().snapshot() : replica.commitNanos(),
-                replica == null ? Histogram.ofSizes().snapshot() : replica.entryBytes());
+                replica == null ? Histogram.ofSizes().snapshot() : replica.entryBytes(),
+                ClusterRecordVersion.of(replica));
     }
 
     /** Returns whether another cluster is working on the configured nodes. */
@@ -103,7 +104,8 @@ record ClusterStatusView(LocalMember local, NodeMonitor monitor, LeadershipContr
                     foreign ? NodeState.FAILED : report.state(),
                     voter || report.state() == NodeState.CATCHING_UP ? lag : 0,
                     report.usableBytes(),
-                    report.version()));
+                    report.version(),
+                    report.maxRecordVersion()));
         });
         return members;
     }

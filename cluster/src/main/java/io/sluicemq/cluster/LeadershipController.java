@@ -110,7 +110,8 @@ final class LeadershipController {
         }
     }
 
-    private @Nullable Epoch liveEpoch() {
+    @Nullable
+    Epoch liveEpoch() {
         Epoch current = epoch;
         return current == null || current.ended().isDone() ? null : current;
     }
@@ -174,6 +175,11 @@ final class LeadershipController {
 
         LeaderLog(RaftMember raft) {
             this.raft = raft;
+        }
+
+        @Override
+        public int recordVersion() {
+            return ClusterRecordVersion.of(raft.replica());
         }
 
         @Override

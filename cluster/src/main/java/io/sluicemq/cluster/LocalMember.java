@@ -14,6 +14,7 @@ import io.sluicemq.cluster.storage.MemberGenerations;
 import io.sluicemq.cluster.storage.MemberIdentity;
 import io.sluicemq.cluster.storage.RaftDirectory;
 import io.sluicemq.cluster.storage.StoredMembership;
+import io.sluicemq.store.disk.RecordVersion;
 import io.sluicemq.store.replica.CorruptReplicaException;
 import io.sluicemq.store.replica.LogPosition;
 import io.sluicemq.store.replica.Replica;
@@ -21,8 +22,10 @@ import io.sluicemq.store.replica.ReplicaListener;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.UUID;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
@@ -131,6 +134,7 @@ final class LocalMember implements RaftEvents, ReplicaListener {
         Duration timeout = options.get().electionTimeout();
         long start = System.nanoTime();
         Replica verified = openReplica();
+        requireReadable(ClusterRecordVersion.of(verified));
         long opened = System.nanoTime();
         var server = new RaftMember(member, directory(member), verified, network, timeout, this);
         server.start();
@@ -144,6 +148,14 @@ final class LocalMember implements RaftEvents, ReplicaListener {
         phase = Phase.RUNNING;
         listener.onDocumentsChanged();
         roleChanged.run();
+    }
+
+    private void requireReadable(int written) throws IOException {
+        ClusterOptions own = options.get();
+        Optional<String> objection = ClusterRecordVersion.objection(own.node(), own.maxRecordVersion(), written);
+        if (objection.isPresent()) {
+            throw new IOException(objection.get());
+        }
     }
 
     private RaftDirectory directory(MemberIdentity member) {
@@ -164,7 +176,11 @@ final class LocalMember implements RaftEvents, ReplicaListener {
         identity = founder;
         try {
             checkPeers.run();
-            Map<String, byte[]> documents = listener.initialDocuments();
+            // A single broker may have written any record that this build knows.
+            int written = hasJournal ? RecordVersion.CURRENT.number() : options.get().maxRecordVersion();
+            requireReadable(written);
+            Map<String, byte[]> documents = new HashMap<>(listener.initialDocuments());
+            documents.put(ClusterRecordVersion.DOCUMENT, ClusterRecordVersion.encode(written));
             files.writeIdentity(founder);
             files.createReplica(documents);
             directory(founder).format(StoredMembership.ofFounder(founder.memberId()));
@@ -269,6 +285,7 @@ final class LocalMember implements RaftEvents, ReplicaListener {
             return;
         }
         try {
+            requireReadable(ClusterRecordVersion.of(server.replica()));
             if (monitor.peers().stream().map(monitor::latest).anyMatch(this::isRemovedAccordingTo)) {
                 stop(Phase.REMOVED);
                 LogEvent.CLUSTER_NOT_A_MEMBER.log(LOG, "This node was {}", report().problem());
@@ -410,7 +427,8 @@ final class LocalMember implements RaftEvents, ReplicaListener {
                 membership == null || now == Phase.REMOVED ? List.of() : membership.memberIds(),
                 usableBytes,
                 options.get().version(),
-                server == null ? MemberGenerations.NONE : server.generations());
+                server == null ? MemberGenerations.NONE : server.generations(),
+                options.get().maxRecordVersion());
     }
 
     private Duration joinTimeout() {

@@ -10,6 +10,8 @@ import io.sluicemq.cluster.net.NodePayload;
 import io.sluicemq.cluster.net.NodeRequest;
 import io.sluicemq.cluster.raft.RaftMember;
 import io.sluicemq.cluster.storage.MemberIdentity;
+import io.sluicemq.store.replica.Epoch;
+import io.sluicemq.store.replica.EpochEndedException;
 import java.io.DataInputStream;
 import java.io.IOException;
 import java.time.Duration;
@@ -254,6 +256,10 @@ final class MembershipOperations {
             throw new IllegalStateException(
                     "node " + node + " has the data of " + owner + "; restart it with an empty data directory");
         }
+        ClusterRecordVersion.objection(node, peer.maxRecordVersion(), ClusterRecordVersion.of(local.replica()))
+                .ifPresent(objection -> {
+                    throw new IllegalStateException(objection);
+                });
     }
 
     private void remove(RaftMember raft, String node) throws IOException {
@@ -352,6 +358,31 @@ final class MembershipOperations {
                 ? Optional.empty()
                 : Optional.of("a majority needs " + majority + " of " + members.size() + " members, but without node "
                         + without + " only " + working + " would be available" + problems);
+    }
+
+    /**
+     * On the leader, adopts the highest record version that all members can read. Called periodically. The lock keeps
+     * an older node from joining meanwhile.
+     */
+    void raiseRecordVersion() {
+        Epoch epoch = leadership.liveEpoch();
+        if (epoch == null || !lock.tryLock()) {
+            return;
+        }
+        try {
+            int readable = local.report().memberIds().stream()
+                    .mapToInt(id -> monitor.latest(MemberIdentity.nodeOf(id)).maxRecordVersion())
+                    .min()
+                    .orElse(-1);
+            if (readable > ClusterRecordVersion.of(local.replica())) {
+                epoch.putDocument(ClusterRecordVersion.DOCUMENT, ClusterRecordVersion.encode(readable));
+                LogEvent.CLUSTER_RECORD_VERSION_RAISED.log(LOG, "The cluster now writes record version {}", readable);
+            }
+        } catch (EpochEndedException e) {
+            LOG.debug("The next leader raises the record version", e);
+        } finally {
+            lock.unlock();
+        }
     }
 
     /** On the leader, replaces the nodes that ask for it. Called periodically. */

@@ -17,6 +17,7 @@ import java.util.Optional;
  * @param needsRebuild whether the node is corrupt or its join was interrupted, so the leader should replace it
  * @param memberIds the last membership that the node has applied, which is the entry at {@code membershipIndex}
  * @param generations the members' generations as far as the node knows them
+ * @param maxRecordVersion the highest record version that the node reads
  */
 record NodeReport(
         NodeState state,
@@ -30,13 +31,14 @@ record NodeReport(
         List<String> memberIds,
         long usableBytes,
         String version,
-        MemberGenerations generations) {
+        MemberGenerations generations,
+        int maxRecordVersion) {
 
     /** Stands in for a missing report; {@code applied} is the last index that the node is known to have applied. */
     static NodeReport unreachable(String problem, long applied) {
         return new NodeReport(
                 NodeState.UNREACHABLE, problem, "", "", false, false, applied, -1, List.of(), -1, "",
-                MemberGenerations.NONE);
+                MemberGenerations.NONE, -1);
     }
 
     /** Returns whether the node is the given member and can vote. */
@@ -70,6 +72,7 @@ record NodeReport(
             byte[] known = generations.encode();
             out.writeInt(known.length);
             out.write(known);
+            out.writeInt(maxRecordVersion);
         });
     }
 
@@ -89,7 +92,8 @@ record NodeReport(
                     in.readUTF().lines().toList(),
                     in.readLong(),
                     in.readUTF(),
-                    MemberGenerations.decode(in.readNBytes(in.readInt())));
+                    MemberGenerations.decode(in.readNBytes(in.readInt())),
+                    in.readInt());
         } catch (IllegalArgumentException e) {
             throw new IOException("unknown node state", e);
         }

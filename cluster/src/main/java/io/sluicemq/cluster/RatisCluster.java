@@ -87,7 +87,10 @@ public final class RatisCluster implements Cluster {
         local.start();
         repeat(control, leadership::evaluate);
         repeat(maintenance, () -> local.maintain(monitor));
-        repeat(maintenance, operations::rebuildMembers);
+        repeat(maintenance, () -> {
+            operations.rebuildMembers();
+            operations.raiseRecordVersion();
+        });
     }
 
     private static ScheduledExecutorService executor(String name, int threads) {
@@ -168,7 +171,9 @@ public final class RatisCluster implements Cluster {
     @Override
     public Map<String, byte[]> documents() {
         Replica replica = local.replica();
-        return replica == null ? Map.of() : replica.documents();
+        Map<String, byte[]> documents = new HashMap<>(replica == null ? Map.of() : replica.documents());
+        documents.remove(ClusterRecordVersion.DOCUMENT);
+        return documents;
     }
 
     @Override

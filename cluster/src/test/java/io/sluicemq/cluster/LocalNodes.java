@@ -10,6 +10,7 @@ import io.sluicemq.cluster.ClusterOptions.NodeAddress;
 import io.sluicemq.cluster.storage.MemberFiles;
 import io.sluicemq.cluster.storage.MemberGenerations;
 import io.sluicemq.cluster.storage.MemberIdentity;
+import io.sluicemq.store.disk.RecordVersion;
 import io.sluicemq.store.replica.Epoch;
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -103,6 +104,7 @@ final class LocalNodes implements AutoCloseable {
         Cluster cluster;
         MutualTls tls;
         long catchUpRate;
+        int maxRecordVersion = RecordVersion.CURRENT.number();
         volatile Epoch epoch;
         private List<Node> unreachable = List.of();
 
@@ -115,7 +117,8 @@ final class LocalNodes implements AutoCloseable {
             Map<String, NodeAddress> addresses = new HashMap<>();
             nodes.forEach((other, node) -> addresses.put(other, unreachable.contains(node) ? nowhere : node.address));
             return new ClusterOptions(
-                    data, name, "127.0.0.1", addresses, tls, ELECTION_TIMEOUT, 1 << 20, catchUpRate, "test");
+                    data, name, "127.0.0.1", addresses, tls, ELECTION_TIMEOUT, 1 << 20, catchUpRate, "test",
+                    maxRecordVersion);
         }
 
         void start() throws IOException {

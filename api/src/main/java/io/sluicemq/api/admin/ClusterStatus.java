@@ -17,6 +17,7 @@ import org.jspecify.annotations.Nullable;
  * @param waitingFor the members that have not acknowledged that change
  * @param commitNanos the commit latencies of this node's entries
  * @param entryBytes the sizes of this node's entries
+ * @param recordVersion the version of the journal records that the cluster writes
  */
 public record ClusterStatus(
         @Nullable String clusterId,
@@ -32,7 +33,8 @@ public record ClusterStatus(
         List<String> waitingFor,
         List<Member> members,
         HistogramData commitNanos,
-        HistogramData entryBytes) {
+        HistogramData entryBytes,
+        int recordVersion) {
 
     /** A shorter wait is ordinary replication latency. */
     public static final long SLOW_COMMIT_MILLIS = 100;
@@ -74,6 +76,7 @@ public record ClusterStatus(
      * @param lagEntries committed entries that the node has not applied
      * @param usableBytes free disk space, or -1 if unknown
      * @param version the product version, or empty if unknown
+     * @param maxRecordVersion the highest record version that the node reads, or -1 if unknown
      */
     public record Member(
             String name,
@@ -82,5 +85,6 @@ public record ClusterStatus(
             NodeState state,
             long lagEntries,
             long usableBytes,
-            String version) {}
+            String version,
+            int maxRecordVersion) {}
 }

@@ -11,6 +11,7 @@ import io.sluicemq.store.JournalClient;
 import io.sluicemq.store.JournalListener;
 import io.sluicemq.store.JournalReadCallback;
 import io.sluicemq.store.JournalState;
+import io.sluicemq.store.disk.RecordVersion;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.ArrayDeque;
@@ -467,7 +468,7 @@ public final class BrokerJournal implements JournalListener {
             return false;
         }
         client.payload().put(record.payload);
-        client.commit(record.type);
+        endClaim(record.type, true);
         checkEnd(position);
         return true;
     }
@@ -568,6 +569,11 @@ public final class BrokerJournal implements JournalListener {
         return journal.isReplicated();
     }
 
+    /** See {@link Journal#canWrite}. If it is false, the caller writes an older record or refuses the request. */
+    public boolean canWrite(RecordVersion version) {
+        return journal.canWrite(version);
+    }
+
     public JournalState state() {
         return journal.state();
     }
@@ -599,6 +605,7 @@ public final class BrokerJournal implements JournalListener {
     private void endClaim(int type, boolean complete) {
         if (complete) {
             client.commit(type);
+            assert canWrite(JournalRecordType.versionOf(type)) : "a cluster member cannot read record type " + type;
         } else {
             client.abort();
         }

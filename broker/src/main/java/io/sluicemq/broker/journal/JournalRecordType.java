@@ -1,5 +1,7 @@
 package io.sluicemq.broker.journal;
 
+import io.sluicemq.store.disk.RecordVersion;
+
 /** The broker's record types. The values are part of the on-disk format. */
 public final class JournalRecordType {
 
@@ -25,4 +27,12 @@ public final class JournalRecordType {
     public static final int DUPLICATE_IDS = 12;
 
     private JournalRecordType() {}
+
+    /** Returns the version that introduced a type. */
+    public static RecordVersion versionOf(int type) {
+        return switch (type) {
+            case MESSAGE, BODY, COMMIT, QUEUE_UPDATE, TOPOLOGY, PAGED, LINK, XA, DUPLICATE_IDS -> RecordVersion.V1;
+            default -> RecordVersion.V2;
+        };
+    }
 }

@@ -44,7 +44,8 @@ public record ClusterConfig(
                 options.electionTimeout(),
                 options.catchUpLogBytes(),
                 next.options.catchUpBytesPerSecond(),
-                options.version());
+                options.version(),
+                options.maxRecordVersion());
         return new ClusterConfig(merged, followerClients, next.clientUris, next.serverTls, next.clientTls);
     }
 }

@@ -5,6 +5,7 @@ import io.sluicemq.base.option.ConfigSectionMap;
 import io.sluicemq.base.option.Option;
 import io.sluicemq.base.option.OptionType;
 import io.sluicemq.server.config.listener.ListenerConfigKeys;
+import io.sluicemq.store.disk.RecordVersion;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.stream.Stream;
@@ -125,6 +126,14 @@ public final class ClusterConfigKeys {
             "Maximum bytes per second for copying journal files to a follower.")
             .defaultsTo(100L << 20);
 
+    static final Option<Integer> MAX_RECORD_VERSION = Option.of(
+            "max-record-version",
+            OptionType.INT,
+            "Highest journal record version that this node accepts. Set it before an upgrade to keep a"
+                    + " downgrade possible. Defaults to the newest that this release reads.")
+            .between(1, RecordVersion.CURRENT.number())
+            .example("1");
+
     static final ConfigSection CLUSTER = new ConfigSection(
             "cluster",
             "If present, the broker is a node of a replicated cluster.",
@@ -135,7 +144,8 @@ public final class ClusterConfigKeys {
             ELECTION_TIMEOUT,
             FOLLOWER_CLIENTS,
             CATCH_UP_LOG,
-            CATCH_UP_RATE);
+            CATCH_UP_RATE,
+            MAX_RECORD_VERSION);
 
     private ClusterConfigKeys() {}
 

@@ -14,6 +14,7 @@ import io.sluicemq.server.config.ClusterConfigKeys.FollowerClients;
 import io.sluicemq.server.config.format.ConfigException;
 import io.sluicemq.server.config.listener.ListenerConfigKeys;
 import io.sluicemq.server.config.user.UserConfigKeys;
+import io.sluicemq.store.disk.RecordVersion;
 import io.sluicemq.transport.PemFiles;
 import io.sluicemq.transport.TlsFileException;
 import io.sluicemq.transport.TlsFileException.Part;
@@ -92,7 +93,8 @@ public final class ClusterConfigReader {
                 section.get(ClusterConfigKeys.ELECTION_TIMEOUT),
                 section.get(ClusterConfigKeys.CATCH_UP_LOG),
                 section.get(ClusterConfigKeys.CATCH_UP_RATE),
-                version);
+                version,
+                section.find(ClusterConfigKeys.MAX_RECORD_VERSION).orElse(RecordVersion.CURRENT.number()));
         return new ClusterConfig(
                 options, section.get(ClusterConfigKeys.FOLLOWER_CLIENTS), clientUris, serverTls, clientTls);
     }

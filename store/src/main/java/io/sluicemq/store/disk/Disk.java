@@ -47,4 +47,9 @@ public interface Disk {
     default boolean isReplicated() {
         return false;
     }
+
+    /** The highest {@link RecordVersion#number} that every reader of these files supports. It never decreases. */
+    default int recordVersion() {
+        return RecordVersion.CURRENT.number();
+    }
 }

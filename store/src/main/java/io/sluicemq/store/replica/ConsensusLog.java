@@ -1,5 +1,6 @@
 package io.sluicemq.store.replica;
 
+import io.sluicemq.store.disk.RecordVersion;
 import java.util.function.Consumer;
 
 /** The leader's access to the replicated log, whose committed entries reach {@link Replica#apply} on every node. */
@@ -14,6 +15,11 @@ public interface ConsensusLog {
 
     /** The least disk space that the journal may use on any reachable member. Must not block. */
     long usableBytes();
+
+    /** See {@link io.sluicemq.store.disk.Disk#recordVersion}. Must not block. */
+    default int recordVersion() {
+        return RecordVersion.CURRENT.number();
+    }
 
     /** A longer write is split into several entries. */
     default int maxWriteBytes() {

@@ -88,6 +88,11 @@ final class ReplicatedDisk implements Disk {
     }
 
     @Override
+    public int recordVersion() {
+        return log.recordVersion();
+    }
+
+    @Override
     public String location() {
         return directory.disk.location();
     }

@@ -134,6 +134,7 @@ public final class ClusterHttpRoutes {
                 .put("commit_index", status.commitIndex())
                 .put("elections", status.elections())
                 .put("failures_tolerated", status.failuresTolerated())
+                .put("record_version", status.recordVersion())
                 .put("commit_wait_ms", status.commitWaitMillis());
         status.waitingFor().forEach(json.putArray("waiting_for")::add);
         ArrayNode members = json.putArray("members");
@@ -144,7 +145,8 @@ public final class ClusterHttpRoutes {
                 .put("state", member.state().label())
                 .put("lag_entries", member.lagEntries())
                 .put("usable_bytes", member.usableBytes())
-                .put("version", member.version()));
+                .put("version", member.version())
+                .put("max_record_version", member.maxRecordVersion()));
         return ApiResponse.of(json);
     }
 }

@@ -88,13 +88,18 @@ public final class ClusterCommand extends CommandGroup {
         if (!text(status, "reason").isEmpty()) {
             lines.add("Blocked: " + text(status, "reason"));
         }
+        if (status.hasNonNull("cluster_id")) {
+            lines.add("Record version: " + text(status, "record_version"));
+        }
         TextTable table = new TextTable(List.of(Column.text("NODE"), Column.text("ADDRESS"), Column.text("STATE"),
-                Column.text("MEMBER"), Column.number("LAG"), Column.number("FREE"), Column.text("VERSION")));
+                Column.text("MEMBER"), Column.number("LAG"), Column.number("FREE"), Column.text("VERSION"),
+                Column.number("READS")));
         for (JsonNode member : status.path("members")) {
             long free = member.path("usable_bytes").asLong();
             table.add(List.of(text(member, "name"), text(member, "address"), text(member, "state"),
                     member.path("voter").asBoolean() ? "yes" : "no", text(member, "lag_entries"),
-                    free < 0 ? "-" : UnitFormat.bytes(free), text(member, "version")));
+                    free < 0 ? "-" : UnitFormat.bytes(free), text(member, "version"),
+                    member.path("max_record_version").asInt() < 0 ? "-" : text(member, "max_record_version")));
         }
         lines.add("");
         lines.addAll(table.lines());
@@ -129,6 +134,7 @@ public final class ClusterCommand extends CommandGroup {
             footer = {
                 "",
                 "LAG is the number of committed entries that a node has not applied.",
+                "READS is the highest record version that a node can read.",
                 "",
                 "  sluicemq cluster status -o json"
             })
