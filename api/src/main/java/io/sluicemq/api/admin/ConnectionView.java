@@ -1,6 +1,8 @@
 package io.sluicemq.api.admin;
 
 import io.sluicemq.api.session.ConnectionDetails;
+import io.sluicemq.api.session.WaitReason;
+import java.util.Map;
 
 /**
  * A snapshot of a client connection.
@@ -10,6 +12,7 @@ import io.sluicemq.api.session.ConnectionDetails;
  * @param product the product name reported by the client; may be empty
  * @param identity the client ID; may be empty
  * @param connectedMillis the time it opened its virtual host, in epoch milliseconds
+ * @param waits what the connection waits for, each with a description of its holder
  */
 public record ConnectionView(
         String name,
@@ -20,4 +23,5 @@ public record ConnectionView(
         String identity,
         long connectedMillis,
         int consumers,
-        ConnectionDetails details) {}
+        ConnectionDetails details,
+        Map<WaitReason, String> waits) {}

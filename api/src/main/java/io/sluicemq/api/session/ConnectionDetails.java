@@ -17,6 +17,7 @@ import org.jspecify.annotations.Nullable;
  * @param frameMax the maximum frame size in bytes; 0 if unknown
  * @param heartbeatSeconds the negotiated interval; 0 if disabled
  * @param channels the channels or sessions, ordered by number
+ * @param waits what the connection waits for, each with its holder; that is empty if only the broker knows it
  */
 public record ConnectionDetails(
         String peer,
@@ -28,10 +29,11 @@ public record ConnectionDetails(
         int channelMax,
         long frameMax,
         int heartbeatSeconds,
-        List<Channel> channels) {
+        List<Channel> channels,
+        Map<WaitReason, String> waits) {
 
     public static final ConnectionDetails UNKNOWN =
-            new ConnectionDetails("", State.RUNNING, "", 0, 0, Map.of(), 0, 0, 0, List.of());
+            new ConnectionDetails("", State.RUNNING, "", 0, 0, Map.of(), 0, 0, 0, List.of(), Map.of());
 
     /** The flow-control state of a connection. */
     public enum State {

@@ -83,6 +83,7 @@ public final class BrokerJournal implements JournalListener {
     private int lastLength;
     private int lastQueues = 1;
     private boolean flushScheduled;
+    private long progressNanos;
     private long watchedEnd = Long.MAX_VALUE;
     private Runnable endReached = () -> {};
 
@@ -251,12 +252,21 @@ public final class BrokerJournal implements JournalListener {
             action.run();
             return;
         }
+        if (first) {
+            progressNanos = loop.nanoTime();
+        }
         waits.add(position, action);
+    }
+
+    /** Returns for how long this loop has been waiting for the next sync; 0 if it is not waiting. */
+    public long syncWaitNanos() {
+        return waits.isEmpty() ? 0 : loop.nanoTime() - progressNanos;
     }
 
     @Override
     public void onDurable(long position) {
         long durable = position;
+        progressNanos = loop.nanoTime();
         do {
             waits.run(durable);
             durable = journal.durable();

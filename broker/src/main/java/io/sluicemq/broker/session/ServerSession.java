@@ -10,6 +10,7 @@ import io.sluicemq.api.auth.UserPrincipal;
 import io.sluicemq.api.bridge.BridgeOperations;
 import io.sluicemq.api.message.ConnectionIdentity;
 import io.sluicemq.api.session.Broker.SessionSpec;
+import io.sluicemq.api.session.ConnectionDetails;
 import io.sluicemq.api.session.ConnectionMemory;
 import io.sluicemq.api.session.OutputHold;
 import io.sluicemq.api.session.SessionListener;
@@ -383,11 +384,12 @@ public final class ServerSession implements BridgeSession, UnsentMessageBudget.R
     /** Returns null for an admin session. */
     public @Nullable ConnectionView view() {
         context.loop.assertCurrent();
+        ConnectionDetails details = spec.listener().details();
         return admin
                 ? null
                 : new ConnectionView(
                         spec.name(), host.name(), user(), spec.protocol(), spec.product(), clientId,
-                        connectedMillis, consumers.count(), spec.listener().details());
+                        connectedMillis, consumers.count(), details, SessionWaits.of(this, details.waits()));
     }
 
     @Override

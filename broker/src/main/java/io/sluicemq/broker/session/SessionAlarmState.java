@@ -55,6 +55,10 @@ final class SessionAlarmState {
         return blocked;
     }
 
+    RoutingResult route() {
+        return route;
+    }
+
     long bufferedBytes() {
         return bufferedBytes;
     }

@@ -62,7 +62,7 @@ public record FlowControlHttpRoutes(
                 HttpRoute.get("/api/addresses/{vhost}/{name}", AdminRole.MONITOR,
                         "The queue and exchange addresses with this name", this::named),
                 HttpRoute.get("/api/why", AdminRole.MONITOR,
-                        "Addresses that are full or have blocked producers, and any resource alarm", this::why)
+                        "Addresses that are full or have blocked producers, waiting connections and any alarm", this::why)
                         .with("subject", "string", "an address name, or part of a blocked connection's name"),
                 HttpRoute.get("/api/events", AdminRole.MONITOR, "Recent events, newest first", this::events)
                         .with("kind", "string", "restrict to this event kind")
@@ -107,6 +107,7 @@ public record FlowControlHttpRoutes(
         } catch (ClusterUnavailableException e) {
             ObjectNode report = new AddressReport(List.of(), 0, null).toJson();
             report.putArray("links");
+            report.putArray("waits");
             return ApiResponse.of(report.put("cluster", e.getMessage()));
         }
     }
@@ -139,6 +140,10 @@ public record FlowControlHttpRoutes(
                 .map(active -> AddressReport.Alarm.of(active, visibleHolders(call)))
                 .orElse(null);
         ObjectNode report = new AddressReport(visible, omitted, alarm).toJson();
+        report.setAll(WaitReport.of(snapshots.connections(call).stream()
+                .filter(each -> call.login().user().canAccess(each.virtualHost()))
+                .filter(each -> subject == null || each.name().contains(subject))
+                .toList()).toJson());
         links.explain(call, visible, report);
         return report;
     }

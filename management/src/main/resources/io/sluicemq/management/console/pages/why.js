@@ -80,12 +80,19 @@ export function explainBlocking(address) {
         h('div', {class: 'advice'}, h('b', null, 'To free capacity:'), h('ul', null, unblockAdvice(address), raiseLimitAdvice(address))));
 }
 
-/** Returns null if there is no full address and no resource alarm. */
+/** Describes the connections that wait for one reason and holder. */
+const explainWait = wait => h('p', {key: wait.vhost + ' ' + wait.reason + ' ' + wait.holder},
+    chip('warn', f.plural(wait.count, 'connection')), ' waiting for ' + wait.waits_for
+        + (wait.vhost === '/' ? '' : ' in ' + wait.vhost) + ', such as ',
+    h('a', {href: link('connections', wait.connections[0])}, wait.connections[0]), '. Held by ' + wait.holder + '.');
+
+/** Returns null if there is no full address, no resource alarm and no waiting connection. */
 export function blockedPanel(why, overview) {
     const blocking = why.addresses.filter(each => each.waiting.length > 0);
     const shown = [...blocking, ...why.addresses.filter(each => each.waiting.length === 0)];
     const alarm = why.resource_alarm || overview?.resource_alarm;
-    if (shown.length === 0 && !alarm && !why.cluster) {
+    const waits = (why.waits ?? []).filter(each => each.reason !== 'full_address' || blocking.length === 0);
+    if (shown.length === 0 && !alarm && !why.cluster && waits.length === 0) {
         return null;
     }
     return panel('Blocked producers',
@@ -94,6 +101,7 @@ export function blockedPanel(why, overview) {
             + (why.resource_alarm ? ', for ' + f.duration(why.resource_alarm.since_ms) : '') + '.'),
         why.resource_alarm?.holders.length > 0 && h('ul', null, why.resource_alarm.holders.map((each, index) =>
             h('li', {key: 'holder ' + index}, 'Held by ' + each.description + '.'))),
+        waits.map(explainWait),
         shown.slice(0, MAX_ITEMS).map(explainBlocking),
         shown.length + why.omitted > MAX_ITEMS && h('p', null, h('a', {href: '#/addresses?sort=waiting_producers&reverse=true'},
             f.plural(shown.length + why.omitted - MAX_ITEMS, 'address', 'addresses') + ' more')));

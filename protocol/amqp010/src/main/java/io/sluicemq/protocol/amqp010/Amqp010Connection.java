@@ -4,6 +4,7 @@ import static java.nio.charset.StandardCharsets.ISO_8859_1;
 
 import io.netty.buffer.ByteBuf;
 import io.sluicemq.api.BrokerError;
+import io.sluicemq.api.session.WaitReason;
 import io.sluicemq.api.transport.TransportConnection;
 import io.sluicemq.base.LogEvent;
 import io.sluicemq.base.LoopOwned;
@@ -17,7 +18,6 @@ import io.sluicemq.protocol.common.ClientError;
 import io.sluicemq.protocol.common.ProtocolContext;
 import io.sluicemq.protocol.common.ProtocolSettings;
 import io.sluicemq.protocol.common.connection.ProtocolConnection;
-import io.sluicemq.protocol.common.connection.ReadPauseTracker;
 import java.util.BitSet;
 import java.util.HexFormat;
 import java.util.List;
@@ -168,9 +168,9 @@ final class Amqp010Connection extends ProtocolConnection {
             Amqp010Session session = new Amqp010Session(this, channel, name);
             sessions.put(channel, session);
             ended.clear(channel);
-            pauses().add(ReadPauseTracker.Reason.HANDSHAKE);
+            pauses().add(WaitReason.HANDSHAKE);
             names.add(keyOf(name), loop(), unique -> {
-                pauses().remove(ReadPauseTracker.Reason.HANDSHAKE);
+                pauses().remove(WaitReason.HANDSHAKE);
                 session.attach(unique || force);
             });
         }

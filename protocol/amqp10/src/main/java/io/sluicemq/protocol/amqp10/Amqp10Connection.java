@@ -6,6 +6,7 @@ import io.netty.buffer.ByteBuf;
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.auth.UserPrincipal;
 import io.sluicemq.api.session.BrokerSession;
+import io.sluicemq.api.session.WaitReason;
 import io.sluicemq.api.transport.TransportConnection;
 import io.sluicemq.base.LogEvent;
 import io.sluicemq.base.LoopOwned;
@@ -22,7 +23,6 @@ import io.sluicemq.protocol.amqp10.terminus.TerminusResolver;
 import io.sluicemq.protocol.common.connection.ConnectionLimits;
 import io.sluicemq.protocol.common.connection.ConnectionLogger;
 import io.sluicemq.protocol.common.connection.ProtocolConnection;
-import io.sluicemq.protocol.common.connection.ReadPauseTracker.Reason;
 import java.util.Arrays;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
@@ -323,7 +323,7 @@ final class Amqp10Connection extends ProtocolConnection {
             }
             // The peer's end freed the channel (§2.5.5), but the broker must send its own end first.
             postponed = new PostponedBegin(channel, begin);
-            pauses().add(Reason.PARKED);
+            pauses().add(WaitReason.PARKED);
             return;
         }
         if (begin.hasRemoteChannel() && (initiator == null || !initiator.awaits(begin))) {
@@ -361,7 +361,7 @@ final class Amqp10Connection extends ProtocolConnection {
                     fail(e);
                 }
             }
-            pauses().remove(Reason.PARKED);
+            pauses().remove(WaitReason.PARKED);
         }
     }
 

@@ -1,9 +1,9 @@
 package io.sluicemq.protocol.amqp10;
 
+import io.sluicemq.api.session.WaitReason;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.protocol.amqp10.codec.Amqp10Exception;
 import io.sluicemq.protocol.amqp10.message.TransferAssembler;
-import io.sluicemq.protocol.common.connection.ReadPauseTracker.Reason;
 import io.sluicemq.protocol.common.producer.LargeMessageReservation;
 import org.apache.qpid.protonj2.types.transport.AmqpError;
 
@@ -45,7 +45,7 @@ final class LargeTransferReservation {
     private void grant() {
         connection.addPartialBytes(-assembly.allocatedBytes());
         tracker.onGranted(this);
-        connection.pauses().remove(Reason.ALARM);
+        connection.pauses().remove(WaitReason.ALARM);
         resume();
     }
 
@@ -62,7 +62,7 @@ final class LargeTransferReservation {
         }
         if (tracker.mayPauseReading()) {
             pausedReading = true;
-            connection.pauses().add(Reason.LARGE_MESSAGE);
+            connection.pauses().add(WaitReason.LARGE_MESSAGE);
         } else {
             abort();
         }
@@ -79,7 +79,7 @@ final class LargeTransferReservation {
         link.session().resumeWindow();
         if (pausedReading) {
             pausedReading = false;
-            connection.pauses().remove(Reason.LARGE_MESSAGE);
+            connection.pauses().remove(WaitReason.LARGE_MESSAGE);
         }
     }
 

@@ -8,11 +8,11 @@ import io.sluicemq.api.auth.UserPrincipal;
 import io.sluicemq.api.bridge.SaslClientExchange;
 import io.sluicemq.api.session.Broker;
 import io.sluicemq.api.session.BrokerSession;
+import io.sluicemq.api.session.WaitReason;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.protocol.amqp10.codec.Amqp10Exception;
 import io.sluicemq.protocol.amqp10.peer.PeerConnection;
 import io.sluicemq.protocol.amqp10.terminus.Amqp10Error;
-import io.sluicemq.protocol.common.connection.ReadPauseTracker.Reason;
 import java.util.Arrays;
 import java.util.List;
 import java.util.function.Consumer;
@@ -193,14 +193,14 @@ final class OutboundHandshake implements ConnectionHandshake {
 
     /** Pauses reading until the callback fires. */
     private <T> Callback<T> pausing(Consumer<T> done) {
-        connection.pauses().add(Reason.HANDSHAKE);
+        connection.pauses().add(WaitReason.HANDSHAKE);
         return Callback.of(result -> {
             done.accept(result);
-            connection.pauses().remove(Reason.HANDSHAKE);
+            connection.pauses().remove(WaitReason.HANDSHAKE);
         }, error -> {
             Amqp10Error mapped = Amqp10Error.of(error);
             connection.fail(Amqp10Exception.connection(mapped.condition(), mapped.description()));
-            connection.pauses().remove(Reason.HANDSHAKE);
+            connection.pauses().remove(WaitReason.HANDSHAKE);
         });
     }
 }

@@ -5,6 +5,7 @@ import static java.util.Objects.requireNonNull;
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.producer.Producer;
 import io.sluicemq.api.producer.ProducerCredits;
+import io.sluicemq.api.session.WaitReason;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.protocol.common.address.PublishDestination;
 import io.sluicemq.protocol.common.producer.ProducerWindow;
@@ -124,6 +125,7 @@ final class ProducerLinkCredit extends ProducerWindow {
         @Override
         protected void onThrottleChanged(boolean throttle) {
             throttled = throttle;
+            connection().report().onWaitChanged(WaitReason.THROTTLED, throttle);
             if (!throttle) {
                 replenish();
             }

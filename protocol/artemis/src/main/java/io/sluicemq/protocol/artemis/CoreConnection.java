@@ -6,6 +6,7 @@ import io.sluicemq.api.Callback;
 import io.sluicemq.api.auth.UserPrincipal;
 import io.sluicemq.api.session.Broker;
 import io.sluicemq.api.session.BrokerSession;
+import io.sluicemq.api.session.WaitReason;
 import io.sluicemq.api.transport.TransportConnection;
 import io.sluicemq.base.LogEvent;
 import io.sluicemq.base.LoopOwned;
@@ -18,7 +19,6 @@ import io.sluicemq.protocol.common.ProtocolContext;
 import io.sluicemq.protocol.common.ProtocolSettings;
 import io.sluicemq.protocol.common.connection.LoginSequence;
 import io.sluicemq.protocol.common.connection.ProtocolConnection;
-import io.sluicemq.protocol.common.connection.ReadPauseTracker;
 import io.sluicemq.protocol.common.producer.BodyAssembler;
 import java.time.Duration;
 import java.util.List;
@@ -379,12 +379,12 @@ final class CoreConnection extends ProtocolConnection implements BodyAssembler.L
 
     @Override
     public void onWaiting() {
-        pauses().add(ReadPauseTracker.Reason.LARGE_MESSAGE);
+        pauses().add(WaitReason.LARGE_MESSAGE);
     }
 
     @Override
     public void onWaitEnded() {
-        pauses().remove(ReadPauseTracker.Reason.LARGE_MESSAGE);
+        pauses().remove(WaitReason.LARGE_MESSAGE);
     }
 
     @Override

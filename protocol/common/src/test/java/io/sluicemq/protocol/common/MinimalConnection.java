@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.netty.buffer.ByteBuf;
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.Callback;
+import io.sluicemq.api.admin.ConnectionView;
 import io.sluicemq.api.auth.Authenticator;
 import io.sluicemq.api.auth.SaslExchange;
 import io.sluicemq.api.auth.SaslStep;
@@ -48,10 +49,12 @@ final class MinimalConnection extends ProtocolConnection implements MessageForma
     final ManualLoop loop;
     final FakeTransportConnection wire;
     final LoginSequence login;
+    private final Broker broker;
 
     private MinimalConnection(FakeTransportConnection wire, ProtocolContext context) {
         super(wire, context, LoggerFactory.getLogger(MinimalConnection.class));
         this.wire = wire;
+        this.broker = context.broker();
         this.loop = wire.loop();
         this.login = new LoginSequence(this, context.broker(), context.authenticator());
     }
@@ -95,6 +98,13 @@ final class MinimalConnection extends ProtocolConnection implements MessageForma
         run(() -> request.accept(Callback.of(_ -> {}, errors::add)));
         assertThat(errors).hasSize(1);
         return errors.getFirst();
+    }
+
+    /** Returns this connection as the admin API shows it. */
+    ConnectionView view() {
+        var views = ((BrokerEngine) broker).operations(_ -> null).connections();
+        loop.runAll();
+        return views.resultNow().getFirst();
     }
 
     AddressResolver addresses() {

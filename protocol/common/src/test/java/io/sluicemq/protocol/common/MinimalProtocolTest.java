@@ -6,12 +6,16 @@ import io.netty.buffer.Unpooled;
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.auth.UserPrincipal;
 import io.sluicemq.api.message.Message;
+import io.sluicemq.api.session.WaitReason;
 import io.sluicemq.api.transport.Protocol;
 import io.sluicemq.protocol.common.address.JmsDestination;
 import io.sluicemq.protocol.common.address.PublishDestination;
 import io.sluicemq.protocol.common.address.SubscriptionIdentity;
 import io.sluicemq.protocol.common.producer.BodyAssembler;
+import java.io.IOException;
 import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Collections;
@@ -50,6 +54,24 @@ class MinimalProtocolTest {
     private String refusal(String user, String password) {
         BrokerError error = client.<UserPrincipal>failure(done -> client.login.withPassword(user, password, done));
         return ClientError.of(error).description();
+    }
+
+    @Test
+    void shouldReportEveryWaitReasonWithAHolder() throws IOException {
+        String reference = Files.readString(Path.of("../../docs/reference/flow-control.md"));
+        for (WaitReason reason : WaitReason.values()) {
+            client.run(() -> client.pauses().add(reason));
+            assertThat(client.view().waits()).containsOnlyKeys(reason);
+            assertThat(client.view().waits().get(reason)).isNotBlank();
+            client.run(() -> client.pauses().remove(reason));
+
+            client.run(() -> client.report().onWaitChanged(reason, true));
+            assertThat(client.view().waits()).containsOnlyKeys(reason);
+            client.run(() -> client.report().onWaitChanged(reason, false));
+
+            assertThat(client.view().waits()).isEmpty();
+            assertThat(reference).contains("| `" + reason.label() + "` | " + reason.description() + " |");
+        }
     }
 
     @Test

@@ -6,11 +6,11 @@ import io.sluicemq.api.auth.Permission;
 import io.sluicemq.api.auth.UserPrincipal;
 import io.sluicemq.api.auth.VirtualHostPermissions;
 import io.sluicemq.api.session.Broker;
+import io.sluicemq.api.session.WaitReason;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.protocol.common.ProtocolContext;
 import io.sluicemq.protocol.common.ProtocolSettings;
 import io.sluicemq.protocol.common.connection.LoginSequence;
-import io.sluicemq.protocol.common.connection.ReadPauseTracker;
 import io.sluicemq.protocol.openwire.codec.OpenWireCommand.CommandEnvelope;
 import io.sluicemq.protocol.openwire.codec.OpenWireCommand.NegotiateWireFormat;
 import io.sluicemq.protocol.openwire.codec.OpenWireCommand.OpenConnection;
@@ -122,7 +122,7 @@ final class OpenWireHandshake {
             if (connect.faultTolerant() && claim == null) {
                 claim = new FailoverRegistry.Key(host, login.user().name(), connectionId);
                 FailoverRegistry.Key key = claim;
-                connection.pauses().add(ReadPauseTracker.Reason.HANDSHAKE);
+                connection.pauses().add(WaitReason.HANDSHAKE);
                 registry.claim(key, connection, () -> open(request));
             } else {
                 open(request);

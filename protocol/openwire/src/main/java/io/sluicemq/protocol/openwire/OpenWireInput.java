@@ -1,8 +1,8 @@
 package io.sluicemq.protocol.openwire;
 
 import io.netty.buffer.ByteBuf;
+import io.sluicemq.api.session.WaitReason;
 import io.sluicemq.base.LoopOwned;
-import io.sluicemq.protocol.common.connection.ReadPauseTracker;
 import io.sluicemq.protocol.common.producer.BodyAssembler;
 import io.sluicemq.protocol.openwire.codec.OpenWireCommand.CommandEnvelope;
 import io.sluicemq.protocol.openwire.codec.OpenWireCommand.SendMessage;
@@ -141,12 +141,12 @@ final class OpenWireInput implements BodyAssembler.Listener {
 
     @Override
     public void onWaiting() {
-        connection.pauses().add(ReadPauseTracker.Reason.LARGE_MESSAGE);
+        connection.pauses().add(WaitReason.LARGE_MESSAGE);
     }
 
     @Override
     public void onWaitEnded() {
-        connection.pauses().remove(ReadPauseTracker.Reason.LARGE_MESSAGE);
+        connection.pauses().remove(WaitReason.LARGE_MESSAGE);
     }
 
     @Override

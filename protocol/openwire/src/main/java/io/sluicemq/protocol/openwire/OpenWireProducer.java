@@ -6,13 +6,13 @@ import io.sluicemq.api.message.DuplicateId;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.producer.PublishRefusal;
 import io.sluicemq.api.producer.PublishResult;
+import io.sluicemq.api.session.WaitReason;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.protocol.common.ClientError;
 import io.sluicemq.protocol.common.address.JmsDestination;
 import io.sluicemq.protocol.common.address.PublishDestination;
 import io.sluicemq.protocol.common.connection.ParkedPublishLimiter;
 import io.sluicemq.protocol.common.connection.ParkingProducer;
-import io.sluicemq.protocol.common.connection.ReadPauseTracker;
 import io.sluicemq.protocol.common.jms.JmsRules;
 import io.sluicemq.protocol.openwire.codec.OpenWireCommand.CommandEnvelope;
 import io.sluicemq.protocol.openwire.codec.OpenWireCommand.SendMessage;
@@ -271,14 +271,14 @@ final class OpenWireProducer extends ParkingProducer {
             sendAck();
         } else if (windowId == null && parkedMessages() == 0 && isAloneOnConnection()) {
             pausesReading = true; // the only way to slow this producer to the rate of its consumers
-            connection.pauses().add(ReadPauseTracker.Reason.THROTTLED);
+            connection.pauses().add(WaitReason.THROTTLED);
         }
     }
 
     private void resumeReading() {
         if (pausesReading) {
             pausesReading = false;
-            connection.pauses().remove(ReadPauseTracker.Reason.THROTTLED);
+            connection.pauses().remove(WaitReason.THROTTLED);
         }
     }
 

@@ -7,12 +7,16 @@ import io.sluicemq.api.admin.AddressView.ConsumerUsage;
 import io.sluicemq.api.admin.AddressView.QueueUsage;
 import io.sluicemq.api.admin.AddressView.SlowConsumerRule;
 import io.sluicemq.api.admin.LimitsView;
+import io.sluicemq.api.session.WaitReason;
 import io.sluicemq.cli.text.TerminalEscaper;
 import io.sluicemq.cli.text.UnitFormat;
 import io.sluicemq.management.http.flow.AddressReport;
+import io.sluicemq.management.http.flow.WaitReport;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
+import java.util.Set;
+import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /** Formats the output of {@code sluicemq why}: resource alarm, blocked producers, and the consumers involved. */
@@ -50,6 +54,22 @@ final class BlockedProducerReport {
             text.lines.add("… and " + report.omitted() + " more");
         }
         return text.lines.stream().map(TerminalEscaper::escape).toList();
+    }
+
+    /** Lists the waiting connections, except those that {@code shown} lists as the producers of a full address. */
+    static List<String> lines(WaitReport report, AddressReport shown) {
+        Set<String> listed = shown.addresses().stream().flatMap(address -> address.blockedProducers().stream())
+                .map(BlockedProducer::connection).collect(Collectors.toSet());
+        List<String> lines = new ArrayList<>();
+        for (WaitReport.Wait wait : report.waits()) {
+            if (!wait.reason().equals(WaitReason.FULL_ADDRESS.label()) || !listed.containsAll(wait.connections())) {
+                lines.add(UnitFormat.count(wait.count(), "connection") + " in virtual host " + wait.virtualHost()
+                        + " waiting for " + wait.waitsFor());
+                lines.add("  held by " + wait.holder());
+                wait.connections().forEach(name -> lines.add("  " + name));
+            }
+        }
+        return lines.stream().map(TerminalEscaper::escape).toList();
     }
 
     /**

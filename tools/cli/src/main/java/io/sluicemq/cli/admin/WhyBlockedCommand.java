@@ -5,6 +5,7 @@ import io.sluicemq.base.option.OptionType;
 import io.sluicemq.cli.http.HttpApiClient;
 import io.sluicemq.cli.text.TerminalEscaper;
 import io.sluicemq.management.http.flow.AddressReport;
+import io.sluicemq.management.http.flow.WaitReport;
 import java.time.ZoneId;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -83,8 +84,9 @@ public final class WhyBlockedCommand extends BrokerCommand {
     private List<String> lines(JsonNode response) {
         AddressReport report = AddressReport.fromJson(response);
         List<String> links = BridgeReport.lines(response);
-        if (subject != null && !links.isEmpty() && report.addresses().isEmpty() && report.resourceAlarm() == null
-                && !response.has("cluster")) {
+        List<String> waits = BlockedProducerReport.lines(WaitReport.fromJson(response), report);
+        boolean blocked = !report.addresses().isEmpty() || report.resourceAlarm() != null;
+        if (subject != null && !links.isEmpty() && !blocked && waits.isEmpty() && !response.has("cluster")) {
             return links;
         }
         List<String> lines = new ArrayList<>();
@@ -92,12 +94,14 @@ public final class WhyBlockedCommand extends BrokerCommand {
             lines.add("Producers are blocked by the cluster: "
                     + TerminalEscaper.escape(response.path("cluster").asString()));
         }
-        if (lines.isEmpty() || !report.addresses().isEmpty() || report.resourceAlarm() != null) {
+        if (blocked || (lines.isEmpty() && waits.isEmpty())) {
             lines.addAll(BlockedProducerReport.lines(report, subject));
         }
-        if (!links.isEmpty()) {
-            lines.add("");
-            lines.addAll(links);
+        for (List<String> section : List.of(waits, links)) {
+            if (!section.isEmpty() && !lines.isEmpty()) {
+                lines.add("");
+            }
+            lines.addAll(section);
         }
         return lines;
     }

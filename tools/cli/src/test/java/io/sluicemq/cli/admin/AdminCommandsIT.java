@@ -6,14 +6,18 @@ import io.sluicemq.api.admin.AddressView;
 import io.sluicemq.api.admin.AddressView.BlockedProducer;
 import io.sluicemq.api.admin.AddressView.ConsumerUsage;
 import io.sluicemq.api.admin.AddressView.QueueUsage;
+import io.sluicemq.api.admin.ConnectionView;
 import io.sluicemq.api.admin.LimitsView;
 import io.sluicemq.api.admin.ResourceAlarmView;
 import io.sluicemq.api.admin.ResourceHolderView;
+import io.sluicemq.api.session.ConnectionDetails;
+import io.sluicemq.api.session.WaitReason;
 import io.sluicemq.cli.UsageErrorHandler;
 import io.sluicemq.cli.text.UnitFormat;
 import io.sluicemq.management.AdminSocket;
 import io.sluicemq.management.http.HttpApi;
 import io.sluicemq.management.http.flow.AddressReport;
+import io.sluicemq.management.http.flow.WaitReport;
 import io.sluicemq.management.http.route.ApiResponse;
 import java.io.IOException;
 import java.io.PrintWriter;
@@ -21,6 +25,7 @@ import java.io.StringWriter;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.concurrent.Callable;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.stream.Stream;
@@ -137,6 +142,22 @@ class AdminCommandsIT {
 
         assertThat(out.toString().lines()).startsWith(
                 "Resource alarm: producers of the largest holders blocked for 4.2 s: no memory", "  held by queue 'q'");
+    }
+
+    @Test
+    void shouldShowEveryWaitReasonWithItsHolder() {
+        for (WaitReason reason : WaitReason.values()) {
+            ConnectionView waiting = new ConnectionView(
+                    "client 1", "/", "u", "p", "", "", 0, 0, ConnectionDetails.UNKNOWN, Map.of(reason, "the holder"));
+            response = ApiResponse.of(WaitReport.of(List.of(waiting, waiting)).toJson());
+
+            assertThat(run(new WhyBlockedCommand())).isZero();
+
+            assertThat(out.toString().lines()).endsWith(
+                    "2 connections in virtual host / waiting for " + reason.description(), "  held by the holder",
+                    "  client 1", "  client 1");
+        }
+        assertThat(out.toString()).doesNotContain("No producer is blocked");
     }
 
     @Test

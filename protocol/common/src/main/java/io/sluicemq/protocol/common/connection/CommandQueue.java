@@ -2,8 +2,8 @@ package io.sluicemq.protocol.common.connection;
 
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.Callback;
+import io.sluicemq.api.session.WaitReason;
 import io.sluicemq.base.LoopOwned;
-import io.sluicemq.protocol.common.connection.ReadPauseTracker.Reason;
 import java.util.ArrayDeque;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
@@ -92,7 +92,7 @@ public final class CommandQueue<C> {
 
     private boolean canProcess() {
         ReadPauseTracker pauses = connection.pauses();
-        return handler.isOpen() && pendingRequests == 0 && !pauses.has(Reason.OUTPUT) && !pauses.has(Reason.YIELDING);
+        return handler.isOpen() && pendingRequests == 0 && !pauses.has(WaitReason.OUTPUT) && !pauses.has(WaitReason.YIELDING);
     }
 
     private C unpark() {

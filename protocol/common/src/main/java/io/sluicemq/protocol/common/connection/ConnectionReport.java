@@ -3,14 +3,15 @@ package io.sluicemq.protocol.common.connection;
 import io.sluicemq.api.producer.BlockedReason;
 import io.sluicemq.api.producer.Producer;
 import io.sluicemq.api.session.ConnectionDetails;
+import io.sluicemq.api.session.WaitReason;
 import io.sluicemq.api.transport.TransportConnection;
 import io.sluicemq.api.value.Array;
 import io.sluicemq.api.value.Binary;
 import io.sluicemq.base.LoopOwned;
-import io.sluicemq.protocol.common.connection.ReadPauseTracker.Reason;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.Comparator;
+import java.util.EnumMap;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -23,6 +24,7 @@ public final class ConnectionReport {
     private static final long MAX_RETAINED_BYTES = 8192;
     private static final long VALUE_BYTES = 64;
 
+    private final int[] otherWaits = new int[WaitReason.values().length];
     private Map<String, @Nullable Object> properties = Map.of();
     private int channelMax;
     private long frameMax;
@@ -71,6 +73,11 @@ public final class ConnectionReport {
         heartbeatSeconds = heartbeatIntervalSeconds;
     }
 
+    /** Records the start (true) or the end of a wait that withholds credit or a confirm without pausing reads. */
+    public void onWaitChanged(WaitReason reason, boolean started) {
+        otherWaits[reason.ordinal()] += started ? 1 : -1;
+    }
+
     /** Returns a producer's {@link ConnectionDetails.Channel#blockedOn}. */
     public static String blockedOn(Producer producer) {
         return blockedOn(producer.blockedReason());
@@ -86,17 +93,27 @@ public final class ConnectionReport {
                 connection.channels().stream().map(ProtocolChannel::details).toList();
         String alarm = connection.inbound().alarm();
         boolean alarmed = !alarm.isEmpty() && connection.hasProducers();
-        String reason = alarmed
-                ? alarm
-                : channels.stream()
-                        .map(ConnectionDetails.Channel::blockedOn)
-                        .filter(text -> !text.isEmpty())
-                        .findFirst()
-                        .orElse(connection.pauses().describe());
+        String blockedOn = channels.stream()
+                .map(ConnectionDetails.Channel::blockedOn)
+                .filter(text -> !text.isEmpty())
+                .findFirst()
+                .orElse("");
+        Map<WaitReason, String> waits = waits(connection);
+        String reason = alarmed ? alarm : blockedOn;
+        if (reason.isEmpty()) {
+            reason = waits.keySet().stream().filter(connection.pauses()::has).map(WaitReason::description)
+                    .findFirst().orElse("");
+        }
+        if (alarmed) {
+            waits.put(WaitReason.ALARM, alarm);
+        }
+        if (!blockedOn.isEmpty() && !blockedOn.equals(alarm)) {
+            waits.put(WaitReason.FULL_ADDRESS, blockedOn);
+        }
         ConnectionDetails.State state;
         if (!connection.running()) {
             state = ConnectionDetails.State.CLOSING;
-        } else if (alarmed || connection.pauses().has(Reason.FULL_ADDRESS)) {
+        } else if (alarmed || connection.pauses().has(WaitReason.FULL_ADDRESS)) {
             state = ConnectionDetails.State.BLOCKED;
         } else {
             state = reason.isEmpty() ? ConnectionDetails.State.RUNNING : ConnectionDetails.State.FLOW;
@@ -112,6 +129,20 @@ public final class ConnectionReport {
                 channelMax,
                 frameMax,
                 heartbeatSeconds,
-                channels);
+                channels,
+                waits);
+    }
+
+    private Map<WaitReason, String> waits(ProtocolConnection connection) {
+        Map<WaitReason, String> waits = new EnumMap<>(WaitReason.class);
+        for (WaitReason reason : WaitReason.values()) {
+            if (connection.pauses().has(reason) || otherWaits[reason.ordinal()] > 0) {
+                waits.put(reason, "");
+            }
+        }
+        if (!connection.transport().isReading() && !connection.pauses().any()) {
+            waits.put(WaitReason.OUTPUT, ""); // the transport has reached its own limit
+        }
+        return waits;
     }
 }

@@ -1,7 +1,7 @@
 package io.sluicemq.protocol.common.connection;
 
+import io.sluicemq.api.session.WaitReason;
 import io.sluicemq.base.LoopOwned;
-import io.sluicemq.protocol.common.connection.ReadPauseTracker.Reason;
 import org.jspecify.annotations.Nullable;
 
 /** Connection-wide backpressure: resource alarms, congested event loops, and the memory of unprocessed input. */
@@ -28,7 +28,7 @@ public final class InboundFlowControl {
     InboundFlowControl(ProtocolConnection connection, ReadPauseTracker pauses) {
         this.connection = connection;
         this.pauses = pauses;
-        this.caughtUp = () -> pauses.remove(Reason.CONGESTION);
+        this.caughtUp = () -> pauses.remove(WaitReason.CONGESTION);
     }
 
     /** Records work for other event loops, such as a publish. */
@@ -48,10 +48,10 @@ public final class InboundFlowControl {
             reportedBytes += delta; // first: the report may clear an alarm, which re-enters this method
             connection.session().producers().addBufferedBytes(delta);
         }
-        if (publishedSinceCheck && connection.running() && !pauses.has(Reason.CONGESTION)) {
+        if (publishedSinceCheck && connection.running() && !pauses.has(WaitReason.CONGESTION)) {
             publishedSinceCheck = false;
             if (connection.session().producers().congested(caughtUp)) {
-                pauses.add(Reason.CONGESTION);
+                pauses.add(WaitReason.CONGESTION);
             }
         }
     }
@@ -101,7 +101,7 @@ public final class InboundFlowControl {
         bytesDuringAlarm += bytes;
         long excessBytes = bytesDuringAlarm - connection.session().producers().fairShareBytes();
         if (excessBytes > 0 && (excessBytes > consumerAllowanceBytes || !connection.consumes())) {
-            pauses.add(Reason.ALARM);
+            pauses.add(WaitReason.ALARM);
         }
     }
 
@@ -113,7 +113,7 @@ public final class InboundFlowControl {
     void onAlarmCleared() {
         alarm = null;
         bytesDuringAlarm = 0;
-        pauses.remove(Reason.ALARM);
+        pauses.remove(WaitReason.ALARM);
         updateBlocked();
     }
 
@@ -136,26 +136,26 @@ public final class InboundFlowControl {
     void onCommandParked(int bytes) {
         parkedBytes += bytes;
         if (parkedBytes > parkedLimit()) {
-            pauses.add(Reason.PARKED);
+            pauses.add(WaitReason.PARKED);
         }
     }
 
     /** Pauses before a body that would exceed the limit, or each blocked connection would overshoot by a frame. */
     public void onHeaderParked(long bodyBytes) {
         if (alarm != null && bodyBytes > parkedLimit() - parkedBytes) {
-            pauses.add(Reason.PARKED);
+            pauses.add(WaitReason.PARKED);
         }
     }
 
     void onCommandUnparked(int bytes) {
         parkedBytes -= bytes;
         if (parkedBytes <= parkedLimit() / 2) {
-            pauses.remove(Reason.PARKED);
+            pauses.remove(WaitReason.PARKED);
         }
     }
 
     public boolean isPausedByParkedCommands() {
-        return pauses.has(Reason.PARKED);
+        return pauses.has(WaitReason.PARKED);
     }
 
     private long parkedLimit() {

@@ -8,8 +8,8 @@ import io.sluicemq.api.auth.SaslStep;
 import io.sluicemq.api.auth.UserPrincipal;
 import io.sluicemq.api.session.Broker;
 import io.sluicemq.api.session.BrokerSession;
+import io.sluicemq.api.session.WaitReason;
 import io.sluicemq.base.LoopOwned;
-import io.sluicemq.protocol.common.connection.ReadPauseTracker.Reason;
 import java.nio.charset.StandardCharsets;
 import java.util.List;
 import java.util.Objects;
@@ -184,7 +184,7 @@ public final class LoginSequence {
     }
 
     private <T> Callback<T> pausing(Consumer<T> done, Consumer<T> late, Consumer<BrokerError> failed) {
-        connection.pauses().add(Reason.HANDSHAKE);
+        connection.pauses().add(WaitReason.HANDSHAKE);
         return guarded(done, late, failed);
     }
 
@@ -192,11 +192,11 @@ public final class LoginSequence {
     private <T> Callback<T> guarded(Consumer<T> done, Consumer<T> late, Consumer<BrokerError> failed) {
         return Callback.of(
                 result -> {
-                    connection.pauses().remove(Reason.HANDSHAKE);
+                    connection.pauses().remove(WaitReason.HANDSHAKE);
                     (connection.isClosing() ? late : done).accept(result);
                 },
                 error -> {
-                    connection.pauses().remove(Reason.HANDSHAKE);
+                    connection.pauses().remove(WaitReason.HANDSHAKE);
                     if (!connection.isClosing()) {
                         failed.accept(error);
                     }

@@ -2,11 +2,11 @@ package io.sluicemq.protocol.common.connection;
 
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.producer.BlockedReason;
+import io.sluicemq.api.session.WaitReason;
 import io.sluicemq.base.LogEvent;
 import io.sluicemq.base.LogRateLimiter;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
-import io.sluicemq.protocol.common.connection.ReadPauseTracker.Reason;
 import java.util.LinkedHashSet;
 import java.util.Objects;
 import java.util.Set;
@@ -26,7 +26,7 @@ import org.jspecify.annotations.Nullable;
  * limit.
  *
  * <p>Invariant: at most four times the soft limit plus two messages is parked. Reading is paused for
- * {@link Reason#FULL_ADDRESS} if and only if the state is {@link ReadState#STOPPED}.
+ * {@link WaitReason#FULL_ADDRESS} if and only if the state is {@link ReadState#STOPPED}.
  */
 @LoopOwned
 public final class ParkedPublishLimiter {
@@ -203,7 +203,7 @@ public final class ParkedPublishLimiter {
 
     private void stopReading() {
         readState = ReadState.STOPPED;
-        pauses.add(Reason.FULL_ADDRESS);
+        pauses.add(WaitReason.FULL_ADDRESS);
         scheduleSlice();
     }
 
@@ -220,13 +220,13 @@ public final class ParkedPublishLimiter {
         readState = ReadState.SLICE;
         sliceStartNanos = connection.loop().nanoTime();
         sliceLeft = Math.min(SLICE_BYTES, hardLimit - bytes);
-        pauses.remove(Reason.FULL_ADDRESS);
+        pauses.remove(WaitReason.FULL_ADDRESS);
     }
 
     private void resumeReading() {
         cancelSlice();
         readState = ReadState.NORMAL;
-        pauses.remove(Reason.FULL_ADDRESS);
+        pauses.remove(WaitReason.FULL_ADDRESS);
         connection.inbound().setFullAddress(null);
     }
 

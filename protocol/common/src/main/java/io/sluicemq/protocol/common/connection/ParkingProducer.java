@@ -8,9 +8,9 @@ import io.sluicemq.api.producer.ProducerOperations;
 import io.sluicemq.api.producer.PublishRefusal;
 import io.sluicemq.api.producer.PublishResult;
 import io.sluicemq.api.session.ConnectionDetails;
+import io.sluicemq.api.session.WaitReason;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
-import io.sluicemq.protocol.common.connection.ReadPauseTracker.Reason;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
@@ -162,14 +162,15 @@ public abstract class ParkingProducer extends Producer {
     @Override
     protected final void onThrottleChanged(boolean throttle) {
         throttled = throttle;
+        connection.report().onWaitChanged(WaitReason.THROTTLED, throttle);
         if (supportsFlow()) {
             signal();
         } else if (throttle && isOpen() && isAloneOnConnection()) {
             pausedReading = true;
-            connection.pauses().add(Reason.THROTTLED);
+            connection.pauses().add(WaitReason.THROTTLED);
         } else if (!throttle && pausedReading) {
             pausedReading = false;
-            connection.pauses().remove(Reason.THROTTLED);
+            connection.pauses().remove(WaitReason.THROTTLED);
         }
     }
 

@@ -7,13 +7,13 @@ import io.sluicemq.api.consumer.Delivery;
 import io.sluicemq.api.session.BrokerSession;
 import io.sluicemq.api.session.ConnectionDetails;
 import io.sluicemq.api.session.SessionListener;
+import io.sluicemq.api.session.WaitReason;
 import io.sluicemq.api.transport.ProtocolEngine;
 import io.sluicemq.api.transport.TransportConnection;
 import io.sluicemq.base.LogEvent;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.protocol.common.ProtocolContext;
-import io.sluicemq.protocol.common.connection.ReadPauseTracker.Reason;
 import java.util.List;
 import java.util.Locale;
 import java.util.Objects;
@@ -284,9 +284,9 @@ public abstract class ProtocolConnection implements ProtocolEngine, SessionListe
     @Override
     public final void onYield(boolean yielding) {
         if (yielding) {
-            pauses.add(Reason.YIELDING);
+            pauses.add(WaitReason.YIELDING);
         } else {
-            pauses.remove(Reason.YIELDING);
+            pauses.remove(WaitReason.YIELDING);
             resumeChannels();
         }
     }
@@ -319,7 +319,7 @@ public abstract class ProtocolConnection implements ProtocolEngine, SessionListe
     /** A response can be much larger than its request, so request processing stops until the client reads it. */
     public final void onLargeResponse() {
         if (!transport.isWritable()) {
-            pauses.add(Reason.OUTPUT);
+            pauses.add(WaitReason.OUTPUT);
         }
     }
 
@@ -336,8 +336,8 @@ public abstract class ProtocolConnection implements ProtocolEngine, SessionListe
         // Release windows first: a large message can keep the socket unwritable long after earlier deliveries left.
         output.releaseWindows();
         output.pump();
-        if (pauses.has(Reason.OUTPUT) && transport.isWritable()) {
-            pauses.remove(Reason.OUTPUT);
+        if (pauses.has(WaitReason.OUTPUT) && transport.isWritable()) {
+            pauses.remove(WaitReason.OUTPUT);
             resumeChannels();
         }
         output.releaseWindows();

@@ -1,0 +1,67 @@
+package io.sluicemq.broker.session;
+
+import io.sluicemq.api.session.WaitReason;
+import io.sluicemq.broker.eventloop.LoopContext;
+import io.sluicemq.broker.eventloop.RoutingResult;
+import io.sluicemq.broker.journal.BrokerJournal;
+import io.sluicemq.broker.queue.Queue;
+import java.util.EnumMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.concurrent.TimeUnit;
+import java.util.stream.Collectors;
+
+/** Completes the waits that a protocol reports with those that only the broker knows, and names their holders. */
+final class SessionWaits {
+    /** A shorter wait for a sync is part of every confirm. */
+    private static final long SLOW_SYNC_NANOS = TimeUnit.MILLISECONDS.toNanos(500);
+    private static final int MAX_NAMED_QUEUES = 3;
+
+    private SessionWaits() {}
+
+    /** Call on the session's loop. */
+    static Map<WaitReason, String> of(ServerSession session, Map<WaitReason, String> reported) {
+        LoopContext context = session.context();
+        Map<WaitReason, String> waits = new EnumMap<>(WaitReason.class);
+        waits.putAll(reported);
+        RoutingResult route = session.producers().alarm().route();
+        if (context.journalBackpressure.isParking()
+                && (waits.remove(WaitReason.CONGESTION) != null
+                        || route.mustPark(context.journalBackpressure, false))) {
+            waits.put(WaitReason.JOURNAL_CAPACITY, "");
+        }
+        if (context.journal() instanceof BrokerJournal journal
+                && route.isJournaled()
+                && journal.syncWaitNanos() > SLOW_SYNC_NANOS) {
+            waits.put(journal.isReplicated() ? WaitReason.REPLICATION : WaitReason.JOURNAL_SYNC, "");
+        }
+        waits.replaceAll((reason, holder) -> holder.isEmpty() ? holder(session, reason) : holder);
+        return waits;
+    }
+
+    /** The switch has no default, so a new reason does not compile until it has a holder. */
+    private static String holder(ServerSession session, WaitReason reason) {
+        LoopContext context = session.context();
+        return switch (reason) {
+            case HANDSHAKE -> "the login";
+            case PARKED -> "an earlier request of the same connection";
+            case OUTPUT -> "the client, which does not read its socket";
+            case CONGESTION -> "the publishes in flight from event loop " + context.loop.index();
+            case YIELDING -> "the other clients of event loop " + context.loop.index();
+            case JOURNAL_CAPACITY, JOURNAL_SYNC, ALARM ->
+                Objects.requireNonNullElse(context.alarms.reason(), "the disk of the journal");
+            case REPLICATION -> "the cluster's followers or the leader's disk";
+            case THROTTLED, FULL_ADDRESS -> "the consumers of " + latestQueues(session);
+            case INPUT_MEMORY, LARGE_MESSAGE -> "the incomplete messages of other connections";
+        };
+    }
+
+    private static String latestQueues(ServerSession session) {
+        List<Queue> queues = session.producers().alarm().route().queues();
+        return queues.isEmpty()
+                ? "its destination"
+                : queues.stream().limit(MAX_NAMED_QUEUES).map(queue -> "queue '" + queue.name() + "'")
+                        .collect(Collectors.joining(", ", "", queues.size() > MAX_NAMED_QUEUES ? " and others" : ""));
+    }
+}

@@ -1,0 +1,54 @@
+package io.sluicemq.management.http.flow;
+
+import io.sluicemq.api.admin.ConnectionView;
+import io.sluicemq.api.session.WaitReason;
+import io.sluicemq.management.http.route.RecordJson;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.node.ObjectNode;
+
+/** The waiting connections in the response of {@code /api/why}. Shared by the HTTP API and the CLI. */
+public record WaitReport(List<Wait> waits) {
+    private static final int MAX_WAITS = 50;
+    private static final int MAX_NAMED_CONNECTIONS = 5;
+
+    /**
+     * The connections of one virtual host that wait for the same reason and holder.
+     *
+     * @param reason see {@link WaitReason#label}
+     * @param connections the names of the first few of them
+     */
+    public record Wait(
+            String virtualHost, String reason, String waitsFor, String holder, int count, List<String> connections) {}
+
+    private record Cause(String virtualHost, WaitReason reason, String holder) {}
+
+    /** Groups the waits of these connections, and keeps the largest groups. */
+    public static WaitReport of(List<ConnectionView> connections) {
+        Map<Cause, List<String>> groups = new LinkedHashMap<>();
+        for (ConnectionView each : connections) {
+            each.waits().forEach((reason, holder) -> groups
+                    .computeIfAbsent(new Cause(each.virtualHost(), reason, holder), _ -> new ArrayList<>())
+                    .add(each.name()));
+        }
+        List<Wait> waits = new ArrayList<>();
+        groups.forEach((cause, names) -> waits.add(new Wait(
+                cause.virtualHost, cause.reason.label(), cause.reason.description(), cause.holder, names.size(),
+                names.stream().limit(MAX_NAMED_CONNECTIONS).toList())));
+        waits.sort(Comparator.comparingInt(Wait::count).reversed());
+        return new WaitReport(waits.stream().limit(MAX_WAITS).toList());
+    }
+
+    public ObjectNode toJson() {
+        return RecordJson.write(this);
+    }
+
+    /** Parses the response of {@code /api/why}. */
+    public static WaitReport fromJson(JsonNode json) {
+        return RecordJson.read(json, WaitReport.class);
+    }
+}
