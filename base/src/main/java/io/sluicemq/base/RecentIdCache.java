@@ -6,12 +6,11 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
-import java.util.function.Predicate;
 import java.util.function.ToLongFunction;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The most recent IDs of each scope, within a total size. A writer {@linkplain #claim claims} an ID, {@linkplain #add
+ * The most recent IDs of each scope, within a share of a budget. A writer {@linkplain #claim claims} an ID, {@linkplain #add
  * adds} it if the write succeeds, and {@linkplain #release releases} it. Thread-safe; no callback runs under the lock.
  */
 public final class RecentIdCache<K> {
@@ -22,7 +21,7 @@ public final class RecentIdCache<K> {
 
     private final ToLongFunction<K> scopeOf;
     private final int window;
-    private final long maxBytes;
+    private final SharedBudget.Share memory;
     /** Whether each ID is durable. Scopes and IDs are ordered by their latest addition. */
     private final LinkedHashMap<Long, LinkedHashMap<K, Boolean>> scopes = new LinkedHashMap<>();
 
@@ -30,10 +29,10 @@ public final class RecentIdCache<K> {
     private long size;
 
     /** Creates a cache of at most {@code window} IDs per scope. */
-    public RecentIdCache(ToLongFunction<K> scopeOf, int window, long maxBytes) {
+    public RecentIdCache(ToLongFunction<K> scopeOf, int window, SharedBudget.Share memory) {
         this.scopeOf = scopeOf;
         this.window = window;
-        this.maxBytes = maxBytes;
+        this.memory = memory;
     }
 
     /** Returns null if the caller now owns the ID; otherwise whether the earlier write succeeds. */
@@ -58,14 +57,21 @@ public final class RecentIdCache<K> {
 
     /** Adds an ID. A full cache evicts from this scope if it is large, otherwise from the least recently used one. */
     public synchronized void add(K id, boolean durable) {
+        long before = sizeBytes();
         long scope = scopeOf.applyAsLong(id);
         LinkedHashMap<K, Boolean> ids = scopes.computeIfAbsent(scope, _ -> new LinkedHashMap<>(2));
         scopes.putLast(scope, ids);
         if (ids.putLast(id, durable) == null) {
             size++;
         }
+        if (ids.size() > window) {
+            ids.pollFirstEntry();
+            size--;
+            return;
+        }
+        long maxBytes = memory.limit();
         long share = Math.max(window / MIN_WINDOW_DIVISOR, size / scopes.size());
-        if (ids.size() > window || (sizeBytes() > maxBytes && ids.size() > share)) {
+        if (sizeBytes() > maxBytes && ids.size() > share) {
             ids.pollFirstEntry();
             size--;
         }
@@ -77,13 +83,16 @@ public final class RecentIdCache<K> {
                 scopes.pollFirstEntry();
             }
         }
+        memory.acquire(sizeBytes() - before);
     }
 
-    /** Removes each scope whose oldest ID matches, and returns whether there was one. */
-    public synchronized boolean removeScopes(Predicate<K> filter) {
-        boolean removed = scopes.values().removeIf(ids -> filter.test(ids.sequencedKeySet().getFirst()));
-        size = scopes.values().stream().mapToLong(Map::size).sum();
-        return removed;
+    /** Removes all IDs, and returns whether there were any. */
+    public synchronized boolean clear() {
+        boolean any = size > 0;
+        memory.release(sizeBytes());
+        scopes.clear();
+        size = 0;
+        return any;
     }
 
     /** Returns the estimated heap size. */

@@ -8,7 +8,7 @@ import org.junit.jupiter.api.Test;
 class RecentIdCacheTest {
     @Test
     void shouldKeepTheNewestIdsOfEachScope() {
-        RecentIdCache<Integer> cache = new RecentIdCache<>(id -> id / 1000, 2, Long.MAX_VALUE);
+        RecentIdCache<Integer> cache = new RecentIdCache<>(id -> id / 1000, 2, new SharedBudget(Long.MAX_VALUE).open());
         IntStream.of(1000, 1, 2, 3).forEach(id -> cache.add(id, true));
 
         assertThat(cache.durableIds()).containsExactly(1000, 2, 3);
@@ -18,7 +18,7 @@ class RecentIdCacheTest {
 
     @Test
     void shouldStayWithinItsSizeWithoutFavoringABusyScope() {
-        RecentIdCache<Integer> cache = new RecentIdCache<>(id -> id / 1000, 200, 10_000);
+        RecentIdCache<Integer> cache = new RecentIdCache<>(id -> id / 1000, 200, new SharedBudget(10_666).open());
         cache.add(1000, true);
         IntStream.range(0, 1000).forEach(id -> cache.add(id, true));
         assertThat(cache.durableIds()).contains(1000, 999);

@@ -68,14 +68,20 @@ public record DuplicateId(long scope, long high, long low) {
         return (int) of(name).low;
     }
 
-    /** Returns this ID restricted to an address. The virtual host's hash replaces 32 bits of an application's ID. */
+    /** Returns this ID restricted to an address. The virtual host's hash replaces 32 bits of it. */
     public DuplicateId within(int virtualHostHash, long addressHash) {
+        long withHost = ((long) virtualHostHash << 32) | (high & 0xffffffffL);
         return isSequence()
-                ? new DuplicateId((high | 1) + (addressHash << 1), high, low)
-                : new DuplicateId(addressHash << 1, ((long) virtualHostHash << 32) | (high & 0xffffffffL), low);
+                ? new DuplicateId((high | 1) + (addressHash << 1), withHost, low | Long.MIN_VALUE)
+                : new DuplicateId(addressHash << 1, withHost, low);
     }
 
-    /** Returns the hash that {@link #within} stored in an application's ID. */
+    /** Returns false for a sequence in an old journal, which lacks the sign bit that {@link #within} sets. */
+    public boolean hasVirtualHost() {
+        return !isSequence() || low < 0;
+    }
+
+    /** Returns the hash that {@link #within} stored. */
     public int virtualHostHash() {
         return (int) (high >> 32);
     }

@@ -5,9 +5,13 @@ public record XaResult(Code code, String description) {
 
     public static final XaResult OK = new XaResult(Code.XA_OK, "");
 
+    /** The result of preparing a branch without work, which is then complete. */
+    public static final XaResult READ_ONLY = new XaResult(Code.XA_RDONLY, "");
+
     /** The return codes of X/Open XA, section 4.5, that the broker uses. */
     public enum Code {
         XA_OK(0),
+        XA_RDONLY(3),
         XA_HEURRB(6),
         XA_HEURCOM(7),
         XA_RBROLLBACK(100),
@@ -31,6 +35,6 @@ public record XaResult(Code code, String description) {
     }
 
     public boolean isOk() {
-        return code == Code.XA_OK;
+        return code == Code.XA_OK || code == Code.XA_RDONLY;
     }
 }

@@ -65,7 +65,7 @@ public interface XaSession {
     /** Marks an unprepared branch as rollback-only, for example because an asynchronous send was refused. */
     void fail(XaId xid, String reason);
 
-    /** Reserves capacity, waiting for it like a local commit, and makes the branch durable. */
+    /** Reserves capacity, waiting for it like a local commit, and makes a branch with work durable. */
     void prepare(XaId xid, Consumer<XaResult> callback);
 
     void commit(XaId xid, boolean onePhase, Consumer<XaResult> callback);

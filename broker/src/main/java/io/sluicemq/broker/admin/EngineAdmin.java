@@ -38,7 +38,6 @@ import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
 import io.sluicemq.api.topology.TopologyOperations.QueueStatus;
 import io.sluicemq.base.AuditLogger;
 import io.sluicemq.base.LogEvent;
-import io.sluicemq.base.Quota;
 import io.sluicemq.broker.capacity.CapacityAccount;
 import io.sluicemq.broker.eventloop.BatchedLoopQuery;
 import io.sluicemq.broker.eventloop.LoopContext;
@@ -74,20 +73,18 @@ public final class EngineAdmin implements BrokerAdmin {
     private final SessionRegistry[] sessions;
     private final Map<String, VirtualHost> hosts;
     private final LoopContext[] contexts;
-    private final Quota topologyMemory;
     private final @Nullable Function<String, @Nullable MessageFilter> filters;
     private final AdminActions actions;
     private final AddressStateCollector addresses;
 
     public EngineAdmin(
             Broker engine, Map<String, VirtualHost> hosts, LoopContext[] contexts, SessionRegistry[] sessions,
-            AdminMessageFactory messageFactory, Quota topologyMemory,
+            AdminMessageFactory messageFactory,
             @Nullable Function<String, @Nullable MessageFilter> filters) {
         this.filters = filters;
         this.sessions = sessions;
         this.hosts = hosts;
         this.contexts = contexts;
-        this.topologyMemory = topologyMemory;
         this.addresses = new AddressStateCollector(hosts.values(), contexts, sessions);
         this.actions = new AdminActions(engine, contexts, messageFactory);
     }
@@ -126,7 +123,7 @@ public final class EngineAdmin implements BrokerAdmin {
     public CompletableFuture<MetricsSnapshot> metrics() {
         List<QueueDescriptor> all = new ArrayList<>();
         hosts.keySet().forEach(name -> all.addAll(queues(name)));
-        return new MetricsCollector(hosts.values(), contexts, sessions, topologyMemory)
+        return new MetricsCollector(hosts.values(), contexts, sessions)
                 .collect(() -> onQueues(all, MetricsCollector.QueueSample::of));
     }
 

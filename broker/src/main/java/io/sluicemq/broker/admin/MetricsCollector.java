@@ -7,12 +7,14 @@ import io.sluicemq.api.admin.MetricsSnapshot.ProtocolMetrics;
 import io.sluicemq.api.admin.QueueDescriptor;
 import io.sluicemq.api.admin.QueueView;
 import io.sluicemq.base.HistogramData;
-import io.sluicemq.base.Quota;
+import io.sluicemq.base.SharedBudget.Share;
 import io.sluicemq.broker.admission.credit.CreditRegistry;
 import io.sluicemq.broker.capacity.CapacityAccount;
 import io.sluicemq.broker.capacity.CapacityRequest;
 import io.sluicemq.broker.eventloop.BatchedLoopQuery;
 import io.sluicemq.broker.eventloop.LoopContext;
+import io.sluicemq.broker.memory.Budget;
+import io.sluicemq.broker.memory.MemoryBudget;
 import io.sluicemq.broker.memory.ResourceAlarm;
 import io.sluicemq.broker.metrics.BrokerCounters;
 import io.sluicemq.broker.queue.Queue;
@@ -33,8 +35,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.Supplier;
 
 /** Collects a metrics snapshot, reading each value on its own loop. Immutable; may be called from any thread. */
-record MetricsCollector(
-        Collection<VirtualHost> hosts, LoopContext[] contexts, SessionRegistry[] sessions, Quota topologyMemory) {
+record MetricsCollector(Collection<VirtualHost> hosts, LoopContext[] contexts, SessionRegistry[] sessions) {
 
     /** The account is present only if it has limits, blocked producers, drops or rejections. */
     record QueueSample(QueueView view, Optional<AccountSample> account) {
@@ -144,6 +145,17 @@ record MetricsCollector(
                 account -> AccountSample.of(account, host.home().loop.nanoTime()).orElse(null));
     }
 
+    private List<MetricsSnapshot.ShareMetrics> shares() {
+        List<MetricsSnapshot.ShareMetrics> all = new ArrayList<>();
+        for (VirtualHost host : hosts) {
+            for (Budget budget : Budget.values()) {
+                Share share = host.shares().of(budget);
+                all.add(new MetricsSnapshot.ShareMetrics(host.name(), budget.label(), share.used(), share.limit()));
+            }
+        }
+        return all;
+    }
+
     private MetricsSnapshot sum(
             List<LoopSample> loops, Optional<ResourceAlarm> alarm, List<QueueView> queues,
             List<AddressMetrics> addresses) {
@@ -159,11 +171,12 @@ record MetricsCollector(
             each.protocols().forEach((name, counts) -> protocols.merge(name, counts, ProtocolMetrics::plus));
             each.slow().forEach((action, count) -> slow.merge(action, count, Long::sum));
         }
+        MemoryBudget memory = contexts[0].memory.budget();
         return new MetricsSnapshot(
-                counters.values(), counters.removals(), contexts[0].memory.budget().budgetBytes(),
-                contexts[0].memory.budget().transactionBytes().sum(), contexts[0].duplicateIds.sizeBytes(),
-                topologyMemory.used(), topologyMemory.limit(),
-                sessions[0].connectionMemory().used(), sessions[0].connectionMemory().limit(),
+                counters.values(), counters.removals(), memory.budgetBytes(), memory.transactionBytes().sum(),
+                memory.of(Budget.DUPLICATE_IDS).used() + memory.of(Budget.PRODUCER_SEQUENCES).used(),
+                memory.of(Budget.TOPOLOGY).used(), memory.of(Budget.TOPOLOGY).limit(),
+                memory.of(Budget.CONNECTIONS).used(), memory.of(Budget.CONNECTIONS).limit(), shares(),
                 alarm.map(AdminViewMapper::alarm),
                 loops.getFirst().alarmNanos(), // all loops see the same alarm
                 loops.stream().map(LoopSample::view).toList(), protocols, slow, confirmNanos, blockedNanos,

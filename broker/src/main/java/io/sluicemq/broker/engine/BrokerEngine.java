@@ -17,7 +17,7 @@ import io.sluicemq.base.ConcurrentCounter;
 import io.sluicemq.base.CopyOnWriteMap;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.PerNameCounter;
-import io.sluicemq.base.Quota;
+import io.sluicemq.base.SharedBudget;
 import io.sluicemq.broker.admin.AddressStateCollector;
 import io.sluicemq.broker.admin.AdminMessageFactory;
 import io.sluicemq.broker.admin.BlockingEpisodeRecorder;
@@ -36,6 +36,7 @@ import io.sluicemq.broker.eventloop.LoopContext;
 import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.journal.BrokerJournal;
 import io.sluicemq.broker.journal.DuplicateIdStore;
+import io.sluicemq.broker.memory.Budget;
 import io.sluicemq.broker.memory.MemoryBudget;
 import io.sluicemq.broker.memory.ResourceAlarm;
 import io.sluicemq.broker.metrics.BrokerCounters;
@@ -78,11 +79,9 @@ public final class BrokerEngine implements BridgeBroker {
     /** Changed only on the first loop, as is {@link #linkQueues}. */
     private final Map<String, VirtualHost> hosts = new CopyOnWriteMap<>();
 
-    private final Quota topologyMemory = new Quota();
     private final Map<VirtualHost, BridgeQueueRegistry> linkQueues = new CopyOnWriteMap<>();
     private final UUID secret;
     private final String brokerId;
-    private final Quota connectionMemory = new Quota();
     private @Nullable CheckpointCoordinator checkpoints;
 
     /** Creates an in-memory broker. Each loop's position in the list must equal its {@link Loop#index}. */
@@ -98,7 +97,7 @@ public final class BrokerEngine implements BridgeBroker {
             BrokerConfig config, List<? extends Loop> loops, @Nullable RecoveredBrokerState store,
             Consumer<JournalState> stateListener) {
         MemoryBudget memory = new MemoryBudget(config.memoryBudgetBytes(), loops.get(0));
-        DuplicateIdStore duplicateIds = new DuplicateIdStore(memory.limits().duplicateIdCacheBytes());
+        DuplicateIdStore duplicateIds = new DuplicateIdStore();
         this.secret = store == null ? UUID.randomUUID() : store.journal().id();
         this.brokerId = brokerId(secret);
         this.contexts = new LoopContext[loops.size()];
@@ -114,7 +113,7 @@ public final class BrokerEngine implements BridgeBroker {
             contexts[i] = new LoopContext(loops.get(i), contexts.length, memory, duplicateIds,
                     recorder, recorder);
             credits[i] = new CreditRegistry();
-            sessions[i] = new SessionRegistry(contexts[i], credits[i], sessions, connectionMemory);
+            sessions[i] = new SessionRegistry(contexts[i], credits[i], sessions);
         }
         queueIds.add(1 + (store == null ? 0 : store.recovery().highestQueueId()));
         for (String name : config.virtualHosts()) {
@@ -129,11 +128,12 @@ public final class BrokerEngine implements BridgeBroker {
 
     private VirtualHost newHost(String name, BrokerConfig settings) {
         LoopContext home = contexts[hosts.size() % contexts.length];
-        return new VirtualHost(brokerId, name, home, contexts, credits, settings, queueIds, queuesByUser,
-                topologyMemory);
+        return new VirtualHost(brokerId, name, home, contexts, credits, settings, queueIds, queuesByUser);
     }
 
     private void register(VirtualHost host) {
+        contexts[0].duplicateIds.addVirtualHost(DuplicateId.hashOfVirtualHost(host.name()),
+                host.shares().of(Budget.DUPLICATE_IDS), host.shares().of(Budget.PRODUCER_SEQUENCES));
         linkQueues.put(host, new BridgeQueueRegistry(host));
         hosts.put(host.name(), host);
     }
@@ -176,6 +176,7 @@ public final class BrokerEngine implements BridgeBroker {
                 .thenCompose(_ -> onLoop(homeLoop(), () -> {
                     hosts.remove(name, host);
                     linkQueues.remove(host);
+                    host.shares().close();
                 }));
     }
 
@@ -291,8 +292,8 @@ public final class BrokerEngine implements BridgeBroker {
     }
 
     /** The estimated bytes of all queue, exchange and binding definitions. Initially unlimited; thread-safe. */
-    public Quota topologyMemory() {
-        return topologyMemory;
+    public SharedBudget topologyMemory() {
+        return contexts[0].memory.budget().of(Budget.TOPOLOGY);
     }
 
     /** The journal's ID masks its checksums and must not reach clients, so the broker's ID is a hash of it. */
@@ -324,8 +325,8 @@ public final class BrokerEngine implements BridgeBroker {
     }
 
     /** The estimated bytes of all connections, channels, links and consumers. Initially unlimited; thread-safe. */
-    public Quota connectionMemory() {
-        return connectionMemory;
+    public SharedBudget connectionMemory() {
+        return contexts[0].memory.budget().of(Budget.CONNECTIONS);
     }
 
     @Override
@@ -349,7 +350,7 @@ public final class BrokerEngine implements BridgeBroker {
 
     /** Returns the admin interface of this broker. */
     public BrokerAdmin operations(AdminMessageFactory messageFactory) {
-        return new EngineAdmin(this, hosts, contexts, sessions, messageFactory, topologyMemory, config.filters());
+        return new EngineAdmin(this, hosts, contexts, sessions, messageFactory, config.filters());
     }
 
     /**

@@ -1,15 +1,22 @@
 package io.sluicemq.broker.journal;
 
 import io.sluicemq.api.message.DuplicateId;
+import io.sluicemq.base.CopyOnWriteMap;
 import io.sluicemq.base.RecentIdCache;
+import io.sluicemq.base.SharedBudget;
+import io.sluicemq.base.SharedBudget.Share;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.function.IntConsumer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The broker's recent duplicate IDs, and their encoding: {@code scope (i64) high (i64) low (i64)}. Producer sequences
- * have their own cache, so that short-lived producers cannot evict the IDs of applications. Thread-safe.
+ * The broker's recent duplicate IDs, and their encoding: {@code scope (i64) high (i64) low (i64)}. Each virtual host
+ * has its own caches. Producer sequences have a separate one, so that short-lived producers cannot evict the IDs of
+ * applications. Thread-safe, except that only one thread may add and remove virtual hosts.
  */
 public final class DuplicateIdStore {
     public static final int ENCODED_BYTES = 3 * Long.BYTES;
@@ -19,22 +26,47 @@ public final class DuplicateIdStore {
     /** The default {@code maxAuditDepth} of ActiveMQ. */
     private static final int IDS_PER_PRODUCER = 2_048;
 
-    private final RecentIdCache<DuplicateId> applicationIds;
-    private final RecentIdCache<DuplicateId> sequences;
+    private record Caches(RecentIdCache<DuplicateId> applicationIds, RecentIdCache<DuplicateId> sequences) {
 
-    /** @param bytes the size of each of the two caches */
-    public DuplicateIdStore(long bytes) {
-        applicationIds = new RecentIdCache<>(DuplicateId::scope, IDS_PER_ADDRESS, bytes);
-        sequences = new RecentIdCache<>(DuplicateId::scope, IDS_PER_PRODUCER, bytes);
+        Caches(Share applicationIds, Share sequences) {
+            this(new RecentIdCache<>(DuplicateId::scope, IDS_PER_ADDRESS, applicationIds),
+                    new RecentIdCache<>(DuplicateId::scope, IDS_PER_PRODUCER, sequences));
+        }
+    }
+
+    private final Map<Integer, Caches> hosts = new CopyOnWriteMap<>();
+
+    /** Retains nothing. It serves the closing sessions of a deleted virtual host. */
+    private final Caches none = new Caches(new SharedBudget(0).open(), new SharedBudget(0).open());
+
+    /** Called for the virtual host of a recovered ID if it has no caches. */
+    private IntConsumer onUnknownHost = _ -> {};
+
+    /** Creates a store that adds virtual hosts as their IDs are restored, with {@code bytes} for each kind of ID. */
+    public static DuplicateIdStore forReplay(long bytes) {
+        SharedBudget applicationIds = new SharedBudget(bytes);
+        SharedBudget sequences = new SharedBudget(bytes);
+        DuplicateIdStore store = new DuplicateIdStore();
+        store.onUnknownHost = hash -> store.addVirtualHost(hash, applicationIds.open(), sequences.open());
+        return store;
+    }
+
+    /** @param hash see {@link DuplicateId#hashOfVirtualHost} */
+    public void addVirtualHost(int hash, Share applicationIds, Share sequences) {
+        hosts.putIfAbsent(hash, new Caches(applicationIds, sequences));
     }
 
     public RecentIdCache<DuplicateId> cacheFor(DuplicateId id) {
-        return id.isSequence() ? sequences : applicationIds;
+        Caches caches = hosts.get(id.virtualHostHash()) instanceof Caches found ? found : none;
+        return id.isSequence() ? caches.sequences : caches.applicationIds;
     }
 
     /** Adds a recovered ID, unless it is null. */
     public void restore(@Nullable DuplicateId id) {
-        if (id != null) {
+        if (id != null && id.hasVirtualHost()) {
+            if (!hosts.containsKey(id.virtualHostHash())) {
+                onUnknownHost.accept(id.virtualHostHash());
+            }
             cacheFor(id).add(id, true);
         }
     }
@@ -46,20 +78,20 @@ public final class DuplicateIdStore {
         }
     }
 
-    /** Removes a virtual host's application IDs, and returns whether it had any. Sequences are never reused. */
+    /** Removes a virtual host, and returns whether it had application IDs. Sequences are never reused. */
     public boolean removeVirtualHost(String name) {
-        int hash = DuplicateId.hashOfVirtualHost(name);
-        return applicationIds.removeScopes(id -> id.virtualHostHash() == hash);
+        Caches removed = Objects.requireNonNullElse(hosts.remove(DuplicateId.hashOfVirtualHost(name)), none);
+        removed.sequences.clear();
+        return removed.applicationIds.clear();
     }
 
     public List<DuplicateId> durableIds() {
-        List<DuplicateId> all = new ArrayList<>(applicationIds.durableIds());
-        all.addAll(sequences.durableIds());
+        List<DuplicateId> all = new ArrayList<>();
+        for (Caches caches : hosts.values()) {
+            all.addAll(caches.applicationIds.durableIds());
+            all.addAll(caches.sequences.durableIds());
+        }
         return all;
-    }
-
-    public long sizeBytes() {
-        return applicationIds.sizeBytes() + sequences.sizeBytes();
     }
 
     public static void encode(ByteBuffer out, DuplicateId id) {

@@ -9,13 +9,15 @@ import io.sluicemq.base.LogEvent;
 import io.sluicemq.base.LogRateLimiter;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
-import io.sluicemq.base.Quota;
+import io.sluicemq.base.SharedBudget;
 import io.sluicemq.broker.metrics.LoopCounters;
 import io.sluicemq.broker.queue.Queue;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Collection;
+import java.util.EnumMap;
 import java.util.List;
+import java.util.Map;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -53,15 +55,14 @@ public final class MemoryBudget {
     private static final int LOG_SECONDS = 10;
 
     private final ConcurrentCounter transactionBytes = new ConcurrentCounter();
-    private final ConcurrentCounter unpageableTransactionBytes = new ConcurrentCounter();
     private final LogRateLimiter diskLogLimiter = new LogRateLimiter(TimeUnit.SECONDS.toNanos(LOG_SECONDS));
     private final MessageMemoryLimits limits;
     private final long budgetBytes;
-    private final Quota xaMemory = new Quota();
+    private final Map<Budget, SharedBudget> shared = new EnumMap<>(Budget.class);
     private final Loop home;
     private final List<LoopMemoryTracker> loops = new ArrayList<>();
     private final ArrayDeque<MemoryReservation> waiting = new ArrayDeque<>();
-    private final UnackedEntryBudget unackedEntries;
+    private final UnackedEntryBudget unackedEntries = new UnackedEntryBudget();
     private @Nullable UnsentMessageBudget unsent;
     private long reservedBytes;
     private long usedBytes;
@@ -84,9 +85,10 @@ public final class MemoryBudget {
     public MemoryBudget(long budgetBytes, Loop home) {
         this.budgetBytes = budgetBytes;
         this.limits = new MessageMemoryLimits(budgetBytes);
-        xaMemory.limit(limits.xaBytes());
+        for (Budget each : Budget.values()) {
+            shared.put(each, new SharedBudget(each.limitBytes(limits)));
+        }
         this.home = home;
-        this.unackedEntries = new UnackedEntryBudget(limits.unackedEntryBytes());
     }
 
     /** Registers a loop and a live view of its queues. Call before the broker starts. */
@@ -318,11 +320,6 @@ public final class MemoryBudget {
         }
     }
 
-    /** The memory that large open transactions cannot page out. Any loop may update it. */
-    public ConcurrentCounter unpageableTransactionBytes() {
-        return unpageableTransactionBytes;
-    }
-
     /** The memory of all uncommitted messages. Any loop may update it. */
     public ConcurrentCounter transactionBytes() {
         return transactionBytes;
@@ -341,8 +338,8 @@ public final class MemoryBudget {
         return "message memory exceeds " + ALARM_PERCENT + "% of the budget of " + (budgetBytes >> 20) + " MiB";
     }
 
-    /** The bytes of all XA branches, including the messages that prepared branches keep in memory. */
-    public Quota xaMemory() {
-        return xaMemory;
+    /** May be called from any thread. */
+    public SharedBudget of(Budget budget) {
+        return requireNonNull(shared.get(budget));
     }
 }

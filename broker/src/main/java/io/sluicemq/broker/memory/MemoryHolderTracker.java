@@ -6,8 +6,10 @@ import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.queue.Queue;
 import java.util.Collection;
 import java.util.IdentityHashMap;
+import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
@@ -30,6 +32,13 @@ public final class MemoryHolderTracker {
     /** Keeps scanning to a small fraction of the loop's time, however many queues there are. */
     private static final long SCAN_DELAY_NANOS_PER_QUEUE = TimeUnit.MICROSECONDS.toNanos(10);
 
+    /** Holds message memory or journal space outside queues and open sessions. */
+    public interface Source {
+
+        void addHolders(LargestHolders largest, boolean onDisk);
+    }
+
+    private final Set<Source> sources = new LinkedHashSet<>();
     private final MemoryBudget budget;
     private final Loop loop;
     private final Collection<Queue> queues;
@@ -59,11 +68,17 @@ public final class MemoryHolderTracker {
         sessionsOnDisk = onDisk;
     }
 
+    /** Returns the mutable set of this loop's further holders. */
+    public Set<Source> sources() {
+        return sources;
+    }
+
     /** Returns this loop's queues and connections that use the most message memory. */
     public List<ResourceHolderView> largestInMemory() {
         LargestHolders largest = new LargestHolders();
         queues.forEach(queue -> largest.add(queue, queue.gauges().memoryBytes() + queue.gauges().presettledBytes()));
         sessionsInMemory.accept(largest);
+        sources.forEach(source -> source.addHolders(largest, false));
         return largest.list();
     }
 
@@ -72,6 +87,7 @@ public final class MemoryHolderTracker {
         LargestHolders largest = new LargestHolders();
         queues.forEach(queue -> largest.add(queue, queue.account().usedBytes()));
         sessionsOnDisk.accept(largest);
+        sources.forEach(source -> source.addHolders(largest, true));
         return largest.list();
     }
 

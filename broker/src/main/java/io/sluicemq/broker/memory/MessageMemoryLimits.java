@@ -63,11 +63,11 @@ public record MessageMemoryLimits(long budgetBytes) {
     // ---- memory that paging cannot free
 
     /** What all large transactions cannot page out. */
-    public long unpageableTransactionBytes() {
+    long unpageableTransactionBytes() {
         return budgetBytes / 2;
     }
 
-    /** All XA branches, including the messages that prepared branches keep in memory. */
+    /** All XA branches, including the messages that ended and prepared branches keep in memory. */
     long xaBytes() {
         return budgetBytes / 4;
     }

@@ -11,19 +11,11 @@ import java.util.List;
 import java.util.Set;
 
 /**
- * Shares a part of message memory among the {@link UnackedAllowance}s of all loops. An allowance may grow to twice
- * the unreserved remainder, so the largest ones stop first and some memory always remains for the others. Loops that
- * reserve at the same time may each exceed that by one block.
+ * Resumes the {@link UnackedAllowance}s of all loops when one of them releases a part of {@link Budget#UNACKNOWLEDGED}.
  */
 final class UnackedEntryBudget {
 
-    private final long maxBytes;
-    private final ConcurrentCounter totalBytes = new ConcurrentCounter();
     private final List<LoopPool> pools = new ArrayList<>();
-
-    UnackedEntryBudget(long maxBytes) {
-        this.maxBytes = maxBytes;
-    }
 
     /** Call before the broker starts. */
     UnackedAllowance.Pool addLoop(Loop loop, LoopCounters counters) {
@@ -45,17 +37,7 @@ final class UnackedEntryBudget {
         }
 
         @Override
-        public boolean tryReserve(long reservedBytes, long bytes) {
-            if ((reservedBytes + bytes) / 2 > maxBytes - totalBytes.sum() - bytes) {
-                return false;
-            }
-            totalBytes.add(bytes);
-            return true;
-        }
-
-        @Override
-        public void release(long bytes) {
-            totalBytes.add(-bytes);
+        public void onReleased() {
             for (LoopPool pool : pools) {
                 if (pool.waiterCount.sum() > 0) {
                     pool.loop.execute(() -> List.copyOf(pool.waiters).forEach(UnackedAllowance::retry));

@@ -46,8 +46,8 @@ public final class JournalReplayer implements JournalReplayVisitor {
     private final Long2LongHashMap bodyHeaders = new Long2LongHashMap(MISSING);
     private final Map<Long, BridgeRecord.Mark> marks = new TreeMap<>();
     private final Map<Long, XaRecord.Branch> branches = new TreeMap<>();
-    private DuplicateIdStore duplicateIds =
-            new DuplicateIdStore(new MessageMemoryLimits(Runtime.getRuntime().maxMemory()).duplicateIdCacheBytes());
+    private DuplicateIdStore duplicateIds = DuplicateIdStore.forReplay(
+            new MessageMemoryLimits(Runtime.getRuntime().maxMemory()).duplicateIdCacheBytes());
     private final AddressSettings settings;
     private long highestQueueId;
     /** The checkpoint's position, or 0 if there is none. */
@@ -349,7 +349,7 @@ public final class JournalReplayer implements JournalReplayVisitor {
     /** Discards the replayed definitions after the engine has restored them, so that deleting one frees its memory. */
     public void clear() {
         branches.clear();
-        duplicateIds = new DuplicateIdStore(0);
+        duplicateIds = new DuplicateIdStore();
         hosts.clear();
         queues.clear();
     }

@@ -6,15 +6,15 @@ import io.sluicemq.api.message.MessageFilter;
 import io.sluicemq.api.session.Broker.SessionSpec;
 import io.sluicemq.api.session.ConnectionMemory;
 import io.sluicemq.base.LoopOwned;
-import io.sluicemq.base.Quota;
+import io.sluicemq.base.SharedBudget.Share;
 import io.sluicemq.broker.routing.HeapSizeEstimator;
 import org.jspecify.annotations.Nullable;
 
 /**
  * Charges a session's state to connection memory, and its routing to the loop's matching work.
  *
- * <p>As connection memory fills, the large holders are refused first (at seven eighths), then new connections (at
- * fifteen sixteenths). A client that leaks consumers or connections thus leaves capacity for the others.
+ * <p>As its virtual host's share fills, the large holders are refused first (at seven eighths), then new connections
+ * (at fifteen sixteenths). A client that leaks consumers or connections thus leaves capacity for the others.
  */
 @LoopOwned
 final class SessionBudget implements ConnectionMemory {
@@ -30,16 +30,16 @@ final class SessionBudget implements ConnectionMemory {
 
     private final SessionRegistry registry;
     private final SessionSpec spec;
-    private final Quota memory;
+    private final Share memory;
     private long usedBytes;
     private long fanOutCost;
     private boolean yielding;
     private boolean closed;
 
-    SessionBudget(SessionRegistry registry, SessionSpec spec) {
+    SessionBudget(SessionRegistry registry, SessionSpec spec, Share memory) {
         this.registry = registry;
         this.spec = spec;
-        this.memory = registry.connectionMemory();
+        this.memory = memory;
     }
 
     static long bytesOf(ConsumerSpec consumer) {

@@ -24,6 +24,7 @@ import io.sluicemq.broker.capacity.CapacityAccount;
 import io.sluicemq.broker.eventloop.LoopContext;
 import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.eventloop.RoutingResult;
+import io.sluicemq.broker.memory.HostShares;
 import io.sluicemq.broker.routing.Exchange;
 import io.sluicemq.broker.transaction.LocalTransaction;
 import io.sluicemq.broker.transaction.SessionTransactions;
@@ -76,6 +77,11 @@ public final class SessionProducers
     @Override
     public VirtualHost host() {
         return host;
+    }
+
+    @Override
+    public HostShares shares() {
+        return host.shares();
     }
 
     @Override

@@ -15,6 +15,7 @@ import io.sluicemq.broker.admission.credit.CreditRegistry;
 import io.sluicemq.broker.eventloop.BatchedLoopQuery;
 import io.sluicemq.broker.eventloop.CrossLoopCallback;
 import io.sluicemq.broker.eventloop.LoopContext;
+import io.sluicemq.broker.memory.Budget;
 import io.sluicemq.broker.memory.LargestHolders;
 import io.sluicemq.broker.vhost.VirtualHost;
 import java.util.HashMap;
@@ -43,12 +44,9 @@ public final class SessionRegistry {
     final SessionRegistry[] peers;
 
     private final CreditRegistry credits;
-    private final Quota connectionMemory;
     private final LogRateLimiter droppedLines = new LogRateLimiter(TimeUnit.SECONDS.toNanos(30));
 
-    public SessionRegistry(
-            LoopContext context, CreditRegistry credits, SessionRegistry[] peers, Quota connectionMemory) {
-        this.connectionMemory = connectionMemory;
+    public SessionRegistry(LoopContext context, CreditRegistry credits, SessionRegistry[] peers) {
         this.context = context;
         this.credits = credits;
         this.peers = peers;
@@ -74,11 +72,6 @@ public final class SessionRegistry {
         largest.add(
                 session.virtualHost(), bytes, () -> "transactions of connection " + session,
                 () -> session.producers().transactions().count() + " uncommitted");
-    }
-
-    /** The estimated bytes of the connections on all loops. */
-    public Quota connectionMemory() {
-        return connectionMemory;
     }
 
     public CreditRegistry credits() {
@@ -116,7 +109,7 @@ public final class SessionRegistry {
                     userQuota.limit(), spec.name()));
             return;
         }
-        SessionBudget budget = new SessionBudget(this, spec);
+        SessionBudget budget = new SessionBudget(this, spec, host.shares().of(Budget.CONNECTIONS));
         Callback<@Nullable Void> acquired = Callback.then(() -> openSession(spec, host, budget, callback), error -> {
             budget.close();
             userQuota.release(1);

@@ -44,6 +44,10 @@ public final class AdmittedTransaction {
         publishes.forEach(publish -> publish.onEnqueued(here));
     }
 
+    long journalBytes() {
+        return buffer.journalBytes();
+    }
+
     public long memoryBytes() {
         return buffer.memoryBytes();
     }

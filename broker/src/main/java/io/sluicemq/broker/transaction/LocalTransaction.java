@@ -13,6 +13,7 @@ import io.sluicemq.broker.admission.RoutingView;
 import io.sluicemq.broker.admission.credit.CreditReservation;
 import io.sluicemq.broker.eventloop.LoopContext;
 import io.sluicemq.broker.eventloop.RoutingResult;
+import io.sluicemq.broker.memory.HostShares;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.function.Consumer;
@@ -38,6 +39,8 @@ public final class LocalTransaction implements Transaction {
         PublishResult route(Message message);
 
         SessionTransactions transactions();
+
+        HostShares shares();
 
         /** Applies the resource alarms to a commit that waits for the journal. */
         void onCommitParked(RoutingResult route);
@@ -130,6 +133,10 @@ public final class LocalTransaction implements Transaction {
     public void settle(List<Delivery> deliveries, Delivery.Outcome outcome) {
         markActive();
         settlements.add(new PendingSettlement(List.copyOf(deliveries), outcome));
+    }
+
+    TransactionBuffer uncommitted() {
+        return uncommitted;
     }
 
     private TransactionBuffer reset() {

@@ -26,10 +26,13 @@ public final class ServerXaSession implements XaSession {
     /** A participant outlives its branch until the client ends it, so the limit for branches does not bound it. */
     private static final long PARTICIPANT_BYTES = 1024;
 
+    /** The state of a closed session and its connection, which its participants keep reachable. */
+    private static final long CLOSED_SESSION_BYTES = 4096;
+
     final XaBranchRegistry registry;
     final LocalTransaction.Owner owner;
     final LoopContext here;
-    private final String user;
+    final String user;
     private final ConnectionMemory memory;
     private final Map<XaId, XaParticipant> participants = new LinkedHashMap<>();
     /** The branches that this session is preparing, which may wait for capacity. */
@@ -77,8 +80,8 @@ public final class ServerXaSession implements XaSession {
     public void end(XaId xid, EndMode mode, Consumer<XaResult> callback) {
         XaParticipant participant = participants.get(xid);
         if (participant != null && participant.associations > 0) {
-            participant.restartIdleTimeout();
             dissociate(participant);
+            participant.onEnded();
         }
         request(xid, callback, (branch, reply) -> reply.accept(branch.end(participant, mode)));
     }
@@ -226,6 +229,9 @@ public final class ServerXaSession implements XaSession {
     @Override
     public void close() {
         memory.adjust(closed ? 0 : -PARTICIPANT_BYTES * participants.size());
+        if (!closed) {
+            participants.values().forEach(each -> each.onSessionClosed(CLOSED_SESSION_BYTES / participants.size()));
+        }
         closed = true;
         preparing.forEach(xid -> fail(xid, "the session that was preparing it closed"));
         participants.values().forEach(each -> withBranch(each, branch -> branch.onSessionClosed(each)));

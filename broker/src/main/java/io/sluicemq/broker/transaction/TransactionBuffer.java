@@ -4,7 +4,9 @@ import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.admin.Counter;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.base.LoopOwned;
+import io.sluicemq.base.SharedBudget.Share;
 import io.sluicemq.broker.eventloop.LoopContext;
+import io.sluicemq.broker.memory.Budget;
 import io.sluicemq.broker.memory.MemoryBudget;
 import java.util.ArrayList;
 import java.util.List;
@@ -44,7 +46,7 @@ final class TransactionBuffer {
     private int largestBytes;
     private long memoryBytes;
     private long largeMemoryBytes;
-    /** This transaction's part of {@link MemoryBudget#unpageableTransactionBytes}. */
+    /** This transaction's part of {@link Budget#TRANSACTIONS}. */
     private long sharedBytes;
     private int nextToPage;
     /** The size of the messages from {@link #nextToPage} onwards. */
@@ -99,7 +101,11 @@ final class TransactionBuffer {
     }
 
     long journalBytes() {
-        return publishes.stream().filter(PendingPublish::hasRecord).mapToLong(PendingPublish::sizeBytes).sum();
+        long bytes = 0;
+        for (PendingPublish publish : publishes) {
+            bytes += publish.hasRecord() ? publish.sizeBytes() : 0;
+        }
+        return bytes;
     }
 
     void pageOutExcess() {
@@ -115,6 +121,16 @@ final class TransactionBuffer {
         if (pageableBytes > MAX_RESIDENT_BYTES_WHEN_TIGHT) {
             pageOut();
         }
+    }
+
+    /** Pages out as much as the journal accepts now, however small the messages are. */
+    void pageOutAll() {
+        pageOut();
+    }
+
+    /** Whether the limit for large transactions applies to this much memory. */
+    static boolean isLarge(long bytes) {
+        return bytes > EXEMPT_BYTES;
     }
 
     long memoryBytes() {
@@ -173,10 +189,8 @@ final class TransactionBuffer {
         // As outside a transaction, one message may exceed the memory budget.
         long unpageable = memoryBytes <= EXEMPT_BYTES ? 0 : memoryBytes - (canPage() ? pageableBytes : largestBytes);
         setSharedBytes(unpageable > EXEMPT_BYTES ? unpageable : 0);
-        MemoryBudget budget = here.memory.budget();
-        long maxBytes = budget.limits().unpageableTransactionBytes();
-        if (sharedBytes > 0 && budget.unpageableTransactionBytes().sum() > maxBytes) {
-            fail("bytes of memory in open transactions", "limits.message-memory", maxBytes);
+        if (sharedBytes > 0 && share().used() > share().limit()) {
+            fail("bytes of memory in open transactions", "limits.message-memory", share().limit());
         }
     }
 
@@ -248,9 +262,13 @@ final class TransactionBuffer {
         adjustMemory(-memoryBytes, -largeMemoryBytes);
     }
 
+    private Share share() {
+        return session.shares().of(Budget.TRANSACTIONS);
+    }
+
     private void setSharedBytes(long bytes) {
         if (bytes != sharedBytes) {
-            here.memory.budget().unpageableTransactionBytes().add(bytes - sharedBytes);
+            share().acquire(bytes - sharedBytes);
             sharedBytes = bytes;
         }
     }

@@ -11,7 +11,6 @@ import io.sluicemq.api.session.XaResult.Code;
 import io.sluicemq.api.session.XaSession;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
-import io.sluicemq.base.Quota;
 import io.sluicemq.broker.eventloop.LoopContext;
 import io.sluicemq.broker.journal.XaRecord;
 import io.sluicemq.broker.journal.XaRecord.State;
@@ -34,6 +33,10 @@ import org.jspecify.annotations.Nullable;
 final class XaBranch {
 
     private static final int PARTICIPANT_BYTES = 2048;
+
+    /** A branch without participants, because it was recovered or its work was applied. */
+    private static final int BRANCH_BYTES = 1024;
+
     private static final int ENTRY_BYTES = 96;
     private static final int MAX_WAITING_REQUESTS = 16;
     /** How long the broker remembers why it rolled a branch back. Afterwards the branch is unknown. */
@@ -58,6 +61,7 @@ final class XaBranch {
 
     private int suspended;
     private boolean busy;
+    private boolean hasWork;
     private long sends;
     private long acknowledgements;
     private long chargedBytes;
@@ -75,8 +79,8 @@ final class XaBranch {
 
     /** Continues from a recovered state, completing an outcome that the queues had not all applied. */
     void restore(State recovered, List<XaParticipant.Holdings> holdings) {
-        charge(PARTICIPANT_BYTES, true);
-        holdings.forEach(each -> add(each, true));
+        charge(BRANCH_BYTES, true);
+        holdings.forEach(each -> charge(add(each), true));
         setState(recovered);
         if (recovered != State.PREPARED) {
             decide(recovered, () -> {});
@@ -93,7 +97,7 @@ final class XaBranch {
             return invalid(resume ? "resume" : "join");
         }
         if (!includes(participant) && !charge(PARTICIPANT_BYTES, false)) {
-            return new XaResult(Code.XAER_RMERR, registry.memoryLimitText());
+            return new XaResult(Code.XAER_RMERR, registry.memoryLimitText(user));
         }
         // Some transaction managers resume with the flag for joining.
         if (resume || (suspended > 0 && participants.getOrDefault(participant, 1) == 0)) {
@@ -217,7 +221,10 @@ final class XaBranch {
                 number,
                 onePhase,
                 holdings -> registry.execute(() -> {
-                    add(holdings, onePhase);
+                    long bytes = add(holdings);
+                    if (!onePhase && bytes > 0 && !charge(bytes, false)) {
+                        abort(Code.XA_RBROLLBACK, registry.memoryLimitText(user));
+                    }
                     all.succeed(home.loop);
                 }),
                 reason -> registry.execute(() -> {
@@ -226,14 +233,14 @@ final class XaBranch {
                 })));
     }
 
-    private void add(XaParticipant.Holdings holdings, boolean exemptFromLimit) {
+    /** Returns the bytes that the holdings need while the branch is prepared. */
+    private long add(XaParticipant.Holdings holdings) {
         queues.addAll(holdings.queues());
         sends += holdings.sends();
         acknowledgements += holdings.acknowledgements();
         long bytes = holdings.messageBytes() + ENTRY_BYTES * (holdings.sends() + holdings.acknowledgements());
-        if (!charge(bytes, exemptFromLimit)) {
-            abort(Code.XA_RBROLLBACK, registry.memoryLimitText());
-        }
+        hasWork |= bytes > 0;
+        return bytes;
     }
 
     private void onHeld(boolean onePhase, Consumer<XaResult> reply) {
@@ -244,6 +251,11 @@ final class XaBranch {
                     remove();
                 }
                 reply.accept(failure);
+            });
+        } else if (!hasWork) {
+            apply(true, () -> {
+                remove();
+                endTransition(() -> reply.accept(onePhase ? XaResult.OK : XaResult.READ_ONLY));
             });
         } else if (onePhase) {
             decide(State.COMMITTED, () -> reply.accept(XaResult.OK));
@@ -307,7 +319,7 @@ final class XaBranch {
         Runnable release = () -> {
             participants.clear();
             queues.clear();
-            charge(PARTICIPANT_BYTES - chargedBytes, true);
+            charge(BRANCH_BYTES - chargedBytes, true);
             done.run();
         };
         Runnable resolved = commit ? release : () -> onParticipants(XaParticipant::returnDeliveries, release);
@@ -352,10 +364,9 @@ final class XaBranch {
     }
 
     private boolean charge(long bytes, boolean exemptFromLimit) {
-        Quota memory = home.memory.budget().xaMemory();
         if (exemptFromLimit) {
-            memory.acquire(bytes);
-        } else if (!memory.tryAcquire(bytes, 0)) {
+            registry.memory.acquire(user, bytes);
+        } else if (!registry.memory.tryAcquire(user, bytes, 0)) {
             home.metrics.limitExceeded("XA branch of user '" + user + "' over the memory limit for XA branches");
             return false;
         }

@@ -9,10 +9,15 @@ import io.sluicemq.api.session.XaResult.Code;
 import io.sluicemq.api.session.XaSession.StartMode;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
+import io.sluicemq.base.Quota;
+import io.sluicemq.base.SharedBudget;
+import io.sluicemq.base.SharedBudget.Share;
 import io.sluicemq.broker.eventloop.BatchedLoopQuery;
 import io.sluicemq.broker.eventloop.LoopContext;
 import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.journal.XaRecord;
+import io.sluicemq.broker.memory.LargestHolders;
+import io.sluicemq.broker.memory.MemoryHolderTracker;
 import io.sluicemq.broker.queue.Queue;
 import io.sluicemq.broker.recovery.JournalReplayer;
 import io.sluicemq.broker.recovery.RecoveredQueue;
@@ -32,12 +37,19 @@ import org.jspecify.annotations.Nullable;
 
 /** The XA branches of one virtual host. Owned by the host's home loop; methods that return a future are thread-safe. */
 @LoopOwned
-public final class XaBranchRegistry {
+public final class XaBranchRegistry implements MemoryHolderTracker.Source {
 
     private static final int VIEWS_PER_ITERATION = 256;
 
     final String host;
     final LoopContext home;
+
+    /** The memory of the branches, by user. Thread-safe. */
+    final Share memory;
+
+    /** The size of the journaled messages of ended and prepared branches, by user. It has no limit of its own. */
+    final Share journalBytes = new SharedBudget(Quota.UNLIMITED).open();
+
 
     private final LoopContext[] contexts;
     private final LongSupplier numbers;
@@ -45,7 +57,9 @@ public final class XaBranchRegistry {
     private boolean deleted;
 
     /** @param numbers supplies branch numbers that the journal has never contained */
-    public XaBranchRegistry(String host, LoopContext home, LoopContext[] contexts, LongSupplier numbers) {
+    public XaBranchRegistry(String host, LoopContext home, LoopContext[] contexts, Share memory,
+            LongSupplier numbers) {
+        this.memory = memory;
         this.host = host;
         this.home = home;
         this.contexts = contexts;
@@ -84,6 +98,7 @@ public final class XaBranchRegistry {
 
     private void add(XaBranch branch) {
         branches.put(branch.xid, branch);
+        home.memory.holders().sources().add(this);
         home.counters.increment(Counter.XA_BRANCHES);
     }
 
@@ -91,6 +106,16 @@ public final class XaBranchRegistry {
         if (branches.remove(branch.xid, branch)) {
             home.counters.decrement(Counter.XA_BRANCHES);
         }
+        if (branches.isEmpty()) {
+            home.memory.holders().sources().remove(this);
+        }
+    }
+
+    @Override
+    public void addHolders(LargestHolders largest, boolean onDisk) {
+        (onDisk ? journalBytes : memory).usedByUser().forEach((user, bytes) -> largest.add(
+                host, bytes, () -> "XA branches of user '" + user + "' in vhost '" + host + "'",
+                () -> "see 'sluicemq xa list'"));
     }
 
     /** Returns the branch if it belongs to the user, otherwise null. */
@@ -123,8 +148,9 @@ public final class XaBranchRegistry {
         return new XaResult(Code.XAER_PROTO, "access refused: branch " + xid + " belongs to another user");
     }
 
-    String memoryLimitText() {
-        return "the limit of " + home.memory.budget().xaMemory().limit() + " bytes for XA branches is reached";
+    /** Thread-safe. */
+    String memoryLimitText(String user) {
+        return "the limit of " + memory.limit(user) + " bytes for the XA branches of user '" + user + "' is reached";
     }
 
     List<XaId> inDoubt(String user) {

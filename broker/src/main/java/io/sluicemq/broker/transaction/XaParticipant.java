@@ -3,6 +3,7 @@ package io.sluicemq.broker.transaction;
 import static java.util.Objects.requireNonNull;
 
 import io.sluicemq.api.BrokerError;
+import io.sluicemq.api.admin.Counter;
 import io.sluicemq.api.consumer.Delivery;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.producer.PublishResult;
@@ -42,6 +43,12 @@ final class XaParticipant {
     private boolean open = true;
     private boolean completed;
 
+    /** The charges to the user for work that is ended but not prepared, and for a closed session. */
+    private long workBytes;
+    private long closedSessionBytes;
+
+    private long journalBytes;
+
     XaParticipant(ServerXaSession session, XaId xid) {
         this.session = session;
         this.xid = xid;
@@ -68,9 +75,69 @@ final class XaParticipant {
         undoAcknowledgements.add(undo);
     }
 
-    void restartIdleTimeout() {
-        if (open) {
-            transaction.markActive();
+    /** Ended work can outlive its session, so it counts against the user's limit. It stays in memory up to half of it. */
+    void onEnded() {
+        if (!open) {
+            return;
+        }
+        transaction.markActive();
+        if (!tryChargeWork(session.registry.memory.limit(session.user) / 2)) {
+            transaction.uncommitted().pageOutAll();
+            // A large transaction has its own limit, and can still commit in one phase.
+            if (!tryChargeWork(0) && !TransactionBuffer.isLarge(uncommittedBytes())) {
+                abortAtLimit();
+            }
+        }
+    }
+
+    /** No alarm can page out or roll back the work of a closed session, so it must fit the user's limit now. */
+    void onSessionClosed(long sessionBytes) {
+        if (!completed) {
+            closedSessionBytes = sessionBytes;
+            adjustMemory(sessionBytes);
+        }
+        if (open && associations == 0) {
+            transaction.uncommitted().pageOutAll();
+            if (!tryChargeWork(0)) {
+                abortAtLimit();
+            }
+        }
+    }
+
+    private long uncommittedBytes() {
+        return transaction.uncommitted().memoryBytes() + (long) Message.OVERHEAD_BYTES * deliveries.size();
+    }
+
+    private boolean tryChargeWork(long headroom) {
+        setJournalBytes(transaction.uncommitted().journalBytes());
+        long bytes = uncommittedBytes() - workBytes;
+        if (bytes <= 0) {
+            session.registry.memory.acquire(session.user, bytes);
+        } else if (!session.registry.memory.tryAcquire(session.user, bytes, headroom)) {
+            return false;
+        }
+        session.here.counters.add(Counter.XA_BYTES, bytes);
+        workBytes += bytes;
+        return true;
+    }
+
+    private void abortAtLimit() {
+        String reason = session.registry.memoryLimitText(session.user);
+        session.here.metrics.limitExceeded("XA branch " + xid + ", because " + reason);
+        session.withBranch(this, branch -> branch.abort(XaResult.Code.XA_RBROLLBACK, reason));
+    }
+
+    private void adjustMemory(long bytes) {
+        if (bytes != 0) {
+            session.registry.memory.acquire(session.user, bytes);
+            session.here.counters.add(Counter.XA_BYTES, bytes);
+        }
+    }
+
+    private void setJournalBytes(long bytes) {
+        if (bytes != journalBytes) {
+            session.registry.journalBytes.acquire(session.user, bytes - journalBytes);
+            journalBytes = bytes;
         }
     }
 
@@ -97,6 +164,9 @@ final class XaParticipant {
 
     private void hold(long branch, AdmittedTransaction result, Consumer<Holdings> held) {
         admitted = result;
+        adjustMemory(-workBytes); // the branch charges the holdings instead
+        workBytes = 0;
+        setJournalBytes(result.journalBytes());
         Map<Queue, AdmittedTransaction.Batch> batches = result.batches();
         Map<Queue, List<QueueEntry>> entries = new HashMap<>();
         for (Delivery delivery : deliveries) {
@@ -126,6 +196,10 @@ final class XaParticipant {
     void complete(boolean commit) {
         open = false;
         completed = true;
+        adjustMemory(-workBytes - closedSessionBytes);
+        workBytes = 0;
+        closedSessionBytes = 0;
+        setJournalBytes(0);
         transaction.rollback();
         if (admitted != null) {
             admitted.complete(commit);

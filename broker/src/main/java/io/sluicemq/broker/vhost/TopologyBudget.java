@@ -2,7 +2,7 @@ package io.sluicemq.broker.vhost;
 
 import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
 import io.sluicemq.base.LoopOwned;
-import io.sluicemq.base.Quota;
+import io.sluicemq.base.SharedBudget.Share;
 import io.sluicemq.broker.queue.options.QueueOptions;
 import io.sluicemq.broker.routing.Binding;
 import io.sluicemq.broker.routing.HeapSizeEstimator;
@@ -11,9 +11,9 @@ import java.util.Map;
 import java.util.WeakHashMap;
 
 /**
- * Charges one virtual host's queues, exchanges and bindings to the broker-wide topology memory.
+ * Charges one virtual host's queues, exchanges and bindings to its share of topology memory.
  *
- * <p>The last eighth of the limit is a reserve, of which each connection may use a sixteenth. A connection that leaks
+ * <p>The last eighth of the share is a reserve, of which each connection may use a sixteenth. A connection that leaks
  * definitions is therefore refused while the others can still declare theirs.
  */
 @LoopOwned
@@ -27,11 +27,11 @@ final class TopologyBudget {
     private static final int JMS_MAX_PRIORITY = 9;
     private static final long PRIORITY_LEVEL_BYTES = 128;
 
-    private final Quota memory;
+    private final Share memory;
     /** Bytes taken from the reserve, by connection. The keys are weak so that closed connections are not retained. */
     private final Map<QueueOwner, Long> reserveUsage = new WeakHashMap<>();
 
-    TopologyBudget(Quota memory) {
+    TopologyBudget(Share memory) {
         this.memory = memory;
     }
 

@@ -11,7 +11,6 @@ import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
 import io.sluicemq.base.ConcurrentCounter;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.PerNameCounter;
-import io.sluicemq.base.Quota;
 import io.sluicemq.base.SnapshotRef;
 import io.sluicemq.broker.admission.RoutingView;
 import io.sluicemq.broker.admission.credit.CreditRegistry;
@@ -21,6 +20,8 @@ import io.sluicemq.broker.config.BrokerConfig;
 import io.sluicemq.broker.eventloop.CrossLoopCallback;
 import io.sluicemq.broker.eventloop.LoopContext;
 import io.sluicemq.broker.eventloop.QueueProxy;
+import io.sluicemq.broker.memory.Budget;
+import io.sluicemq.broker.memory.HostShares;
 import io.sluicemq.broker.queue.Queue;
 import io.sluicemq.broker.queue.options.QueueOptions;
 import io.sluicemq.broker.routing.Binding;
@@ -52,7 +53,7 @@ import org.jspecify.annotations.Nullable;
  */
 public final class VirtualHost implements RoutingView {
 
-    final Quota topologyMemory;
+    private final HostShares shares;
     private final String name;
     private final String nodeId;
     private final ReplyRoutes replyRoutes;
@@ -92,19 +93,18 @@ public final class VirtualHost implements RoutingView {
     /**
      * @param queueIds the next queue ID, shared by all virtual hosts
      * @param queuesByUser queue counts by user name, shared by all virtual hosts
-     * @param topologyMemory the bytes of all virtual hosts' definitions
      */
     public VirtualHost(
             String brokerId,
             String name, LoopContext home, LoopContext[] contexts, CreditRegistry[] credits, BrokerConfig config,
-            ConcurrentCounter queueIds, PerNameCounter queuesByUser, Quota topologyMemory) {
-        this.topologyMemory = topologyMemory;
+            ConcurrentCounter queueIds, PerNameCounter queuesByUser) {
+        this.shares = new HostShares(home.memory.budget());
         this.queuesByUser = queuesByUser;
         this.name = name;
         this.nodeId = brokerId + ":" + name;
         this.replyRoutes = new ReplyRoutes(this);
         this.home = home;
-        this.xa = new XaBranchRegistry(name, home, contexts, queueIds::getAndIncrement);
+        this.xa = new XaBranchRegistry(name, home, contexts, shares.of(Budget.XA), queueIds::getAndIncrement);
         this.config = config;
         this.queueIds = queueIds;
         this.contexts = contexts;
@@ -125,7 +125,7 @@ public final class VirtualHost implements RoutingView {
         this.queueLimits = new InheritedQueueLimits(config.addressSettings(), table.get());
         this.slowConsumerSettings = new SlowConsumerSettingsUpdater(home.loop, config.addressSettings(), table.get());
         this.topology = new TopologyWriter(this, home, contexts, table, this::newName,
-                new TopologyBudget(topologyMemory));
+                new TopologyBudget(shares.of(Budget.TOPOLOGY)));
         table.get().exchanges().forEach(exchange -> updateExchangeAccount(exchange.name()));
     }
 
@@ -150,6 +150,10 @@ public final class VirtualHost implements RoutingView {
 
     BrokerError notFound() {
         return new BrokerError.NotFound(BrokerError.Kind.VIRTUAL_HOST, name, name);
+    }
+
+    public HostShares shares() {
+        return shares;
     }
 
     public ResourceQuotas usage() {

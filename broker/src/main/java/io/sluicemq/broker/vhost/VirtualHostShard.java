@@ -10,6 +10,7 @@ import io.sluicemq.broker.eventloop.LoopContext;
 import io.sluicemq.broker.journal.MalformedRecordException;
 import io.sluicemq.broker.journal.MessageRecord;
 import io.sluicemq.broker.journal.TopologyRecord;
+import io.sluicemq.broker.memory.Budget;
 import io.sluicemq.broker.queue.Queue;
 import io.sluicemq.broker.queue.QueueHost;
 import io.sluicemq.broker.queue.context.DeadLetterSink;
@@ -37,7 +38,8 @@ public final class VirtualHostShard implements QueueHost {
         this.context = context;
         this.services = new QueueServices(
                 context.loop, context.memory, context.counters, context.metrics.history, context.metrics::limitExceeded,
-                new LogRateLimiter(TimeUnit.SECONDS.toNanos(10)), context.matching, host.topologyMemory);
+                new LogRateLimiter(TimeUnit.SECONDS.toNanos(10)), context.matching, host.shares().of(Budget.TOPOLOGY),
+                host.shares().of(Budget.UNACKNOWLEDGED));
         this.deadLetters = new DeadLetterPublisher(host, context, host::addRouteWatchers, host::createPoisonQueue);
     }
 

@@ -3,7 +3,7 @@ package io.sluicemq.broker.engine;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.sluicemq.api.BrokerError;
-import io.sluicemq.base.Quota;
+import io.sluicemq.base.SharedBudget;
 import io.sluicemq.broker.engine.TestBroker.TestClient;
 import io.sluicemq.broker.engine.TestBroker.TestConsumer;
 import java.util.Map;
@@ -14,7 +14,7 @@ import org.junit.jupiter.api.Test;
 class ConnectionMemoryTest {
 
     private final JournaledTestBroker broker = JournaledTestBroker.fresh(2);
-    private final Quota memory = broker.engine.connectionMemory();
+    private final SharedBudget memory = broker.engine.connectionMemory();
     private final TestClient client = broker.connect(0);
 
     @Test

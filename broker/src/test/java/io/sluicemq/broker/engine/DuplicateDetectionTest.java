@@ -9,6 +9,7 @@ import io.sluicemq.api.message.DuplicateId;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.broker.engine.TestBroker.RecordingCallback;
 import io.sluicemq.broker.engine.TestBroker.TestClient;
+import io.sluicemq.broker.memory.Budget;
 import io.sluicemq.broker.settings.AddressFullPolicy;
 import io.sluicemq.broker.settings.AddressRule;
 import io.sluicemq.broker.settings.AddressSettings;
@@ -130,7 +131,7 @@ class DuplicateDetectionTest {
 
         broker = broker.crashAndReopen(); // a test client fails when it is asked to close
         deleteVirtualHost("/");
-        assertThat(broker.engine.context(0).duplicateIds.sizeBytes()).isZero();
+        assertThat(broker.engine.context(0).memory.budget().of(Budget.DUPLICATE_IDS).used()).isZero();
         if (restart) {
             crash();
         } else {

@@ -17,6 +17,7 @@ import io.sluicemq.broker.engine.JournaledTestBroker.Setup;
 import io.sluicemq.broker.engine.TestBroker.RecordingCallback;
 import io.sluicemq.broker.engine.TestBroker.TestClient;
 import io.sluicemq.broker.engine.TestBroker.TestConsumer;
+import io.sluicemq.broker.memory.Budget;
 import java.util.Map;
 import java.util.function.Consumer;
 import org.junit.jupiter.api.Test;
@@ -109,7 +110,7 @@ class TransactedReplyTest {
         request(done -> xa.end(XID, EndMode.SUCCESS, done));
         if (prepare) {
             request(done -> xa.prepare(XID, done));
-            assertThat(broker.engine.context(0).memory.budget().xaMemory().used()).isPositive();
+            assertThat(broker.engine.context(0).memory.budget().of(Budget.XA).used()).isPositive();
         }
         assertThat(replies.texts()).isEmpty();
         assertThat(broker.messageBytes()).isEqualTo(reply("r").sizeBytes());

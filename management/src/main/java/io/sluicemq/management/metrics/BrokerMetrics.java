@@ -133,6 +133,17 @@ final class BrokerMetrics {
                         single(data -> data.broker().topologyBytes())),
                 gauge("sluicemq_topology_limit_bytes", "Memory limit for queues, exchanges and bindings.",
                         single(data -> data.broker().topologyLimitBytes())),
+                gauge("sluicemq_vhost_share_used_bytes",
+                        "A virtual host's usage of a broker-wide budget: `topology`, `connections`, `xa`,"
+                                + " `transactions`, `unacknowledged`, `duplicate-ids` or `producer-sequences`.",
+                        (data, points) -> data.broker().shares()
+                                .forEach(each -> points.add(each.usedBytes(), each.virtualHost(), each.budget())))
+                        .by("vhost", "budget"),
+                gauge("sluicemq_vhost_share_limit_bytes",
+                        "The usage of a budget that a virtual host can reach, given what the others use.",
+                        (data, points) -> data.broker().shares()
+                                .forEach(each -> points.add(each.limitBytes(), each.virtualHost(), each.budget())))
+                        .by("vhost", "budget"),
                 gauge("sluicemq_duplicate_id_bytes", "Estimated memory used by recent duplicate IDs.",
                         single(data -> data.broker().duplicateIdBytes())),
                 gauge("sluicemq_connection_memory_used_bytes",

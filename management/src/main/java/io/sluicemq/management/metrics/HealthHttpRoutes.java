@@ -21,6 +21,7 @@ import java.util.concurrent.ExecutionException;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
+import java.util.function.Predicate;
 import java.util.function.Supplier;
 import tools.jackson.databind.node.ObjectNode;
 
@@ -51,8 +52,12 @@ public record HealthHttpRoutes(BrokerAdmin broker, ServerAdmin server, Duration 
                 : unavailable("stuck", EnumSet.of(NotReadyReason.LOOPS_STUCK));
     }
 
-    /** Returns why this node accepts no messages; empty if it does. */
+    /** Returns why this node accepts no messages, or only those of some producers; empty if it accepts all. */
     Set<NotReadyReason> notReadyReasons() {
+        return notReadyReasons(_ -> true);
+    }
+
+    private Set<NotReadyReason> notReadyReasons(Predicate<ResourceAlarmView> relevant) {
         Set<NotReadyReason> causes = EnumSet.noneOf(NotReadyReason.class);
         causes.addAll(server.notReadyReasons());
         if (!causes.contains(NotReadyReason.STOPPING)) {
@@ -60,7 +65,7 @@ public record HealthHttpRoutes(BrokerAdmin broker, ServerAdmin server, Duration 
                     await(() -> broker.pingLoops().thenCompose(nothing -> broker.resourceAlarm()), Optional.empty());
             if (alarm.isEmpty()) {
                 causes.add(NotReadyReason.LOOPS_STUCK);
-            } else if (alarm.get().isPresent() && causes.isEmpty()) {
+            } else if (causes.isEmpty() && alarm.get().filter(relevant).isPresent()) {
                 causes.add(NotReadyReason.MEMORY_ALARM);
             }
         }
@@ -68,7 +73,8 @@ public record HealthHttpRoutes(BrokerAdmin broker, ServerAdmin server, Duration 
     }
 
     private ApiResponse ready(ApiRequest call) {
-        Set<NotReadyReason> causes = notReadyReasons();
+        // One tenant's alarm must not make a load balancer turn away the others.
+        Set<NotReadyReason> causes = notReadyReasons(ResourceAlarmView::blocksAllProducers);
         return causes.isEmpty()
                 ? ApiResponse.of(withWarnings("ready", server.storageWarnings()))
                 : unavailable("not ready", causes);

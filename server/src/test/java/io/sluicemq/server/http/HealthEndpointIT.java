@@ -96,7 +96,7 @@ class HealthEndpointIT {
     }
 
     @Test
-    void shouldNotBeReadyDuringMemoryAlarmAndMeasureIt() throws Exception {
+    void shouldStayReadyDuringOneQueuesMemoryAlarmAndMeasureIt() throws Exception {
         try (SluiceMQ broker = start("limits: {message-memory: 8MiB}");
                 HttpTestClient http = new HttpTestClient(broker).as(null, null);
                 Connection publishing = connect(broker);
@@ -113,8 +113,8 @@ class HealthEndpointIT {
                 }
             });
 
-            HttpTestClient.Response low = readyUntil(http, 503);
-            assertThat(low.json().path("reasons").get(0).path("reason").asString()).isEqualTo("memory-alarm");
+            awaitAlarm(http, 1);
+            assertThat(http.get("/health/ready").status()).isEqualTo(200);
             PrometheusScrape scrape = PrometheusScrape.of(http.get("/metrics").http().body());
             assertThat(scrape.value("sluicemq_resource_alarm")).isEqualTo(1);
             assertThat(scrape.value("sluicemq_resource_alarm_seconds_total")).isPositive();
@@ -135,7 +135,12 @@ class HealthEndpointIT {
                 GetResponse message = consumer.basicGet("q", true);
                 taken += message == null ? 0 : 1;
             }
-            readyUntil(http, 200);
+            awaitAlarm(http, 0);
         }
+    }
+
+    private static void awaitAlarm(HttpTestClient http, int active) {
+        await().until(() -> PrometheusScrape.of(http.get("/metrics").http().body())
+                .value("sluicemq_resource_alarm") == active);
     }
 }

@@ -4,7 +4,7 @@ import static java.util.Objects.requireNonNull;
 
 import io.sluicemq.api.message.MessageFilter;
 import io.sluicemq.base.LoopOwned;
-import io.sluicemq.base.Quota;
+import io.sluicemq.base.SharedBudget.Share;
 import io.sluicemq.broker.queue.entry.QueueConsumer;
 import io.sluicemq.broker.queue.entry.QueueEntry;
 import java.util.HashMap;
@@ -31,7 +31,7 @@ public final class MessageGroups {
     private static final int[] NO_COUNTS = {};
 
     private final QueueConsumers consumers;
-    private final Quota memory;
+    private final Share memory;
     /** Empty until the first delivery of a grouped message. */
     private @Nullable QueueConsumer[] owners = NO_OWNERS;
     private int[] unsettled = NO_COUNTS;
@@ -40,7 +40,7 @@ public final class MessageGroups {
     /** The number of messages in a redelivery delay, by group; null if there are none. */
     private @Nullable Map<String, Integer> delayed;
 
-    public MessageGroups(QueueConsumers consumers, Quota topologyMemory) {
+    public MessageGroups(QueueConsumers consumers, Share topologyMemory) {
         this.memory = topologyMemory;
         this.consumers = consumers;
     }

@@ -2,9 +2,10 @@ package io.sluicemq.broker.queue.context;
 
 import io.sluicemq.base.LogRateLimiter;
 import io.sluicemq.base.Loop;
-import io.sluicemq.base.Quota;
+import io.sluicemq.base.SharedBudget.Share;
 import io.sluicemq.base.WorkScheduler;
 import io.sluicemq.broker.history.TrafficHistory;
+import io.sluicemq.broker.queue.entry.UnackedAllowance;
 import java.util.function.Consumer;
 
 /**
@@ -13,8 +14,16 @@ import java.util.function.Consumer;
  * @param limitAudit counts and logs work that a queue refused because of a limit
  * @param skipLog limits the log lines about messages that a consumer cannot receive
  * @param matching schedules the selector evaluations on the loop
- * @param topologyMemory the broker-wide memory for definitions, in bytes; may be used on any loop
+ * @param topologyMemory the virtual host's memory for definitions
+ * @param unackedMemory the virtual host's memory for the entries of unacknowledged messages
  */
 public record QueueServices(
         Loop loop, QueueMemoryAccounting memory, QueueCounters counters, TrafficHistory history,
-        Consumer<String> limitAudit, LogRateLimiter skipLog, WorkScheduler matching, Quota topologyMemory) {}
+        Consumer<String> limitAudit, LogRateLimiter skipLog, WorkScheduler matching, Share topologyMemory,
+        Share unackedMemory) {
+
+    /** @param onAvailable runs whenever the allowance is no longer exhausted */
+    public UnackedAllowance newAllowance(Runnable onAvailable) {
+        return new UnackedAllowance(memory.unackedPool(), unackedMemory, onAvailable);
+    }
+}

@@ -59,7 +59,7 @@ final class ConsumerMemoryTracker {
                 allowances = new IdentityHashMap<>(1);
             }
             consumer.allowance = allowances.computeIfAbsent(
-                    consumer.client(), client -> new UnackedAllowance(queue.memory.unackedPool(), this::resume));
+                    consumer.client(), client -> queue.services.newAllowance(this::resume));
             consumer.allowance.consumers += consumer.hasEnded() ? 0 : 1;
         }
         return consumer.allowance;

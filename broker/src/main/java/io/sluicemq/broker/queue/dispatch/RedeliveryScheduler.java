@@ -70,8 +70,7 @@ public final class RedeliveryScheduler {
     /** Starts the delay of a settled entry. */
     void add(QueueEntry entry) {
         if (allowance == null) {
-            allowance = new UnackedAllowance(
-                    queue.memory.unackedPool(), () -> queue.loop().execute(queue::onRedeliveriesChanged));
+            allowance = queue.services.newAllowance(() -> queue.loop().execute(queue::onRedeliveriesChanged));
         }
         if (heap == null) {
             heap = new PriorityQueue<>();

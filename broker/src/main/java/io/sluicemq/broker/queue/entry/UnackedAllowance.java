@@ -2,10 +2,12 @@ package io.sluicemq.broker.queue.entry;
 
 import io.sluicemq.api.message.Message;
 import io.sluicemq.base.LoopOwned;
+import io.sluicemq.base.SharedBudget.Share;
 
 /**
  * The memory that one connection's unacknowledged messages from one queue use even after paging. Beyond a fixed
- * minimum, it is reserved in blocks from a broker-wide {@link Pool}. Owned by the queue's loop.
+ * minimum, it is reserved in blocks from its virtual host's share. An allowance may grow to twice the remainder of that
+ * share, so the largest ones stop first and some memory always remains for the others. Owned by the queue's loop.
  */
 @LoopOwned
 public final class UnackedAllowance {
@@ -15,19 +17,17 @@ public final class UnackedAllowance {
 
     private static final long BLOCK_BYTES = 64 << 10;
 
-    /** One loop's access to the broker-wide budget. */
+    /** One loop's allowances that wait for memory. */
     public interface Pool {
 
-        /** Reserves {@code bytes} for an allowance that already has {@code reservedBytes}, if its share permits. */
-        boolean tryReserve(long reservedBytes, long bytes);
-
-        void release(long bytes);
+        void onReleased();
 
         /** While an allowance is waiting, the pool calls {@link UnackedAllowance#retry} after each release. */
         void setWaiting(UnackedAllowance allowance, boolean waiting);
     }
 
     private final Pool pool;
+    private final Share share;
     private final Runnable onAvailable;
     private long usedBytes;
     private long reservedBytes;
@@ -37,7 +37,8 @@ public final class UnackedAllowance {
     public int consumers;
 
     /** @param onAvailable runs whenever the allowance is no longer exhausted */
-    public UnackedAllowance(Pool pool, Runnable onAvailable) {
+    public UnackedAllowance(Pool pool, Share share, Runnable onAvailable) {
+        this.share = share;
         this.pool = pool;
         this.onAvailable = onAvailable;
     }
@@ -70,7 +71,8 @@ public final class UnackedAllowance {
         retry();
         if (reservedBytes > 0 && usedBytes + 2 * BLOCK_BYTES <= MIN_BYTES + reservedBytes) {
             reservedBytes -= BLOCK_BYTES;
-            pool.release(BLOCK_BYTES);
+            share.release(BLOCK_BYTES);
+            pool.onReleased();
         }
     }
 
@@ -85,7 +87,7 @@ public final class UnackedAllowance {
 
     private boolean ensureCapacity() {
         while (usedBytes >= MIN_BYTES + reservedBytes) {
-            if (!pool.tryReserve(reservedBytes, BLOCK_BYTES)) {
+            if (!share.tryAcquire(BLOCK_BYTES, (reservedBytes + BLOCK_BYTES) / 2)) {
                 return false;
             }
             reservedBytes += BLOCK_BYTES;

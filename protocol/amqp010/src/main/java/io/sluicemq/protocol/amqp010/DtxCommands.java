@@ -146,6 +146,7 @@ final class DtxCommands implements TransactionalPublisher {
         StructBuilder status = StructType.XA_RESULT.builder();
         switch (result.code()) {
             case XA_OK -> session.respond(id, status.set("status", 0));
+            case XA_RDONLY -> session.respond(id, status.set("status", 7));
             case XA_RBROLLBACK -> session.respond(id, status.set("status", 1));
             case XA_RBTIMEOUT -> session.respond(id, status.set("status", 2));
             case XA_HEURCOM -> session.respond(id, status.set("status", 4));
