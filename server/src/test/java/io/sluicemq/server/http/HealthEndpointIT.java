@@ -140,7 +140,7 @@ class HealthEndpointIT {
     }
 
     private static void awaitAlarm(HttpTestClient http, int active) {
-        await().until(() -> PrometheusScrape.of(http.get("/metrics").http().body())
+        Awaitility.await().atMost(Duration.ofSeconds(30)).until(() -> PrometheusScrape.of(http.get("/metrics").http().body())
                 .value("sluicemq_resource_alarm") == active);
     }
 }

@@ -122,4 +122,14 @@ class XaContractTest {
         }
         fixture.awaitStored(0);
     }
+
+    @Contract(ContractFeature.XA)
+    void shouldVoteReadOnlyForAnEmptyBranch(ContractFixture fixture) throws Exception {
+        try (XaWorker worker = fixture.xa()) {
+            Xid xid = worker.begin();
+            worker.end(xid);
+            assertThat(worker.resource.prepare(xid)).isEqualTo(XAResource.XA_RDONLY);
+            assertThat(worker.inDoubt()).isEmpty();
+        }
+    }
 }
