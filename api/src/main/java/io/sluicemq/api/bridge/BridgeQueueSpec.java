@@ -42,10 +42,14 @@ public record BridgeQueueSpec(
 
     /** Returns the name of the temporary destination that a message is addressed to, or null. */
     public static @Nullable String replyAddressOf(Message message) {
-        if (!message.exchange().isEmpty()) {
-            return message.exchange().startsWith(TopologyOperations.TEMPORARY_TOPIC_PREFIX) ? message.exchange() : null;
+        return replyAddressOf(message.exchange(), message.routingKey());
+    }
+
+    /** Judges by the form of the name, which is all that is known of another broker's destination. */
+    public static @Nullable String replyAddressOf(String exchange, String key) {
+        if (!exchange.isEmpty()) {
+            return exchange.startsWith(TopologyOperations.TEMPORARY_TOPIC_PREFIX) ? exchange : null;
         }
-        String key = message.routingKey();
         boolean temporary = key.startsWith(TopologyOperations.QueueSpec.GENERATED_NAME_PREFIX)
                 || key.startsWith(ConsumerOperations.ReplyAddress.PREFIX);
         return temporary ? key : null;

@@ -57,7 +57,7 @@ public interface AddressOperations {
     /**
      * Creates a topic that ends with this session, and returns its name.
      *
-     * @param id an unguessable part of the name: any client that knows the name can use the topic
+     * @param id an unguessable part of the name: any client that knows the name can send to the topic
      */
     void createTemporaryTopic(String id, Callback<String> callback);
 
@@ -90,7 +90,7 @@ public interface AddressOperations {
     /** Returns whether the name is a temporary destination of a linked broker, to which clients may publish. */
     boolean isRemote(String name);
 
-    /** Returns a generated-queue name for a client's ID. Declaring it as exclusive needs no permission. */
+    /** Returns the name that {@link TopologyOperations#declareTemporaryQueue} gives to the queue with this ID. */
     String temporaryQueueName(String id);
 
     /** Returns the suffix of this node's generated names, which is unique to the node and survives restarts. */

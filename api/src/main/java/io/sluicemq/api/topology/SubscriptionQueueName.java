@@ -15,6 +15,11 @@ public final class SubscriptionQueueName {
         return queue("subscription", clientId, name);
     }
 
+    /** Returns whether a name has the form that {@link #durable} returns. */
+    public static boolean isDurable(String queue) {
+        return queue.startsWith("subscription:") || queue.startsWith("global-subscription:");
+    }
+
     /** @param clientId null for a global subscription */
     public static String sharedVolatile(@Nullable String clientId, String name) {
         return queue("shared-subscription", clientId, name);

@@ -13,11 +13,24 @@ import org.jspecify.annotations.Nullable;
 @LoopOwned
 public interface TopologyOperations {
 
-    /** Name prefix of temporary topics. The names are unguessable, so any client that knows one may use it. */
+    /** The prefix of the names that the broker gives to temporary topics. The prefix itself grants nothing. */
     String TEMPORARY_TOPIC_PREFIX = "temporary-topic-";
 
     /** Declares an exchange, or checks that the existing one is equivalent. */
     void declareExchange(ExchangeSpec spec, Callback<@Nullable Void> callback);
+
+    /**
+     * Returns whether the user may learn of a queue. Without that right, a lookup fails with
+     * {@link BrokerError.AccessRefused} whether or not the queue exists, and a query must treat it as missing.
+     */
+    boolean mayInspectQueue(String name);
+
+    /** Like {@link #mayInspectQueue}, for an exchange. */
+    boolean mayInspectExchange(String name);
+
+    /** Returns the error if the user has no permission for a name as a queue, an exchange or a topic, or else null. */
+    @Nullable
+    BrokerError checkAddressAccess(String name);
 
     /** Checks that an exchange exists. */
     void findExchange(String name, Callback<@Nullable Void> callback);
@@ -35,7 +48,10 @@ public interface TopologyOperations {
     /** Lists the bindings that differ from {@code like} at most in their arguments. Needs the permission to bind. */
     void findBindings(BindingSpec like, Callback<List<BindingSpec>> callback);
 
-    /** Checks whether a queue is bound to an exchange. A null queue or routing key matches any. */
+    /**
+     * Checks whether a queue is bound to an exchange. A null queue or routing key matches any. What the user may not
+     * inspect is reported as missing.
+     */
     void isBound(String exchange, @Nullable String queue, @Nullable String routingKey,
             Callback<BindingStatus> callback);
 
@@ -45,9 +61,24 @@ public interface TopologyOperations {
     /**
      * Atomically declares a subscription queue and binds it to an exchange. Fails with {@link BrokerError.NotFound},
      * declaring nothing, if the exchange does not exist. Because the protocol chooses the queue name, the user needs
-     * only read permission on the exchange.
+     * only read permission on the exchange, and becomes the owner. If the queue exists, the user must be allowed to
+     * read it.
      */
     void declareBoundQueue(QueueSpec spec, String exchange, String routingKey, Callback<QueueStatus> callback);
+
+    /**
+     * Declares a queue that the client has named, for the address in {@link QueueSpec#SUBSCRIPTION_TOPIC}. All readers
+     * of the address may consume from it, so the user must be allowed to configure and read the queue, and to read the
+     * address.
+     */
+    void declareAddressQueue(QueueSpec spec, Callback<QueueStatus> callback);
+
+    /**
+     * Declares an exclusive temporary queue named {@link AddressOperations#temporaryQueueName}. Needs no permission.
+     *
+     * @param id an unguessable text with a colon, which keeps it apart from the names that the broker generates
+     */
+    void declareTemporaryQueue(String id, Map<String, @Nullable Object> arguments, Callback<QueueStatus> callback);
 
     /** Returns a new holder of queue locks, which must be released before the session closes. */
     QueueLocks newQueueLocks();

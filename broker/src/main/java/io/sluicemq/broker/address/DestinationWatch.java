@@ -1,7 +1,7 @@
 package io.sluicemq.broker.address;
 
-import io.sluicemq.api.bridge.BridgeQueueSpec;
 import io.sluicemq.api.topology.AddressOperations;
+import io.sluicemq.api.topology.Ownership;
 import io.sluicemq.api.topology.TopologyOperations;
 import io.sluicemq.base.Loop;
 import io.sluicemq.broker.eventloop.QueueProxy;
@@ -44,18 +44,17 @@ final class DestinationWatch implements TopologyListener {
 
     @Override
     public void onQueueAdded(QueueProxy queue) {
-        onQueueChanged(queue.queue().spec(), true);
+        onQueueChanged(queue, true);
     }
 
     @Override
     public void onQueueRemoved(QueueProxy queue) {
-        onQueueChanged(queue.queue().spec(), false);
+        onQueueChanged(queue, false);
     }
 
-    private void onQueueChanged(TopologyOperations.QueueSpec queue, boolean exists) {
-        if (!queue.arguments().containsKey(TopologyOperations.QueueSpec.SUBSCRIPTION_TOPIC)
-                && BridgeQueueSpec.linkOf(queue) == null) {
-            report(queue.name(), false, exists);
+    private void onQueueChanged(QueueProxy proxy, boolean exists) {
+        if (proxy.ownership().is(Ownership.Kind.ORDINARY) || proxy.ownership().is(Ownership.Kind.TEMPORARY)) {
+            report(proxy.queue().name(), false, exists);
         }
     }
 

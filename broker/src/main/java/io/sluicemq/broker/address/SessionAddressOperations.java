@@ -9,9 +9,11 @@ import io.sluicemq.api.topology.SubscriptionInfo;
 import io.sluicemq.api.topology.TopologyOperations;
 import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
 import io.sluicemq.base.LoopOwned;
+import io.sluicemq.broker.eventloop.CrossLoopCallback;
 import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.routing.Exchange;
 import io.sluicemq.broker.routing.ExchangeType;
+import io.sluicemq.broker.vhost.QueueOwner;
 import io.sluicemq.broker.vhost.VirtualHost;
 import java.util.Arrays;
 import java.util.HashMap;
@@ -24,7 +26,7 @@ import java.util.function.Consumer;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
-/** Changes the topology only through its session, which authorizes each step. */
+/** Changes the topology through its session, which authorizes each step. Temporary topics need no permission. */
 @LoopOwned
 public final class SessionAddressOperations implements AddressOperations {
 
@@ -34,16 +36,18 @@ public final class SessionAddressOperations implements AddressOperations {
     private static final String SEPARATOR = "::";
 
     private final BrokerSession session;
+    private final QueueOwner owner;
     private final VirtualHost host;
     /** Returns the targets of an exchange and a routing key. */
     private final BiFunction<String, String, QueueProxy[]> router;
 
     private final Set<String> temporaryTopics = new HashSet<>(0);
 
-    public SessionAddressOperations(BrokerSession session, VirtualHost host,
+    public SessionAddressOperations(BrokerSession session, QueueOwner owner, VirtualHost host,
             BiFunction<String, String, QueueProxy[]> router) {
         this.router = router;
         this.session = session;
+        this.owner = owner;
         this.host = host;
     }
 
@@ -89,28 +93,33 @@ public final class SessionAddressOperations implements AddressOperations {
     @Override
     public void createTemporaryTopic(String id, Callback<String> callback) {
         String name = temporaryTopicName(id);
-        temporaryTopics.add(name); // first, because the session may close before the response
-        session.topology().declareExchange(
-                new TopologyOperations.ExchangeSpec(name, "fanout", false, false, false, Map.of()),
-                Callback.of(declared -> callback.onSuccess(name), error -> {
-                    temporaryTopics.remove(name);
+        // Recorded first, because the session may close before the response.
+        boolean added = temporaryTopics.add(name);
+        CrossLoopCallback<@Nullable Void> response = new CrossLoopCallback<>(session.loop(),
+                Callback.then(() -> callback.onSuccess(name), error -> {
+                    if (added) {
+                        temporaryTopics.remove(name);
+                    }
                     callback.onFailure(error);
                 }));
+        host.change(session.loop(), topology -> topology.createTemporaryTopic(owner, name, response));
     }
 
     @Override
     public void deleteTemporary(String name, Callback<@Nullable Void> callback) {
-        Consumer<BrokerError> failed = error -> {
-            if (error instanceof BrokerError.NotFound) {
-                callback.onSuccess(null);
-            } else {
-                callback.onFailure(error);
-            }
-        };
         if (temporaryTopics.remove(name)) {
-            session.topology().deleteExchange(name, false, Callback.then(() -> callback.onSuccess(null), failed));
+            CrossLoopCallback<@Nullable Void> response = new CrossLoopCallback<>(session.loop(), callback);
+            host.change(session.loop(), topology -> topology.deleteTemporaryTopic(owner, name, response));
+        } else if (host.table().exchange(name) != null && !queueExists(name)) {
+            session.topology().deleteExchange(name, false, callback);
         } else {
-            session.topology().deleteQueue(name, false, false, Callback.of(count -> callback.onSuccess(null), failed));
+            session.topology().deleteQueue(name, false, false, Callback.of(count -> callback.onSuccess(null), error -> {
+                if (error instanceof BrokerError.NotFound) {
+                    callback.onSuccess(null);
+                } else {
+                    callback.onFailure(error);
+                }
+            }));
         }
     }
 
@@ -131,7 +140,8 @@ public final class SessionAddressOperations implements AddressOperations {
         }
         Map<String, @Nullable Object> arguments = new HashMap<>(given);
         arguments.put(QueueSpec.AUTO_CREATED, true);
-        session.topology().declareQueue(new QueueSpec(name, true, false, false, arguments), Callback.of(
+        QueueSpec queue = new QueueSpec(name, true, false, false, arguments);
+        Callback<TopologyOperations.QueueStatus> declared = Callback.of(
                 status -> callback.onSuccess(null),
                 error -> {
                     // Another client created the queue first, with different settings.
@@ -140,7 +150,12 @@ public final class SessionAddressOperations implements AddressOperations {
                     } else {
                         callback.onFailure(error);
                     }
-                }));
+                });
+        if (given.containsKey(QueueSpec.SUBSCRIPTION_TOPIC)) {
+            session.topology().declareAddressQueue(queue, declared);
+        } else {
+            session.topology().declareQueue(queue, declared);
+        }
     }
 
     @Override
@@ -167,8 +182,8 @@ public final class SessionAddressOperations implements AddressOperations {
                 spec, exchange, bindingKey,
                 Callback.of(status -> callback.onSuccess(spec), callback::onFailure));
         QueueProxy found = host.table().queue(queue.name());
-        if (found == null) {
-            declare.accept(queue);
+        if (found == null || !session.topology().mayInspectQueue(queue.name())) {
+            declare.accept(queue); // fails for another user's subscription, without revealing its definition
             return;
         }
         SubscriptionInfo current = SubscriptionInfo.of(found.queue().spec().arguments());

@@ -8,6 +8,7 @@ import io.sluicemq.api.auth.Permission;
 import io.sluicemq.api.auth.VirtualHostPermissions;
 import io.sluicemq.api.bridge.BridgeInterest;
 import io.sluicemq.api.bridge.BridgeQueueSpec;
+import io.sluicemq.api.topology.Ownership;
 import io.sluicemq.api.topology.TopologyOperations;
 import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
 import io.sluicemq.base.Loop;
@@ -96,7 +97,8 @@ final class BridgeQueue {
         QueueSpec queue = new QueueSpec(name, !spec().isForReplies(), spec().isForReplies(), false, arguments);
         try {
             QueueOptions options = QueueOptions.parse(queue, host.name());
-            host.topology().declareQueue(session(), queue, options, null, new CrossLoopCallback<>(loop, callback));
+            host.topology().declareQueue(session(), queue, Ownership.INTERNAL, options, null,
+                    new CrossLoopCallback<>(loop, callback));
         } catch (QueueOptions.InvalidQueueArgumentException e) {
             callback.onFailure(e.error());
         }

@@ -32,6 +32,9 @@ public interface BridgeSession extends BrokerSession, QueueOwner {
 
         AdmissionController admission();
 
+        /** Returns whether a message is addressed to a temporary destination, which need not be on this broker. */
+        boolean isReply(Message message);
+
         /** Authorizes and routes a message; returns a {@link RoutingResult} or a refusal. */
         PublishResult route(Message message);
 

@@ -3,8 +3,8 @@ package io.sluicemq.broker.bridge;
 import io.sluicemq.api.bridge.BridgeOperations;
 import io.sluicemq.api.bridge.QueueDemand;
 import io.sluicemq.api.bridge.QueueWatchSpec;
+import io.sluicemq.api.topology.Ownership;
 import io.sluicemq.api.topology.SubscriptionInfo;
-import io.sluicemq.api.topology.TopologyOperations;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.eventloop.QueueProxy;
@@ -46,15 +46,16 @@ final class QueueWatch implements BridgeOperations.Watch, SessionBridgeOperation
     @Override
     public void onQueueAdded(QueueProxy proxy) {
         Queue queue = proxy.queue();
-        if (isLinkable(queue) && spec.names().test(queue.name())) {
+        if (isLinkable(proxy) && spec.names().test(queue.name())) {
             loop.execute(() -> add(proxy));
         }
     }
 
     /** Exclusive, temporary and subscription queues belong to local clients. */
-    static boolean isLinkable(Queue queue) {
+    static boolean isLinkable(QueueProxy proxy) {
+        Queue queue = proxy.queue();
         return queue.owner() == null
-                && !queue.name().startsWith(TopologyOperations.QueueSpec.GENERATED_NAME_PREFIX)
+                && !proxy.ownership().is(Ownership.Kind.TEMPORARY)
                 && SubscriptionInfo.of(queue.spec().arguments()).topic() == null;
     }
 

@@ -2,7 +2,6 @@ package io.sluicemq.broker.bridge;
 
 import io.sluicemq.api.Completion;
 import io.sluicemq.api.admin.Counter;
-import io.sluicemq.api.bridge.BridgeQueueSpec;
 import io.sluicemq.api.bridge.InboundStream;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.producer.Producer;
@@ -30,10 +29,8 @@ record ReplyReceiver(BridgeSession session) implements InboundStream {
 
     @Override
     public void publish(Message message, long number, Completion completion, Producer producer) {
-        // Additional routing keys would let the peer reach queues that the link does not include.
-        if (BridgeQueueSpec.replyAddressOf(message) == null
-                || !message.extraKeys().isEmpty()
-                || exceedsParkingLimit(message, producer)) {
+        // Any other name or routing key would let the peer reach queues that the link does not include.
+        if (!session.producers().isReply(message) || exceedsParkingLimit(message, producer)) {
             countDrop();
             return;
         }

@@ -10,6 +10,7 @@ import io.sluicemq.api.bridge.BridgeOperations;
 import io.sluicemq.api.bridge.BridgeQueueSpec;
 import io.sluicemq.api.bridge.InboundStream;
 import io.sluicemq.api.bridge.QueueWatchSpec;
+import io.sluicemq.api.topology.Ownership;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.eventloop.CrossLoopCallback;
 import io.sluicemq.broker.eventloop.QueueProxy;
@@ -96,7 +97,7 @@ public final class SessionBridgeOperations implements BridgeOperations {
 
     /** The peer names the queue, and a pattern such as {@code #} matches any name. */
     private boolean isPrivate(QueueProxy proxy) {
-        return !QueueWatch.isLinkable(proxy.queue()) && BridgeQueueSpec.linkOf(proxy.queue().spec()) == null;
+        return !QueueWatch.isLinkable(proxy) && !proxy.ownership().is(Ownership.Kind.INTERNAL);
     }
 
     LongHashSet skipped(LinkedQueue key) {
@@ -149,7 +150,7 @@ public final class SessionBridgeOperations implements BridgeOperations {
 
     BrokerError.@Nullable AccessRefused checkRead(String queue) {
         QueueProxy own = ownQueues.contains(queue) ? session.host().table().queue(queue) : null;
-        return own != null && BridgeQueueSpec.linkOf(own.queue().spec()) != null ? null : session.checkRead(queue);
+        return own != null && own.ownership().is(Ownership.Kind.INTERNAL) ? null : session.checkRead(queue);
     }
 
     private boolean checkName(String name, Callback<?> callback) {

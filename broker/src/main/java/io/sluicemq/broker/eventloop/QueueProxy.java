@@ -7,6 +7,7 @@ import io.sluicemq.api.consumer.ConsumerTarget;
 import io.sluicemq.api.message.ConnectionIdentity;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.producer.Producer;
+import io.sluicemq.api.topology.Ownership;
 import io.sluicemq.base.Loop;
 import io.sluicemq.broker.journal.BrokerJournal;
 import io.sluicemq.broker.journal.StreamCompletion;
@@ -22,7 +23,7 @@ import org.jspecify.annotations.Nullable;
  *
  * @param declaredBy the user whose queue quota is charged, or null if unknown
  */
-public record QueueProxy(Queue queue, LoopContext home, @Nullable String declaredBy) {
+public record QueueProxy(Queue queue, LoopContext home, @Nullable String declaredBy, Ownership ownership) {
 
     /**
      * Enqueues a message. The caller must already have added an obligation to {@code completion}, if there is one.

@@ -1,5 +1,6 @@
 package io.sluicemq.broker.journal;
 
+import io.sluicemq.api.topology.Ownership;
 import java.nio.ByteBuffer;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
@@ -10,14 +11,15 @@ import org.jspecify.annotations.Nullable;
  * <pre>
  *  payload  = kind(u8) ...
  *
- *  1 QueueDeclared     id(i64) flags(u8; 1 durable, 2 exclusive, 4 autoDelete, 8 declaredBy) host(text) name(text)
- *                      [declaredBy(text)] arguments
+ *  1 QueueDeclared     id(i64) flags(u8; 1 durable, 2 exclusive, 4 autoDelete, 8 declaredBy, 112 ownership)
+ *                      host(text) name(text) [declaredBy(text)] arguments
  *  2 QueueDeleted      id(i64)
  *  3 ExchangeDeclared  flags(u8; 1 durable, 2 autoDelete, 4 internal) host(text) name(text) type(text) arguments
  *  4 ExchangeDeleted   host(text) name(text)
  *  5 Bound             flags(u8; 1 toExchange) host(text) source(text) destination(text) routingKey(text) arguments
  *  6 Unbound           the same
  *
+ *  ownership  0 not recorded, 16 ordinary, 32 internal, 48 queue of an address, 64 subscription of declaredBy
  *  text       bytes(varint) UTF-8
  *  arguments  the map of {@link ArgumentCodec}
  * </pre>
@@ -29,7 +31,13 @@ public sealed interface TopologyRecord {
     /** Flag: the queue declaration includes the user name. */
     int DECLARED_BY = 8;
 
-    /** @param declaredBy the declaring user; null in records from older versions */
+    /** The flag bits that hold a queue's {@link Ownership}. A temporary queue is never journaled. */
+    int OWNERSHIP = 112;
+
+    /**
+     * @param declaredBy the declaring user; null in records from older versions
+     * @param ownership null in records from or for older versions
+     */
     record QueueDeclared(
             String host,
             long id,
@@ -38,8 +46,15 @@ public sealed interface TopologyRecord {
             boolean exclusive,
             boolean autoDelete,
             @Nullable String declaredBy,
-            Map<String, @Nullable Object> arguments)
+            Map<String, @Nullable Object> arguments,
+            @Nullable Ownership ownership)
             implements TopologyRecord {
+
+        /** Creates a record without ownership. */
+        public QueueDeclared(String host, long id, String name, boolean durable, boolean exclusive, boolean autoDelete,
+                @Nullable String declaredBy, Map<String, @Nullable Object> arguments) {
+            this(host, id, name, durable, exclusive, autoDelete, declaredBy, arguments, null);
+        }
 
         /** Whether the queue was deleted and remains only for its dead letters. Other journaled queues are durable. */
         public boolean isTombstone() {
@@ -82,7 +97,7 @@ public sealed interface TopologyRecord {
             case QueueDeclared queue -> {
                 out.octet(1).fixed(queue.id, Long.BYTES);
                 out.octet(flags(queue.durable, queue.exclusive, queue.autoDelete)
-                        | (queue.declaredBy == null ? 0 : DECLARED_BY));
+                        | (queue.declaredBy == null ? 0 : DECLARED_BY) | flags(queue.ownership));
                 out.text(queue.host).text(queue.name);
                 if (queue.declaredBy != null) {
                     out.text(queue.declaredBy);
@@ -111,6 +126,15 @@ public sealed interface TopologyRecord {
         return (first ? 1 : 0) | (second ? 2 : 0) | (third ? 4 : 0);
     }
 
+    private static int flags(@Nullable Ownership ownership) {
+        return ownership == null ? 0 : switch (ownership.kind()) {
+            case ORDINARY -> 16;
+            case INTERNAL -> 32;
+            case SUBSCRIPTION -> ownership.user() == null ? 48 : 64;
+            case TEMPORARY -> throw new IllegalArgumentException("a temporary queue cannot be journaled");
+        };
+    }
+
     /** Decodes the remaining bytes of {@code in}. */
     static TopologyRecord decode(ByteBuffer in) throws MalformedRecordException {
         int kind = NumberCodec.readByte(in);
@@ -134,13 +158,21 @@ public sealed interface TopologyRecord {
 
     private static QueueDeclared readQueue(ByteBuffer in) throws MalformedRecordException {
         long id = NumberCodec.readLong(in);
-        int flags = readFlags(in, 7 | DECLARED_BY);
+        int flags = readFlags(in, 7 | DECLARED_BY | OWNERSHIP);
         String host = NumberCodec.readText(in);
         String name = NumberCodec.readText(in);
         String declaredBy = (flags & DECLARED_BY) == 0 ? null : NumberCodec.readText(in);
+        Ownership ownership = switch (flags & OWNERSHIP) {
+            case 0 -> null;
+            case 16 -> Ownership.ORDINARY;
+            case 32 -> Ownership.INTERNAL;
+            case 48 -> Ownership.ADDRESS_QUEUE;
+            case 64 -> declaredBy == null ? Ownership.ADDRESS_QUEUE : Ownership.subscription(declaredBy);
+            default -> throw new MalformedRecordException("unknown topology record flags " + flags);
+        };
         return new QueueDeclared(
                 host, id, name, (flags & 1) != 0, (flags & 2) != 0, (flags & 4) != 0, declaredBy,
-                ArgumentCodec.readMap(in));
+                ArgumentCodec.readMap(in), ownership);
     }
 
     private static ExchangeDeclared readExchange(ByteBuffer in) throws MalformedRecordException {

@@ -317,7 +317,7 @@ public final class JournalReplayer implements JournalReplayVisitor {
         try {
             QueueOptions options = QueueOptions.parse(spec, declared.host(), RecoveredQueue.NO_FILTER_YET);
             return new RecoveredQueue(
-                    declared.host(), declared.id(), spec, declared.declaredBy(),
+                    declared.host(), declared.id(), spec, declared.declaredBy(), declared.ownership(),
                     new RecoveredMessages(new QueueSettings(settings, declared.host(), spec, options).options()));
         } catch (QueueOptions.InvalidQueueArgumentException e) {
             throw new MalformedRecordException("queue '" + declared.name() + "' has invalid arguments: " + e.error());

@@ -1,15 +1,16 @@
 package io.sluicemq.broker.recovery;
 
 import io.sluicemq.api.message.MessageFilter;
+import io.sluicemq.api.topology.Ownership;
 import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
 import io.sluicemq.broker.queue.checkpoint.RecoveredMessages;
 import io.sluicemq.broker.queue.options.QueueOptions;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
-/** A queue as replayed from the journal; {@code declaredBy} is null if the user was not recorded. */
+/** A queue as replayed from the journal; {@code declaredBy} and {@code ownership} are null if not recorded. */
 public record RecoveredQueue(String host, long id, QueueSpec spec, @Nullable String declaredBy,
-        RecoveredMessages messages) {
+        @Nullable Ownership ownership, RecoveredMessages messages) {
 
     /** Selectors are parsed later, when the queue is created and the parser is available. */
     static final Function<String, @Nullable MessageFilter> NO_FILTER_YET = text -> null;

@@ -1,6 +1,7 @@
 package io.sluicemq.broker.recovery;
 
 import io.sluicemq.api.message.Message;
+import io.sluicemq.api.topology.Ownership;
 import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
 import io.sluicemq.base.CountFormat;
 import io.sluicemq.broker.journal.CommitRecord;
@@ -71,7 +72,8 @@ public final class RepairPlan {
         long[] transactionQueue = {orphans.highestQueueId() + 1};
         for (RecoveredQueue queue : replayer.queues()) {
             if (orphans.queueIds.remove(queue.id()) && !orphans.copies.isEmpty()) {
-                declare(queue.host(), queue.id(), queue.recordedSpec(), queue.declaredBy()); // must precede the copies
+                // The declaration must precede the copies.
+                declare(queue.host(), queue.id(), queue.recordedSpec(), queue.declaredBy(), queue.ownership());
             }
         }
         orphans.queueIds.forEach(id -> declareNew(host, id, "queue-", "the declaration of their queue is lost"));
@@ -88,13 +90,13 @@ public final class RepairPlan {
 
     private void declareNew(String host, long id, String kind, String reason) {
         newQueues.put(id, reason);
-        declare(host, id, new QueueSpec(LOST_AND_FOUND + kind + id, true, false, false, Map.of()), null);
+        declare(host, id, new QueueSpec(LOST_AND_FOUND + kind + id, true, false, false, Map.of()), null, null);
     }
 
-    private void declare(String host, long id, QueueSpec spec, @Nullable String user) {
+    private void declare(String host, long id, QueueSpec spec, @Nullable String user, @Nullable Ownership ownership) {
         byte[] record = new TopologyRecord.QueueDeclared(
-                host, id, spec.name(), spec.durable(), spec.exclusive(), spec.autoDelete(), user, spec.arguments())
-                .encode();
+                host, id, spec.name(), spec.durable(), spec.exclusive(), spec.autoDelete(), user, spec.arguments(),
+                ownership).encode();
         chunks.add(chunk(JournalRecordType.TOPOLOGY, record.length).put(record).flip());
     }
 
@@ -113,7 +115,8 @@ public final class RepairPlan {
                 }
             });
             if (positions.getCount() > 0) {
-                declare(queue.host(), queue.id(), queue.recordedSpec(), queue.declaredBy()); // must precede the removals
+                // The declaration must precede the removals.
+                declare(queue.host(), queue.id(), queue.recordedSpec(), queue.declaredBy(), queue.ownership());
             }
             report(queue, positions);
         }

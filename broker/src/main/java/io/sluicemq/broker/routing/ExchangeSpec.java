@@ -1,5 +1,6 @@
 package io.sluicemq.broker.routing;
 
+import io.sluicemq.api.topology.Ownership;
 import io.sluicemq.api.topology.TopologyOperations;
 import java.util.Objects;
 import org.jspecify.annotations.Nullable;
@@ -19,12 +20,23 @@ public record ExchangeSpec(
         boolean autoDelete,
         boolean internal,
         @Nullable String alternate,
-        RoutingArguments arguments) {
+        RoutingArguments arguments,
+        Ownership ownership) {
+
+    /** Describes an ordinary exchange. */
+    public ExchangeSpec(String name, ExchangeType type, boolean durable, boolean autoDelete, boolean internal,
+            @Nullable String alternate, RoutingArguments arguments) {
+        this(name, type, durable, autoDelete, internal, alternate, arguments, Ownership.ORDINARY);
+    }
 
     public ExchangeSpec {
         Objects.requireNonNull(name);
         Objects.requireNonNull(type);
         Objects.requireNonNull(arguments);
+    }
+
+    public ExchangeSpec with(Ownership other) {
+        return new ExchangeSpec(name, type, durable, autoDelete, internal, alternate, arguments, other);
     }
 
     public TopologyOperations.ExchangeSpec toDeclaration() {

@@ -111,6 +111,15 @@ public final class RoutingTable<Q> {
         return toQueues.getOrElse(name, HashSet.empty()).toJavaList();
     }
 
+    public boolean hasBindingsToQueue(String name) {
+        return !toQueues.getOrElse(name, HashSet.empty()).isEmpty();
+    }
+
+    /** Returns whether every virtual host has this exchange. */
+    public static boolean isPredeclared(String exchange) {
+        return PREDECLARED.stream().anyMatch(each -> each.name().equals(exchange));
+    }
+
     /** Returns an unordered copy. */
     public List<Binding> bindingsToExchange(String name) {
         return toExchanges.getOrElse(name, HashSet.empty()).toJavaList();

@@ -2,27 +2,25 @@ package io.sluicemq.broker.session;
 
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.BrokerError.Kind;
-import io.sluicemq.api.Callback;
 import io.sluicemq.api.auth.Permission;
 import io.sluicemq.api.auth.UserAccess;
 import io.sluicemq.api.auth.UserPrincipal;
 import io.sluicemq.api.auth.VirtualHostPermissions;
-import io.sluicemq.api.bridge.BridgeQueueSpec;
-import io.sluicemq.api.consumer.ConsumerOperations.ReplyAddress;
 import io.sluicemq.api.message.Message;
-import io.sluicemq.api.session.BrokerSession;
-import io.sluicemq.api.topology.TopologyOperations;
+import io.sluicemq.api.topology.Ownership;
+import io.sluicemq.api.topology.SubscriptionInfo;
 import io.sluicemq.api.topology.TopologyOperations.BindingSpec;
 import io.sluicemq.api.topology.TopologyOperations.ExchangeSpec;
 import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.metrics.LoopMetrics;
-import io.sluicemq.broker.settings.DeferralQueue;
+import io.sluicemq.broker.routing.Exchange;
+import io.sluicemq.broker.routing.RoutingTable;
 import io.sluicemq.broker.vhost.TopologyWriter;
 import io.sluicemq.broker.vhost.VirtualHost;
-import java.util.HashSet;
-import java.util.Set;
+import java.util.List;
+import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -33,11 +31,13 @@ import org.jspecify.annotations.Nullable;
  * <ul>
  * <li>The default exchange has no permissions; the routing key is checked as the address. For {@code amq.topic},
  * permission on either the exchange or the address suffices.
- * <li>Server-named queues and temporary topics have unguessable names, so any user may publish to them. The connection
- * that owns one exclusively has full access to it.
- * <li>A protocol-managed subscription needs only read permission on its topic. Auto-creating a configured dead-letter
- * or expiry queue needs no permission.
+ * <li>The {@link Ownership} that the broker recorded for a resource grants further rights. A connection has full access
+ * to its temporary destinations, and anyone may send a reply to them. A subscription needs only read permission on its
+ * topic, and belongs to the user who created it.
+ * <li>A lookup needs some permission for the resource, or an admin role.
  * </ul>
+ *
+ * <p>No rule depends on the form of a name, and an argument can only require more permissions.
  */
 @LoopOwned
 final class Authorizer {
@@ -48,18 +48,18 @@ final class Authorizer {
     private static final String DEAD_LETTER_KEY = "x-dead-letter-routing-key";
     private static final String EXPIRY_ADDRESS = "x-expiry-address";
     private static final String ALL_NAMES = "#";
+    private static final List<String> SHARING_ARGUMENTS =
+            List.of(DEAD_LETTER_EXCHANGE, EXPIRY_ADDRESS, QueueSpec.SUBSCRIPTION_TOPIC);
 
     private final UserPrincipal user;
     private final VirtualHost host;
     private final LoopMetrics metrics;
-    private final BrokerSession session;
-    /** Temporary topics that this session declared and has not deleted. */
-    private final Set<String> ownTopics = new HashSet<>(0);
+    private final ServerSession session;
 
     private @Nullable UserAccess cachedAccess;
     private VirtualHostPermissions permissions = VirtualHostPermissions.NONE;
 
-    Authorizer(UserPrincipal user, VirtualHost host, LoopMetrics metrics, BrokerSession session) {
+    Authorizer(UserPrincipal user, VirtualHost host, LoopMetrics metrics, ServerSession session) {
         this.user = user;
         this.host = host;
         this.metrics = metrics;
@@ -86,9 +86,6 @@ final class Authorizer {
     @Nullable
     BrokerError declareExchange(ExchangeSpec exchange) {
         String name = exchange.name();
-        if (isTemporaryTopic(exchange)) {
-            return null;
-        }
         if (!permissions().allows(Permission.CONFIGURE, name)) {
             return deny(Permission.CONFIGURE, Kind.EXCHANGE, name);
         }
@@ -96,30 +93,12 @@ final class Authorizer {
         if (alternate == null) {
             return null;
         }
-        return mayReadFrom(name, null)
-                ? publishTo(alternate.toString(), null)
-                : deny(Permission.READ, Kind.EXCHANGE, name);
-    }
-
-    private static boolean isTemporaryTopic(ExchangeSpec exchange) {
-        return exchange.name().startsWith(TopologyOperations.TEMPORARY_TOPIC_PREFIX) && !exchange.durable();
-    }
-
-    /** Makes the session the owner of a new temporary topic, unless the returned callback reports a failure. */
-    Callback<@Nullable Void> trackOwnership(ExchangeSpec exchange, Callback<@Nullable Void> callback) {
-        if (!isTemporaryTopic(exchange) || host.table().exchange(exchange.name()) != null
-                || !ownTopics.add(exchange.name())) {
-            return callback;
-        }
-        return Callback.<@Nullable Void>of(callback::onSuccess, error -> {
-            ownTopics.remove(exchange.name());
-            callback.onFailure(error);
-        });
+        return bindFrom(name, null) instanceof BrokerError refusal ? refusal : publishTo(alternate.toString(), null);
     }
 
     @Nullable
     BrokerError deleteExchange(String name) {
-        return ownTopics.remove(name) || permissions().allows(Permission.CONFIGURE, name)
+        return permissions().allows(Permission.CONFIGURE, name) || ownsTopic(name)
                 ? null
                 : deny(Permission.CONFIGURE, Kind.EXCHANGE, name);
     }
@@ -127,159 +106,246 @@ final class Authorizer {
     @Nullable
     BrokerError bind(BindingSpec binding) {
         String destination = binding.destination();
-        boolean writes = permissions().allows(Permission.WRITE, destination)
-                || (binding.toExchange() ? ownTopics.contains(destination) : isOwn(destination));
-        if (!writes || DeferralQueue.isName(destination)) {
-            return deny(Permission.WRITE, binding.toExchange() ? Kind.EXCHANGE : Kind.QUEUE, destination);
-        }
-        return bindFrom(binding.source(), binding.routingKey());
+        boolean writes = binding.toExchange()
+                ? permissions().allows(Permission.WRITE, destination) || ownsTopic(destination)
+                : (permissions().allows(Permission.WRITE, destination) && !isInternal(destination))
+                        || ownsTemporaryQueue(destination);
+        return writes
+                ? bindFrom(binding.source(), binding.routingKey())
+                : deny(Permission.WRITE, binding.toExchange() ? Kind.EXCHANGE : Kind.QUEUE, destination);
     }
 
-    private @Nullable BrokerError bindFrom(String exchange, String key) {
+    private @Nullable BrokerError bindFrom(String exchange, @Nullable String key) {
         return mayReadFrom(exchange, key) ? null : deny(Permission.READ, Kind.EXCHANGE, exchange);
     }
 
-    /** @param topic the initial binding if the queue is a subscription, otherwise null */
+    /** Checks a queue that the client has named, or a server-named one that is not exclusive. */
     @Nullable
-    BrokerError declareQueue(QueueSpec queue, TopologyWriter.@Nullable InitialBinding topic) {
-        if (DeferralQueue.isName(queue.name())) {
-            return deny(Permission.CONFIGURE, Kind.QUEUE, queue.name());
+    BrokerError declareQueue(QueueSpec queue) {
+        String name = queue.name().isEmpty() ? QueueSpec.GENERATED_NAME_PREFIX : queue.name();
+        if (ownsTemporaryQueue(name)) {
+            return declareOwnQueue(queue);
         }
-        if (topic != null) {
-            return bindFrom(topic.exchange(), topic.routingKey());
+        if (!permissions().allows(Permission.CONFIGURE, name)
+                && !(host.isDeadLetterQueue(queue) && hasAnyPermission(name))) {
+            return refuseName(name);
         }
-        String name = queue.name();
-        boolean generated = name.isEmpty()
-                || (name.startsWith(QueueSpec.GENERATED_NAME_PREFIX) && isClientChosen(name)
-                        && host.table().queue(name) == null);
-        boolean own = generated ? queue.exclusive() : isOwn(name);
-        boolean autoCreated = Boolean.TRUE.equals(queue.arguments().get(QueueSpec.AUTO_CREATED));
-        String named = name.isEmpty() ? QueueSpec.GENERATED_NAME_PREFIX : name;
-        if (!own && !(autoCreated && host.isDeadLetterAddress(name))
-                && !permissions().allows(Permission.CONFIGURE, named)) {
-            return deny(Permission.CONFIGURE, Kind.QUEUE, named);
-        }
-        return checkDeadLetterTargets(queue, named, own);
+        // These arguments let others have the queue's messages.
+        return SHARING_ARGUMENTS.stream().anyMatch(each -> queue.arguments().get(each) != null)
+                && !permissions().allows(Permission.READ, name)
+                        ? deny(Permission.READ, Kind.QUEUE, name)
+                        : declareOwnQueue(queue);
     }
 
-    /**
-     * Whether a temporary destination of this node has a name that a client chose. Such a name has a colon, so it never
-     * equals one that the broker generates.
-     */
-    private boolean isClientChosen(String name) {
-        String suffix = host.replyRoutes().ownSuffix();
-        return name.endsWith(suffix) && name.lastIndexOf(':', name.length() - suffix.length() - 1) >= 0;
+    BrokerError refuseName(String queue) {
+        return deny(Permission.CONFIGURE, Kind.QUEUE, queue);
     }
 
-    private @Nullable BrokerError checkDeadLetterTargets(QueueSpec queue, String name, boolean own) {
+    /** Checks the resources that a queue's arguments refer to, which is all that a temporary queue needs. */
+    @Nullable
+    BrokerError declareOwnQueue(QueueSpec queue) {
+        Object topic = queue.arguments().get(QueueSpec.SUBSCRIPTION_TOPIC);
+        if (topic != null && !mayReadTopicOf(queue)) {
+            return deny(Permission.READ, Kind.EXCHANGE, topic.toString());
+        }
         Object exchange = queue.arguments().get(DEAD_LETTER_EXCHANGE);
-        Object expiry = queue.arguments().get(EXPIRY_ADDRESS);
-        if (exchange == null && expiry == null) {
-            return null;
-        }
-        if (!own && !permissions().allows(Permission.READ, name)) {
-            return deny(Permission.READ, Kind.QUEUE, name);
-        }
         Object key = queue.arguments().get(DEAD_LETTER_KEY);
-        BrokerError error =
-                exchange == null ? null : publishTo(exchange.toString(), key == null ? null : key.toString());
+        Object expiry = queue.arguments().get(EXPIRY_ADDRESS);
+        BrokerError error = exchange == null ? null : publishTo(exchange.toString(), Objects.toString(key, null));
         return error == null && expiry != null ? publishTo(DEFAULT_EXCHANGE, expiry.toString()) : error;
+    }
+
+    /** Checks the creation of a subscription whose queue the broker names, or a return to an existing one. */
+    @Nullable
+    BrokerError subscribe(QueueSpec queue, String exchange, String key) {
+        if (bindFrom(exchange, key) instanceof BrokerError refusal) {
+            return refusal;
+        } else if (host.table().queue(queue.name()) != null) {
+            return read(queue.name());
+        }
+        return queue.arguments().containsKey(QueueSpec.SUBSCRIPTION_TOPIC)
+                ? declareOwnQueue(queue)
+                : declareQueue(queue);
     }
 
     @Nullable
     BrokerError deleteQueue(String name) {
-        return permissions().allows(Permission.CONFIGURE, name) || isOwn(name) || isReadableSubscription(name)
+        return permissions().allows(Permission.CONFIGURE, name) || ownsTemporaryQueue(name) || ownsSubscription(name)
                 ? null
-                : deny(Permission.CONFIGURE, Kind.QUEUE, name);
+                : refuseName(name);
+    }
+
+    // ---- queries
+
+    /** Whether the user may see a queue's state and bindings, and find it in a list. */
+    boolean mayAccessQueue(String name) {
+        return hasAnyPermission(name) || mayRead(name) || ownsSubscription(name);
+    }
+
+    boolean mayInspectQueue(String name) {
+        return mayAccessQueue(name) || acceptsReplies(host.table(), DEFAULT_EXCHANGE, name);
+    }
+
+    boolean mayInspectExchange(String name) {
+        return hasAnyPermission(name) || RoutingTable.isPredeclared(name) || acceptsReplies(host.table(), name, "");
+    }
+
+    boolean mayInspectAllTopics() {
+        return hasAnyPermission(TOPIC_EXCHANGE);
+    }
+
+    /** Whether the user may learn that some queue is bound. The keys of two exchanges are names of their own. */
+    boolean mayInspectBindings(String exchange, @Nullable String key) {
+        if (exchange.equals(DEFAULT_EXCHANGE)) {
+            return key == null || mayInspectQueue(key);
+        }
+        return hasAnyPermission(exchange) || mayReadFrom(exchange, key);
+    }
+
+    private boolean hasAnyPermission(String name) {
+        VirtualHostPermissions granted = permissions();
+        return granted.allows(Permission.WRITE, name) || granted.allows(Permission.READ, name)
+                || granted.allows(Permission.CONFIGURE, name) || user.access().get().monitor();
     }
 
     // ---- messages
 
-    /** Checks consume, get and purge. */
+    /** Checks consume, get and browse. */
     BrokerError.@Nullable AccessRefused read(String queue) {
         return mayRead(queue) ? null : deny(Permission.READ, Kind.QUEUE, queue);
     }
 
-    private boolean mayRead(String queue) {
-        if (DeferralQueue.isName(queue) && !(session instanceof ServerSession server && server.isAdmin())) {
-            return false; // a consumer would take the messages of another address
-        }
-        return permissions().allows(Permission.READ, queue) || isOwn(queue) || isReadableSubscription(queue);
+    /** Checks purge, pause and lock, which the readers of a topic must not do to each other's queues. */
+    @Nullable
+    BrokerError control(String queue) {
+        return permissions().allows(Permission.READ, queue) || ownsTemporaryQueue(queue) || ownsSubscription(queue)
+                ? read(queue)
+                : deny(Permission.READ, Kind.QUEUE, queue);
     }
 
-    /** @param key the routing key, or null to require permission for all keys */
+    private boolean mayRead(String name) {
+        QueueProxy queue = host.table().queue(name);
+        boolean granted = permissions().allows(Permission.READ, name);
+        return queue == null ? granted : switch (queue.ownership().kind()) {
+            case ORDINARY -> granted;
+            case TEMPORARY -> granted || queue.ownership().connection() == session;
+            case INTERNAL -> granted && session.isAdmin(); // it holds the messages of other addresses
+            case SUBSCRIPTION -> granted || mayReadSubscription(queue);
+        };
+    }
+
+    /** An unshared subscription is its owner's alone. Every binding counts, because each one adds messages. */
+    private boolean mayReadSubscription(QueueProxy queue) {
+        QueueSpec spec = queue.queue().spec();
+        String owner = queue.ownership().user();
+        return (owner == null || owner.equals(user.name()) || SubscriptionInfo.of(spec.arguments()).shared())
+                && mayReadTopicOf(spec)
+                && host.table().bindingsToQueue(spec.name()).stream()
+                        .allMatch(binding -> mayReadFrom(binding.source(), binding.routingKey()));
+    }
+
+    private boolean mayReadTopicOf(QueueSpec queue) {
+        SubscriptionInfo info = SubscriptionInfo.of(queue.arguments());
+        String topic = Objects.requireNonNullElse(info.topic(), "");
+        if (queue.arguments().containsKey(QueueSpec.ANYCAST)) {
+            return permissions().allows(Permission.READ, topic);
+        }
+        return host.table().exchange(topic) != null
+                ? mayReadFrom(topic, info.key())
+                : mayReadFrom(TOPIC_EXCHANGE, topic);
+    }
+
+    /**
+     * Checks a lasting route, such as a dead-letter target. The right to send a reply does not suffice.
+     *
+     * @param key the routing key, or null to require permission for all keys
+     */
     @Nullable
     BrokerError publishTo(String exchange, @Nullable String key) {
-        if (mayPublish(exchange, key)) {
+        String queue = exchange.equals(DEFAULT_EXCHANGE) ? key : null;
+        if (mayPublish(exchange, key, null) || (queue == null ? ownsTopic(exchange) : ownsTemporaryQueue(queue))) {
             return null;
         }
-        return key != null && exchange.equals(DEFAULT_EXCHANGE)
-                ? deny(Permission.WRITE, Kind.QUEUE, key)
-                : deny(Permission.WRITE, Kind.EXCHANGE, exchange);
+        return queue == null
+                ? deny(Permission.WRITE, Kind.EXCHANGE, exchange)
+                : deny(Permission.WRITE, Kind.QUEUE, queue);
     }
 
-    boolean mayPublish(Message message) {
-        if (!mayPublish(message.exchange(), message.routingKey())) {
+    /** @param table the table that will route the message, or null to allow only what the permissions grant */
+    boolean mayPublish(Message message, @Nullable RoutingTable<QueueProxy> table) {
+        if (!mayPublish(message.exchange(), message.routingKey(), table)) {
             return false;
         }
         for (String key : message.extraKeys()) {
-            if (!mayPublish(message.exchange(), key)) {
+            if (!mayPublish(message.exchange(), key, table)) {
                 return false;
             }
         }
         for (String key : message.hiddenKeys()) {
-            if (!mayPublish(message.exchange(), key)) {
+            if (!mayPublish(message.exchange(), key, table)) {
                 return false;
             }
         }
         return true;
     }
 
-    private boolean mayPublish(String exchange, @Nullable String key) {
+    private boolean mayPublish(String exchange, @Nullable String key, @Nullable RoutingTable<QueueProxy> table) {
         VirtualHostPermissions granted = permissions();
-        if (exchange.equals(DEFAULT_EXCHANGE)) {
+        if (table != null && key != null && (acceptsReplies(table, exchange, key)
+                || (exchange.equals(DEFAULT_EXCHANGE) ? ownsTemporaryQueue(key) : ownsTopic(exchange)))) {
+            return true;
+        } else if (exchange.equals(DEFAULT_EXCHANGE)) {
             return key == null
                     ? granted.allowsAllMatching(Permission.WRITE, ALL_NAMES)
-                    : granted.allows(Permission.WRITE, key) || key.startsWith(QueueSpec.GENERATED_NAME_PREFIX)
-                            || key.startsWith(ReplyAddress.PREFIX);
+                    : granted.allows(Permission.WRITE, key);
         }
         return granted.allows(Permission.WRITE, exchange)
-                || exchange.startsWith(TopologyOperations.TEMPORARY_TOPIC_PREFIX)
                 || exchange.equals(TOPIC_EXCHANGE) && key != null && granted.allows(Permission.WRITE, key);
+    }
+
+    /** A temporary queue with a binding is a subscriber, which trusts that its messages come through the exchange. */
+    static boolean acceptsReplies(RoutingTable<QueueProxy> table, String exchange, String key) {
+        if (exchange.equals(DEFAULT_EXCHANGE)) {
+            return table.queue(key) instanceof QueueProxy queue && queue.ownership().is(Ownership.Kind.TEMPORARY)
+                    && !table.hasBindingsToQueue(key);
+        }
+        return table.exchange(exchange) instanceof Exchange<QueueProxy> topic
+                && topic.spec().ownership().is(Ownership.Kind.TEMPORARY);
     }
 
     /** @param key the binding key, or null to require permission for all keys */
     private boolean mayReadFrom(String exchange, @Nullable String key) {
         return permissions().allows(Permission.READ, exchange)
-                || exchange.startsWith(TopologyOperations.TEMPORARY_TOPIC_PREFIX)
-                        && (!isClientChosen(exchange) || ownTopics.contains(exchange))
+                || ownsTopic(exchange)
                 || exchange.equals(TOPIC_EXCHANGE) && key != null
                         && permissions().allowsAllMatching(Permission.READ, key);
     }
 
-    /** Whether the queue is server-named and exclusive to this session. */
-    private boolean isOwn(String queue) {
-        if (!queue.startsWith(QueueSpec.GENERATED_NAME_PREFIX)) {
-            return false;
-        }
-        QueueProxy proxy = host.table().queue(queue);
-        return proxy != null && proxy.queue().options().exclusive() && proxy.queue().owner() == session;
+    // ---- recorded facts
+
+    private Ownership ownershipOf(String queue) {
+        return host.table().queue(queue) instanceof QueueProxy proxy ? proxy.ownership() : Ownership.ORDINARY;
     }
 
-    private boolean isReadableSubscription(String queue) {
-        QueueProxy proxy = host.table().queue(queue);
-        if (proxy == null
-                || BridgeQueueSpec.linkOf(proxy.queue().spec()) != null
-                || !(proxy.queue().spec().arguments().get(QueueSpec.SUBSCRIPTION_TOPIC) instanceof String topic)) {
-            return false;
-        }
-        Object key = proxy.queue().spec().arguments().get(QueueSpec.SUBSCRIPTION_KEY);
-        return host.table().exchange(topic) != null
-                ? mayReadFrom(topic, key == null ? null : key.toString())
-                : mayReadFrom(TOPIC_EXCHANGE, topic);
+    private boolean isInternal(String queue) {
+        return ownershipOf(queue).is(Ownership.Kind.INTERNAL);
     }
 
-    private BrokerError.AccessRefused deny(Permission permission, Kind kind, String name) {
+    private boolean ownsTemporaryQueue(String queue) {
+        return ownershipOf(queue).connection() == session;
+    }
+
+    private boolean ownsSubscription(String queue) {
+        return user.name().equals(ownershipOf(queue).user());
+    }
+
+    private boolean ownsTopic(String name) {
+        return host.table().exchange(name) instanceof Exchange<QueueProxy> exchange
+                && exchange.spec().ownership().connection() == session;
+    }
+
+    /** Logs and counts a refusal, and returns its error. */
+    BrokerError.AccessRefused deny(Permission permission, Kind kind, String name) {
         String resource = kind.label() + " '" + name + "' in vhost '" + host.name() + "'";
         metrics.accessDenied(
                 permission.label() + " access of user '" + user.name() + "' to " + resource + " by " + session);

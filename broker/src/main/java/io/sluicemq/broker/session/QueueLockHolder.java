@@ -34,7 +34,7 @@ final class QueueLockHolder implements QueueLocks {
 
     @Override
     public void lock(String name, Callback<@Nullable Void> callback) {
-        BrokerError error = authorizer.read(name) instanceof BrokerError refused ? refused : reserveEntry();
+        BrokerError error = authorizer.control(name) instanceof BrokerError refused ? refused : reserveEntry();
         if (error != null) {
             callback.onFailure(error);
         } else if (session.topology().accessibleQueue(name, callback) instanceof QueueProxy proxy) {

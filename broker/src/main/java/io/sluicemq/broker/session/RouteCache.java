@@ -87,15 +87,16 @@ final class RouteCache {
                 && entry.version != null
                 && entry.routingKey.equals(message.routingKey())
                 && entry.exchange.equals(message.exchange()) ? entry : null;
-        if (authorizer != null) {
-            VirtualHostPermissions permissions = authorizer.permissions();
-            if (cached == null || cached.allowedBy != permissions) {
-                if (!authorizer.mayPublish(message)) {
+        VirtualHostPermissions allowedBy = authorizer == null ? null : authorizer.permissions();
+        if (authorizer != null && (cached == null || cached.allowedBy != allowedBy)) {
+            if (!authorizer.mayPublish(message, null)) {
+                if (!authorizer.mayPublish(message, table)) {
                     return PublishRefusal.NO_ACCESS;
                 }
-                if (cached != null) {
-                    cached.allowedBy = permissions;
-                }
+                allowedBy = null; // the right to reply depends on the topology, so it is not cached
+            }
+            if (cached != null) {
+                cached.allowedBy = allowedBy;
             }
         }
         if (cached != null && cached.version == table.version()) {
@@ -131,7 +132,7 @@ final class RouteCache {
             entry.version = table.version();
             entry.stamp = stamp;
             entry.route = route;
-            entry.allowedBy = authorizer == null ? null : authorizer.permissions();
+            entry.allowedBy = allowedBy;
         }
         return route;
     }

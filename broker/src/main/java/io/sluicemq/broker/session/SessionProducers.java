@@ -12,6 +12,7 @@ import io.sluicemq.api.producer.ProducerCredits;
 import io.sluicemq.api.producer.PublishRefusal;
 import io.sluicemq.api.producer.PublishResult;
 import io.sluicemq.api.session.Broker.SessionSpec;
+import io.sluicemq.api.topology.Ownership;
 import io.sluicemq.api.topology.TopologyOperations;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
@@ -32,6 +33,7 @@ import io.sluicemq.broker.vhost.VirtualHost;
 import java.time.Duration;
 import java.util.LinkedHashSet;
 import java.util.List;
+import java.util.Objects;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
@@ -146,7 +148,19 @@ public final class SessionProducers
     @Override
     public @Nullable BrokerError checkPublishAccess(String exchange, @Nullable String routingKey) {
         context.loop.assertCurrent();
-        return authorizer.publishTo(exchange, routingKey);
+        String key = Objects.requireNonNullElse(routingKey, "");
+        return isReply(exchange, key) ? null : authorizer.publishTo(exchange, routingKey);
+    }
+
+    @Override
+    public boolean isReply(Message message) {
+        return message.extraKeys().isEmpty() && message.hiddenKeys().isEmpty()
+                && isReply(message.exchange(), message.routingKey());
+    }
+
+    private boolean isReply(String exchange, String key) {
+        return Authorizer.acceptsReplies(host.table(), exchange, key)
+                || host.replyRoutes().isReplyWithoutResource(exchange, key);
     }
 
     @Override
@@ -192,7 +206,7 @@ public final class SessionProducers
     public void deferBlockedPublishes(Duration delay) {
         admission.deferWith(new PublishDeferrer(admission, delay.toNanos(), name -> host.table().queue(name),
                 (queue, done) -> session.topology().declareAuthorized(
-                        queue, null, Callback.of(_ -> done.run(), _ -> done.run()))));
+                        queue, Ownership.INTERNAL, null, Callback.of(_ -> done.run(), _ -> done.run()))));
     }
 
     private static void spendUnreserved(@Nullable Producer producer) {
@@ -225,6 +239,10 @@ public final class SessionProducers
     @Override
     public PublishResult route(Message message) {
         PublishResult result = routeCache.find(host.table(), message, authorizer);
+        if (result == PublishRefusal.NO_ACCESS && isReply(message)) {
+            // The requester is not on this broker, which is no fault of the replier.
+            result = message.exchange().isEmpty() ? RoutingResult.EMPTY : PublishRefusal.NO_EXCHANGE;
+        }
         if ((result.isUnroutable() || result == PublishRefusal.NO_EXCHANGE)
                 && host.replyRoutes().find(BridgeQueueSpec.replyAddressOf(message)) instanceof RoutingResult remote) {
             result = remote;

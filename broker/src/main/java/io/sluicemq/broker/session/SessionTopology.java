@@ -4,6 +4,9 @@ import static io.sluicemq.broker.session.ServerSession.rejectIf;
 
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.Callback;
+import io.sluicemq.api.auth.Permission;
+import io.sluicemq.api.bridge.BridgeQueueSpec;
+import io.sluicemq.api.topology.Ownership;
 import io.sluicemq.api.topology.TopologyOperations;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.eventloop.CrossLoopCallback;
@@ -15,10 +18,12 @@ import io.sluicemq.broker.queue.options.QueueOptions;
 import io.sluicemq.broker.routing.Binding;
 import io.sluicemq.broker.routing.Exchange;
 import io.sluicemq.broker.routing.RoutingTable;
+import io.sluicemq.broker.settings.DeferralQueue;
 import io.sluicemq.broker.vhost.QueueRedeclarationCheck;
 import io.sluicemq.broker.vhost.TopologyWriter;
 import io.sluicemq.broker.vhost.VirtualHost;
 import java.util.List;
+import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
 /** Authorizes a session's topology requests and sends each to the loop of its virtual host or queue. */
@@ -44,25 +49,41 @@ public final class SessionTopology implements TopologyOperations {
                         callback)) {
             return;
         }
-        CrossLoopCallback<@Nullable Void> response = session.crossLoop(authorizer.trackOwnership(exchange, callback));
+        CrossLoopCallback<@Nullable Void> response = session.crossLoop(callback);
         host.change(context.loop, topology -> topology.declareExchange(session, exchange, response));
     }
 
     @Override
+    public boolean mayInspectQueue(String name) {
+        return authorizer.mayInspectQueue(name) || host.replyRoutes().isReplyWithoutResource("", name);
+    }
+
+    @Override
+    public boolean mayInspectExchange(String name) {
+        return authorizer.mayInspectExchange(name) || host.replyRoutes().isReplyWithoutResource(name, "");
+    }
+
+    @Override
+    public @Nullable BrokerError checkAddressAccess(String name) {
+        return mayInspectExchange(name) || authorizer.mayInspectAllTopics() ? null : checkInspectQueue(name);
+    }
+
+    private @Nullable BrokerError checkInspectQueue(String name) {
+        return mayInspectQueue(name) ? null : authorizer.deny(Permission.READ, BrokerError.Kind.QUEUE, name);
+    }
+
+    @Override
     public void findExchange(String name, Callback<@Nullable Void> callback) {
-        context.loop.assertCurrent();
-        if (host.table().exchange(name) == null) {
-            callback.onFailure(host.noExchange(name));
-        } else {
-            callback.onSuccess(null);
-        }
+        describeExchange(name, Callback.of(_ -> callback.onSuccess(null), callback::onFailure));
     }
 
     @Override
     public void describeExchange(String name, Callback<ExchangeSpec> callback) {
         context.loop.assertCurrent();
         Exchange<QueueProxy> exchange = host.table().exchange(name);
-        if (exchange == null) {
+        if (!mayInspectExchange(name)) {
+            callback.onFailure(authorizer.deny(Permission.READ, BrokerError.Kind.EXCHANGE, name));
+        } else if (exchange == null) {
             callback.onFailure(host.noExchange(name));
         } else {
             callback.onSuccess(exchange.spec().toDeclaration());
@@ -118,15 +139,16 @@ public final class SessionTopology implements TopologyOperations {
         callback.onSuccess(bound(host.table(), exchange, queue, routingKey));
     }
 
-    private static BindingStatus bound(
+    private BindingStatus bound(
             RoutingTable<QueueProxy> table, String exchange, @Nullable String queue, @Nullable String routingKey) {
-        if (table.exchange(exchange) == null) {
+        if (table.exchange(exchange) == null || !mayInspectExchange(exchange)) {
             return BindingStatus.NO_EXCHANGE;
         }
-        if (queue != null && table.queue(queue) == null) {
+        if (queue != null && (table.queue(queue) == null || !authorizer.mayAccessQueue(queue))) {
             return BindingStatus.NO_QUEUE;
         }
-        if (table.hasBinding(exchange, queue, routingKey)) {
+        if ((queue != null || authorizer.mayInspectBindings(exchange, routingKey))
+                && table.hasBinding(exchange, queue, routingKey)) {
             return BindingStatus.YES;
         }
         if (queue == null) {
@@ -137,25 +159,48 @@ public final class SessionTopology implements TopologyOperations {
 
     @Override
     public void declareQueue(QueueSpec queue, Callback<QueueStatus> callback) {
-        declareQueue(queue, null, callback);
+        // A server-named queue that ends with its connection or the broker is a destination for replies.
+        Ownership ownership = queue.name().isEmpty() && (queue.exclusive() || !queue.durable())
+                ? Ownership.temporary(queue.exclusive() ? session : null)
+                : Ownership.ORDINARY;
+        declare(ownership.connection() == null ? authorizer.declareQueue(queue) : authorizer.declareOwnQueue(queue),
+                queue, ownership, null, callback);
     }
 
     @Override
     public void declareBoundQueue(QueueSpec queue, String exchange, String routingKey, Callback<QueueStatus> callback) {
-        declareQueue(queue, new TopologyWriter.InitialBinding(exchange, routingKey), callback);
+        declare(authorizer.subscribe(queue, exchange, routingKey), queue, Ownership.subscription(session.user()),
+                new TopologyWriter.InitialBinding(exchange, routingKey), callback);
     }
 
-    private void declareQueue(QueueSpec queue, TopologyWriter.@Nullable InitialBinding bound,
+    @Override
+    public void declareAddressQueue(QueueSpec queue, Callback<QueueStatus> callback) {
+        declare(authorizer.declareQueue(queue), queue, Ownership.ADDRESS_QUEUE, null, callback);
+    }
+
+    @Override
+    public void declareTemporaryQueue(String id, Map<String, @Nullable Object> arguments,
             Callback<QueueStatus> callback) {
-        if (rejectIf(authorizer.declareQueue(queue, bound), callback)
+        QueueSpec queue = new QueueSpec(session.addresses().temporaryQueueName(id), false, true, false, arguments);
+        BrokerError refusal = id.contains(":") && !session.addresses().queueExists(queue.name())
+                ? authorizer.declareOwnQueue(queue)
+                : authorizer.declareQueue(queue);
+        declare(refusal, queue, Ownership.temporary(session), null, callback);
+    }
+
+    private void declare(@Nullable BrokerError refusal, QueueSpec queue, Ownership ownership,
+            TopologyWriter.@Nullable InitialBinding bound, Callback<QueueStatus> callback) {
+        // The broker finds its internal queues by name.
+        boolean reserved = DeferralQueue.isName(queue.name()) || queue.name().startsWith(BridgeQueueSpec.PREFIX);
+        if (rejectIf(refusal == null && reserved ? authorizer.refuseName(queue.name()) : refusal, callback)
                 || rejectIf(ArgumentValidator.QUEUE.check(queue.name(), host.name(), queue.arguments()), callback)) {
             return;
         }
-        declareAuthorized(host.policies().withDefaultType(queue, session.addresses().queueSpec(queue.name())), bound,
-                callback);
+        declareAuthorized(host.policies().withDefaultType(queue, session.addresses().queueSpec(queue.name())),
+                ownership, bound, callback);
     }
 
-    void declareAuthorized(QueueSpec queue, TopologyWriter.@Nullable InitialBinding bound,
+    void declareAuthorized(QueueSpec queue, Ownership ownership, TopologyWriter.@Nullable InitialBinding bound,
             Callback<QueueStatus> callback) {
         CrossLoopCallback<QueueStatus> response = session.crossLoop(callback);
         QueueOptions options;
@@ -171,7 +216,8 @@ public final class SessionTopology implements TopologyOperations {
             callback.onFailure(mismatch == null ? e.error() : mismatch);
             return;
         }
-        host.change(context.loop, topology -> topology.declareQueue(session, queue, options, bound, response));
+        host.change(context.loop,
+                topology -> topology.declareQueue(session, queue, ownership, options, bound, response));
     }
 
     /** Returns the queue, or fails the callback and returns null if it is missing or locked. */
@@ -205,8 +251,13 @@ public final class SessionTopology implements TopologyOperations {
 
     @Override
     public void findQueue(String name, Callback<QueueStatus> callback) {
+        if (rejectIf(checkInspectQueue(name), callback)) {
+            return;
+        }
         QueueProxy proxy = accessibleQueue(name, callback);
-        if (proxy != null) {
+        if (proxy != null && !authorizer.mayAccessQueue(name)) {
+            callback.onFailure(new BrokerError.Locked(name, host.name())); // a replier learns only that it exists
+        } else if (proxy != null) {
             CrossLoopCallback<QueueStatus> response = session.crossLoop(callback);
             Runnable inspect = () -> {
                 Queue queue = proxy.queue();
@@ -226,7 +277,9 @@ public final class SessionTopology implements TopologyOperations {
     public void describeQueue(String name, Callback<QueueSpec> callback) {
         context.loop.assertCurrent();
         QueueProxy proxy = host.table().queue(name);
-        if (proxy == null) {
+        if (checkInspectQueue(name) instanceof BrokerError refusal) {
+            callback.onFailure(refusal);
+        } else if (proxy == null) {
             callback.onFailure(host.noQueue(name));
         } else {
             callback.onSuccess(proxy.queue().spec());
@@ -235,7 +288,9 @@ public final class SessionTopology implements TopologyOperations {
 
     @Override
     public void deleteQueue(String name, boolean ifUnused, boolean ifEmpty, Callback<Long> callback) {
-        if (rejectIf(authorizer.deleteQueue(name), callback)) {
+        // Without this, the owner of a temporary queue that is already gone would be refused.
+        boolean gone = host.replyRoutes().isReplyWithoutResource("", name);
+        if (rejectIf(gone ? host.noQueue(name) : authorizer.deleteQueue(name), callback)) {
             return;
         }
         if (accessibleQueue(name, callback) instanceof QueueProxy proxy) {
@@ -254,7 +309,7 @@ public final class SessionTopology implements TopologyOperations {
 
     @Override
     public void purgeQueue(String name, Callback<Long> callback) {
-        if (rejectIf(authorizer.read(name), callback)) {
+        if (rejectIf(authorizer.control(name), callback)) {
             return;
         }
         if (accessibleQueue(name, callback) instanceof QueueProxy proxy) {
@@ -272,7 +327,8 @@ public final class SessionTopology implements TopologyOperations {
     }
 
     public void pauseQueue(String name, boolean paused, Callback<@Nullable Void> callback) {
-        if (accessibleQueue(name, callback) instanceof QueueProxy proxy) {
+        if (!rejectIf(authorizer.control(name), callback)
+                && accessibleQueue(name, callback) instanceof QueueProxy proxy) {
             session.runOn(proxy, callback, (queue, response) -> {
                 queue.consumers().pauseDeliveries(paused);
                 response.complete(queue.loop(), queue.isRemoved() ? host.noQueue(name) : null, null);

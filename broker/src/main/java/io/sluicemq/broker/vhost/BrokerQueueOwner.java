@@ -12,7 +12,9 @@ import io.sluicemq.broker.eventloop.QueueProxy;
  */
 record BrokerQueueOwner(VirtualHost host, String origin) implements QueueOwner {
 
-    private static final UserPrincipal PRINCIPAL = UserPrincipal.named("(broker)", UserAccess.ALL);
+    static final String USER = "(broker)";
+
+    private static final UserPrincipal PRINCIPAL = UserPrincipal.named(USER, UserAccess.ALL);
 
     @Override
     public UserPrincipal principal() {

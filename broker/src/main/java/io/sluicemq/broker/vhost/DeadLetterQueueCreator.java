@@ -36,11 +36,15 @@ final class DeadLetterQueueCreator {
         create(settings.expiryAddress());
     }
 
+    static QueueSpec spec(String name) {
+        return new QueueSpec(name, true, false, false, ARGUMENTS);
+    }
+
     void create(@Nullable String name) {
         if (name == null || host.isDeleted() || host.table().queue(name) != null) {
             return;
         }
-        QueueSpec spec = new QueueSpec(name, true, false, false, ARGUMENTS);
+        QueueSpec spec = spec(name);
         QueueOptions options;
         try {
             options = QueueOptions.parse(spec, host.name());

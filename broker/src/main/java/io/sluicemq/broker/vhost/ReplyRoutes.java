@@ -1,6 +1,7 @@
 package io.sluicemq.broker.vhost;
 
 import io.sluicemq.api.bridge.BridgeInterest;
+import io.sluicemq.api.bridge.BridgeQueueSpec;
 import io.sluicemq.base.SnapshotRef;
 import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.eventloop.RoutingResult;
@@ -38,6 +39,15 @@ public final class ReplyRoutes {
 
     public String ownSuffix() {
         return ownSuffix;
+    }
+
+    /**
+     * Returns whether a message would be a reply for which this broker has no queue or exchange: the requester is gone,
+     * is on a linked broker, or uses direct reply-to. Such a message must not be routed by the routing table.
+     */
+    public boolean isReplyWithoutResource(String exchange, String key) {
+        return BridgeQueueSpec.replyAddressOf(exchange, key) != null
+                && (exchange.isEmpty() ? host.table().queue(key) == null : host.table().exchange(exchange) == null);
     }
 
     /** Returns the route to the reply queue of the link that leads to a destination, or null. */

@@ -7,6 +7,7 @@ import io.sluicemq.api.BrokerError.Kind;
 import io.sluicemq.api.Callback;
 import io.sluicemq.api.admin.Counter;
 import io.sluicemq.api.auth.UserPrincipal;
+import io.sluicemq.api.topology.Ownership;
 import io.sluicemq.api.topology.TopologyOperations.BindingSpec;
 import io.sluicemq.api.topology.TopologyOperations.ExchangeSpec;
 import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
@@ -32,6 +33,7 @@ import io.sluicemq.broker.routing.RoutingArguments;
 import io.sluicemq.broker.routing.RoutingTable;
 import io.sluicemq.broker.routing.RoutingTableUpdateResult;
 import io.sluicemq.broker.settings.AddressLimits;
+import io.sluicemq.store.disk.RecordVersion;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -94,12 +96,36 @@ public final class TopologyWriter {
     // ---- exchanges and bindings
 
     public void declareExchange(QueueOwner session, ExchangeSpec spec, CrossLoopCallback<@Nullable Void> response) {
+        declareExchange(session, spec, Ownership.ORDINARY, response);
+    }
+
+    /** Creates a fanout exchange that the session owns. Fails if the name is in use. */
+    public void createTemporaryTopic(QueueOwner session, String name, CrossLoopCallback<@Nullable Void> response) {
+        if (published.get().exchange(name) != null) {
+            response.failed(home.loop, new BrokerError.InUse(Kind.EXCHANGE, name, host.name()));
+        } else {
+            declareExchange(session, new ExchangeSpec(name, "fanout", false, false, false, Map.of()),
+                    Ownership.temporary(session), response);
+        }
+    }
+
+    /** Deletes the exchange if the session owns it, and succeeds in any case. */
+    public void deleteTemporaryTopic(QueueOwner session, String name, CrossLoopCallback<@Nullable Void> response) {
+        if (published.get().exchange(name) instanceof Exchange<QueueProxy> found
+                && found.spec().ownership().connection() == session) {
+            publishRemoval(published.get().deleteExchange(name, false));
+        }
+        response.done(home.loop, null);
+    }
+
+    private void declareExchange(QueueOwner session, ExchangeSpec spec, Ownership ownership,
+            CrossLoopCallback<@Nullable Void> response) {
         BrokerError invalid = TopologyErrors.check(spec, host.name());
         if (invalid != null) {
             response.failed(home.loop, invalid);
             return;
         }
-        var declared = routingSpec(spec);
+        var declared = routingSpec(spec).with(ownership);
         RoutingTableUpdateResult<QueueProxy> outcome = published.get().declareExchange(declared);
         if (outcome instanceof RoutingTableUpdateResult.Applied<QueueProxy> applied) {
             long bytes = HeapSizeEstimator.ofExchange(declared);
@@ -299,10 +325,21 @@ public final class TopologyWriter {
         }
     }
 
-    /** @param bound a binding to create in the same change, or null */
+    /** Declares a queue for the configuration or an administrator's definitions, whose arguments are trusted. */
     public void declareQueue(
             QueueOwner session, QueueSpec spec, QueueOptions options, @Nullable InitialBinding bound,
             CrossLoopCallback<QueueStatus> response) {
+        boolean ofAddress = spec.arguments().containsKey(QueueSpec.SUBSCRIPTION_TOPIC);
+        declareQueue(session, spec, ofAddress ? Ownership.ADDRESS_QUEUE : Ownership.ORDINARY, options, bound, response);
+    }
+
+    /**
+     * @param ownership applies only if the queue is new
+     * @param bound a binding to create in the same change, or null
+     */
+    public void declareQueue(
+            QueueOwner session, QueueSpec spec, Ownership ownership, QueueOptions options,
+            @Nullable InitialBinding bound, CrossLoopCallback<QueueStatus> response) {
         if (bound != null && published.get().exchange(bound.exchange) == null) {
             response.failed(home.loop, host.noExchange(bound.exchange));
             return;
@@ -318,7 +355,7 @@ public final class TopologyWriter {
             QueueSpec named = new QueueSpec(
                     name, spec.durable(), spec.exclusive(), spec.autoDelete(), spec.arguments());
             host.createDeadLetterQueues(named);
-            create(session, named, options, bound, response);
+            create(session, named, ownership, options, bound, response);
             return;
         }
         Queue queue = existing.queue();
@@ -333,21 +370,21 @@ public final class TopologyWriter {
         }
         if (bound != null) {
             bind(session, bound.binding(name), new CrossLoopCallback<>(home.loop, Callback.then(
-                    () -> respondWithExisting(session, spec, options, bound, existing, response),
+                    () -> respondWithExisting(session, spec, ownership, options, bound, existing, response),
                     error -> response.failed(home.loop, error))));
         } else {
-            respondWithExisting(session, spec, options, null, existing, response);
+            respondWithExisting(session, spec, ownership, options, null, existing, response);
         }
     }
 
     private void respondWithExisting(
-            QueueOwner session, QueueSpec spec, QueueOptions options, @Nullable InitialBinding bound,
-            QueueProxy existing, CrossLoopCallback<QueueStatus> response) {
+            QueueOwner session, QueueSpec spec, Ownership ownership, QueueOptions options,
+            @Nullable InitialBinding bound, QueueProxy existing, CrossLoopCallback<QueueStatus> response) {
         Queue queue = existing.queue();
         existing.run(home.loop, () -> {
             if (queue.isRemoved()) {
                 // The removal reaches the topology's loop before this retry, so the name will be free.
-                queue.loop().send(home.loop, () -> declareQueue(session, spec, options, bound, response));
+                queue.loop().send(home.loop, () -> declareQueue(session, spec, ownership, options, bound, response));
             } else {
                 queue.markUsed();
                 QueueStatus status = queue.status();
@@ -357,8 +394,8 @@ public final class TopologyWriter {
     }
 
     private void create(
-            QueueOwner session, QueueSpec spec, QueueOptions options, @Nullable InitialBinding bound,
-            CrossLoopCallback<QueueStatus> response) {
+            QueueOwner session, QueueSpec spec, Ownership ownership, QueueOptions options,
+            @Nullable InitialBinding bound, CrossLoopCallback<QueueStatus> response) {
         if (!host.usage().queues().tryAcquire()) {
             long limit = host.usage().queues().limit();
             home.metrics.limitExceeded(
@@ -392,9 +429,10 @@ public final class TopologyWriter {
         Queue queue = new Queue(new QueueDefinition(spec, options, id, durable, owned ? session : null, account),
                 host.shard(context.loop.index()));
         queue.configure(host.settings());
+        QueueProxy proxy = new QueueProxy(queue, context, user.name(), ownership);
         TopologyRecord record = null;
         if (durable) {
-            record = declared(queue, user.name());
+            record = declared(proxy);
             // Journal the queue before it becomes routable: recovery discards messages for unknown queues.
             if (!home.requireJournal().tryAppend(record)) {
                 budget.release(bytes);
@@ -403,11 +441,10 @@ public final class TopologyWriter {
                     response.failed(home.loop, new BrokerError.Unavailable(home.requireJournal().state().reason()));
                     return;
                 }
-                host.postpone(() -> declareQueue(session, spec, options, bound, response));
+                host.postpone(() -> declareQueue(session, spec, ownership, options, bound, response));
                 return;
             }
         }
-        QueueProxy proxy = new QueueProxy(queue, context, user.name());
         publish(requireApplied(published.get().addQueue(spec.name(), proxy), queue), null);
         home.counters.increment(Counter.QUEUES);
         proxy.run(home.loop, proxy::open);
@@ -446,11 +483,12 @@ public final class TopologyWriter {
         throw new IllegalStateException("routing table did not add the new " + added + ": " + outcome);
     }
 
-    private TopologyRecord declared(Queue queue, @Nullable String by) {
-        QueueSpec spec = queue.spec();
+    private TopologyRecord declared(QueueProxy proxy) {
+        QueueSpec spec = proxy.queue().spec();
         return new TopologyRecord.QueueDeclared(
-                host.name(), queue.id(), spec.name(), spec.durable(), spec.exclusive(), spec.autoDelete(),
-                by, spec.arguments());
+                host.name(), proxy.queue().id(), spec.name(), spec.durable(), spec.exclusive(), spec.autoDelete(),
+                proxy.declaredBy(), spec.arguments(),
+                home.requireJournal().canWrite(RecordVersion.V2) ? proxy.ownership() : null);
     }
 
     // ---- checkpoints and recovery
@@ -467,7 +505,7 @@ public final class TopologyWriter {
         }
         for (QueueProxy proxy : table.queues()) {
             if (proxy.queue().isJournaled()) {
-                records.add(declared(proxy.queue(), proxy.declaredBy()));
+                records.add(declared(proxy));
             }
         }
         for (Exchange<QueueProxy> exchange : table.exchanges()) {
@@ -561,7 +599,7 @@ public final class TopologyWriter {
         Queue queue = new Queue(new QueueDefinition(each.spec(), options, each.id(), true, null, account),
                 host.shard(context.loop.index()));
         queue.configure(host.settings());
-        return new QueueProxy(queue, context, each.declaredBy());
+        return new QueueProxy(queue, context, each.declaredBy(), RecoveredOwnership.of(each));
     }
 
     /** Removes a deleted queue from the table, unless a new queue already has its name. */

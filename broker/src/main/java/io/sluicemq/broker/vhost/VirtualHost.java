@@ -429,6 +429,11 @@ public final class VirtualHost implements RoutingView {
         return settings.get().isDeadLetterOrExpiryAddress(address);
     }
 
+    /** Whether the broker would make this very declaration for a dead-letter or expiry address. */
+    public boolean isDeadLetterQueue(QueueSpec queue) {
+        return isDeadLetterAddress(queue.name()) && queue.equals(DeadLetterQueueCreator.spec(queue.name()));
+    }
+
     /**
      * Applies new settings to existing addresses and their blocked producers. Call on the topology's loop.
      *

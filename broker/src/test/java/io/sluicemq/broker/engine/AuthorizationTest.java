@@ -114,7 +114,14 @@ class AuthorizationTest {
     }
 
     @Test
-    void shouldNeedNoPermissionForLookups() {
+    void shouldNeedSomePermissionForLookups() {
+        for (String name : List.of("q", "missing")) {
+            assertRefused(client.<QueueStatus>asks(reply -> client.client.topology().findQueue(name, reply)),
+                    Permission.READ, name);
+            assertRefused(client.<Void>asks(reply -> client.client.topology().findExchange(name, reply)),
+                    Permission.READ, name);
+        }
+        may(Set.of(), Set.of("q"), Set.of());
         client.<QueueStatus>asks(reply -> client.client.topology().findQueue("q", reply)).result();
         client.<Void>asks(reply -> client.client.topology().findExchange("amq.topic", reply)).result();
     }
@@ -277,7 +284,14 @@ class AuthorizationTest {
     void shouldNotLetAClientTakeAGeneratedName() {
         String generated = client.client.addresses().temporaryQueueName("random");
         assertRefused(declareExclusive(generated), Permission.CONFIGURE, generated);
-        declareExclusive(client.client.addresses().temporaryQueueName("ID:host:1")).result();
+        assertRefused(declareTemporary("random"), Permission.CONFIGURE, generated);
+        String chosen = client.client.addresses().temporaryQueueName("ID:host:1");
+        assertRefused(declareExclusive(chosen), Permission.CONFIGURE, chosen);
+        assertThat(declareTemporary("ID:host:1").result().name()).isEqualTo(chosen);
+    }
+
+    private RecordingCallback<QueueStatus> declareTemporary(String id) {
+        return client.asks(reply -> client.client.topology().declareTemporaryQueue(id, Map.of(), reply));
     }
 
     @Test
@@ -288,7 +302,7 @@ class AuthorizationTest {
         String own =
                 client.<String>asks(reply -> client.client.addresses().createTemporaryTopic("ID:b:1", reply)).result();
 
-        declareExchange(foreign, Map.of()).result();
+        assertRefused(declareExchange(foreign, Map.of()), Permission.CONFIGURE, foreign);
 
         bind(own, queue, "").result();
         assertRefused(bind(foreign, queue, ""), Permission.READ, foreign);

@@ -27,7 +27,7 @@ class RecoveredVirtualHostTest {
     }
 
     private static RecoveredQueue queue(long id) {
-        return new RecoveredQueue("/", id, new QueueSpec("orders", true, false, false, Map.of()), null, null);
+        return new RecoveredQueue("/", id, new QueueSpec("orders", true, false, false, Map.of()), null, null, null);
     }
 
     private static Bound binding(String key) {

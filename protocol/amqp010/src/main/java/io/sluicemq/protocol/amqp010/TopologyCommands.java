@@ -85,7 +85,8 @@ final class TopologyCommands {
     }
 
     private boolean exchangeExists(String name) {
-        return broker.producers().checkExchange(name) != PublishRefusal.NO_EXCHANGE;
+        return broker.topology().mayInspectExchange(name)
+                && broker.producers().checkExchange(name) != PublishRefusal.NO_EXCHANGE;
     }
 
     // ---- bindings
@@ -125,7 +126,8 @@ final class TopologyCommands {
         BindingSpec wanted = binding(command, command.map("arguments").decodeAsFields());
         String queue = wanted.destination().isEmpty() ? null : wanted.destination();
         String key = command.has("binding-key") ? wanted.routingKey() : null;
-        boolean noQueue = queue != null && !broker.addresses().queueExists(queue);
+        boolean noQueue = queue != null
+                && !(broker.addresses().queueExists(queue) && broker.topology().mayInspectQueue(queue));
         StructBuilder result = StructType.EXCHANGE_BOUND_RESULT.builder().set("queue-not-found", noQueue);
         if (!exchangeExists(wanted.source())) {
             session.respond(id, result.set("exchange-not-found", true));
@@ -259,7 +261,7 @@ final class TopologyCommands {
         String alternate = command.text(ALTERNATE);
         if (!exists && name.startsWith(RESERVED_PREFIX)) {
             session.fail(id, ExecutionError.NOT_ALLOWED, "name '" + name + "' has the reserved prefix 'amq.'");
-        } else if (!exchangeExists(alternate)) {
+        } else if (broker.topology().mayInspectExchange(alternate) && !exchangeExists(alternate)) {
             session.fail(id, ExecutionError.NOT_FOUND, "no alternate exchange '" + alternate + "'");
         }
         return session.isOpen();

@@ -203,6 +203,31 @@ final class StubBrokerSession
     }
 
     @Override
+    public boolean mayInspectQueue(String name) {
+        return true;
+    }
+
+    @Override
+    public boolean mayInspectExchange(String name) {
+        return true;
+    }
+
+    @Override
+    public BrokerError checkAddressAccess(String name) {
+        return null;
+    }
+
+    @Override
+    public void declareAddressQueue(QueueSpec spec, Callback<QueueStatus> reply) {
+        throw unexpectedCall();
+    }
+
+    @Override
+    public void declareTemporaryQueue(String id, Map<String, Object> arguments, Callback<QueueStatus> reply) {
+        throw unexpectedCall();
+    }
+
+    @Override
     public void declareBoundQueue(QueueSpec spec, String exchange, String routingKey, Callback<QueueStatus> reply) {
         throw unexpectedCall();
     }

@@ -38,8 +38,8 @@ final class CoreNames {
 
     private static final int GENERATED_LENGTH = 36;
 
-    /** A temporary queue needs no permission if its name has a colon, which the broker's own names never have. */
-    private static final String CLIENT_CHOSEN = "core:";
+    /** Precedes the UUID in a temporary queue's ID. The broker's own names never have a colon. */
+    static final String CLIENT_CHOSEN = "core:";
 
     final AddressResolver resolver;
 
@@ -112,10 +112,13 @@ final class CoreNames {
 
     // ---- queues
 
-    /** Gives a temporary queue's UUID the form of a generated name, which permissions and links recognize. */
-    String temporaryQueueName(String name) {
-        boolean generated = name.length() == GENERATED_LENGTH && GENERATED.matcher(name).matches();
-        return generated ? addresses.temporaryQueueName(CLIENT_CHOSEN + name) : name;
+    /** Gives a temporary queue's UUID the form of a generated name, which links recognize. */
+    private String temporaryQueueName(String name) {
+        return isGenerated(name) ? addresses.temporaryQueueName(CLIENT_CHOSEN + name) : name;
+    }
+
+    static boolean isGenerated(String name) {
+        return name.length() == GENERATED_LENGTH && GENERATED.matcher(name).matches();
     }
 
     /** Returns the broker's name of a queue. A temporary queue never hides an ordinary one. */

@@ -105,8 +105,15 @@ final class CoreTopology {
         }
     }
 
+    /** Like {@link CoreNames#findQueue}, but a queue that the user may not inspect is missing. */
+    private @Nullable QueueSpec visibleQueue(String name) {
+        return names.findQueue(name) instanceof QueueSpec queue && broker.topology().mayInspectQueue(queue.name())
+                ? queue
+                : null;
+    }
+
     void queryQueue(String name) {
-        if (names.findQueue(name) instanceof QueueSpec queue) {
+        if (visibleQueue(name) instanceof QueueSpec queue) {
             broker.topology().findQueue(queue.name(), session.commands.request(
                     status -> sendQueueInfo(name, queue, status.consumers(), status.readyMessages()),
                     error -> sendQueueInfo(name, error instanceof BrokerError.Locked ? queue : null, 0, 0)));
@@ -156,11 +163,18 @@ final class CoreTopology {
         String name = CoreNames.withoutPrefix(address);
         Set<String> queues = new LinkedHashSet<>();
         // The clients expect a temporary topic to have one queue besides its subscriptions.
-        if (names.findQueue(address) != null || !names.topicName(name).equals(name)) {
+        boolean isQueue = visibleQueue(address) != null;
+        if (!isQueue && !CoreNames.isGenerated(name)
+                && broker.topology().checkAddressAccess(CoreNames.addressPart(name)) instanceof BrokerError refusal) {
+            session.fail(CALL, CoreError.of(refusal));
+            return;
+        }
+        if (isQueue || !names.topicName(name).equals(name)) {
             queues.add(CoreNames.queuePart(address));
         }
         if (prefixed == null || prefixed.topic()) {
-            names.subscribers(name)
+            names.subscribers(name).stream()
+                    .filter(queue -> broker.topology().mayInspectQueue(queue.name()))
                     .forEach(queue -> queues.add(queue.name().replace(CoreNames.TEMPORARY_SUBSCRIPTION, "")));
         }
         boolean exists = !queues.isEmpty()
@@ -204,8 +218,13 @@ final class CoreTopology {
             // A JMS client would create the temporary queue of a departed requester again, and keep the reply in it.
             session.fail(call, CoreError.of(names.notFound(name)));
         } else if (request.temporary && CoreFilters.rejectsAll(request.filter, dialect)) {
-            names.resolver.createTemporary(new JmsDestination(name, true, true), respond(call));
-        } else if (!request.shared && names.findQueue(name) != null) {
+            if (CoreNames.isGenerated(name)) {
+                names.resolver.createTemporary(new JmsDestination(name, true, true), respond(call));
+            } else {
+                // It would hide the topic of that name from Core clients, and take its messages.
+                session.fail(call, new CoreError(CoreError.ILLEGAL_STATE, "a temporary topic must be named by a UUID"));
+            }
+        } else if (!request.shared && visibleQueue(name) != null) {
             if (request.requiresResponse) {
                 session.fail(call, new CoreError(CoreError.QUEUE_EXISTS, "queue '" + name + "' already exists"));
             }
@@ -241,16 +260,17 @@ final class CoreTopology {
             session.fail(call, new CoreError(CoreError.ILLEGAL_STATE, "queue name '" + name + "' is reserved"));
         } else if (anycast && isWildcard(address)) {
             session.fail(call, WILDCARD_QUEUE);
+        } else if (standalone && request.temporary && CoreNames.isGenerated(name)) {
+            broker.topology().declareTemporaryQueue(CoreNames.CLIENT_CHOSEN + name, arguments, respond(call));
         } else if (standalone) {
-            broker.topology().declareQueue(named.apply(request.temporary ? names.temporaryQueueName(name) : name),
-                    respond(call));
+            broker.topology().declareQueue(named.apply(name), respond(call));
         } else if (request.temporary) {
             subscribe.accept(CoreNames.TEMPORARY_SUBSCRIPTION + name);
         } else if (shared || (names.isJms() && !request.autoCreated)) {
             subscribe.accept(CoreNames.subscription(name).queueName());
         } else {
             // The client chose the name, so creation is a separate step that needs the configure permission.
-            broker.topology().declareQueue(named.apply(name), session.request(call, _ -> subscribe.accept(name)));
+            broker.topology().declareAddressQueue(named.apply(name), session.request(call, _ -> subscribe.accept(name)));
         }
     }
 

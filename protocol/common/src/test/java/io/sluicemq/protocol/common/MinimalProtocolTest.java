@@ -109,8 +109,9 @@ class MinimalProtocolTest {
             assertThat(client.<PublishDestination>failure(callback -> client.addresses().resolve(own, callback)))
                     .isInstanceOf(BrokerError.NotFound.class);
             String name = client.result(callback -> client.addresses().createTemporary(own, callback));
-            String queue = client.source(own, null).queue();
-            client.publish(own, 0, 4);
+            JmsDestination known = topic ? own : new JmsDestination(name, false, true);
+            String queue = client.source(known, null).queue();
+            client.publish(known, 0, 4);
             client.publish(new JmsDestination(name, topic, true), 1, 4);
             assertThat(client.ready(queue)).isEqualTo(2);
         }

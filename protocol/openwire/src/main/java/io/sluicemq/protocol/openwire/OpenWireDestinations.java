@@ -112,10 +112,7 @@ final class OpenWireDestinations {
                 || destination.name().startsWith(temporaryPrefix(destination.topic()))) {
             steps.fail(OpenWireError.invalidDestination("invalid name for a temporary destination"));
         } else if (!owned.contains(toBroker(destination).name())) {
-            resolver.createTemporary(
-                    destination.topic()
-                            ? new JmsDestination(signed(destination.name()), true, true)
-                            : toBroker(destination),
+            resolver.createTemporary(new JmsDestination(signed(destination.name()), destination.topic(), true),
                     steps.then(owned::add));
         }
     }
@@ -140,12 +137,11 @@ final class OpenWireDestinations {
 
     void unsubscribe(String name, CommandSteps steps) {
         String queue = subscription(name).queueName();
-        session.topology().describeQueue(queue, steps.then(spec -> {
-            if (SubscriptionInfo.of(spec.arguments()).topic() == null) {
-                steps.fail(OpenWireError.invalidDestination("no durable subscription '" + name + "'"));
-            } else {
-                session.topology().deleteQueue(queue, true, false, steps.then(_ -> {}));
-            }
-        }));
+        if (addresses.queueSpec(queue) instanceof TopologyOperations.QueueSpec spec
+                && SubscriptionInfo.of(spec.arguments()).topic() != null) {
+            session.topology().deleteQueue(queue, true, false, steps.then(_ -> {}));
+        } else {
+            steps.fail(OpenWireError.invalidDestination("no durable subscription '" + name + "'"));
+        }
     }
 }

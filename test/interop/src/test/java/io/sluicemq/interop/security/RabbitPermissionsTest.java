@@ -181,7 +181,8 @@ class RabbitPermissionsTest {
     }
 
     @Test
-    void shouldAllowPassiveDeclareWithoutPermission() throws Exception {
+    void shouldAllowPassiveDeclareWithAnyPermission() throws Exception {
+        broker.grant("", "x", "q");
         channel.queueDeclarePassive("q");
         channel.exchangeDeclarePassive("x");
         assertThat(channel.isOpen()).isTrue();

@@ -278,7 +278,10 @@ final class TopicSubscriptionResolver {
                 Callback.of(count -> callback.onSuccess(null), error -> {
                     boolean possiblyShared =
                             error instanceof BrokerError.InUse && source.lifetime() != QueueLifetime.LOOKED_UP;
-                    if (possiblyShared || error instanceof BrokerError.NotFound) {
+                    // A shared subscription that is not durable is deleted with its last consumer, whoever owns it.
+                    boolean ownedByOther = error instanceof BrokerError.AccessRefused
+                            && source.lifetime() == QueueLifetime.SHARED_VOLATILE;
+                    if (possiblyShared || ownedByOther || error instanceof BrokerError.NotFound) {
                         callback.onSuccess(null);
                     } else {
                         callback.onBrokerError(error);

@@ -8,10 +8,8 @@ import io.sluicemq.api.session.BrokerSession;
 import io.sluicemq.api.topology.AddressOperations;
 import io.sluicemq.api.topology.QualifiedQueueName;
 import io.sluicemq.api.topology.TopologyOperations;
-import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.protocol.common.address.PublishDestination.UnroutableOutcome;
-import java.util.HashMap;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
@@ -75,20 +73,14 @@ public final class AddressResolver {
                         : name;
     }
 
-    /** Creates a temporary destination under a name that the client chose, and returns its {@link #brokerName}. */
+    /** Creates a temporary destination from an ID that the client chose, and returns its name in the broker. */
     public void createTemporary(JmsDestination destination, Callback<String> callback) {
         if (failIfInvalid(destination, callback)) {
             return;
         }
         if (!destination.topic()) {
-            session.topology().declareQueue(
-                    new QueueSpec(destination.name(), false, true, false,
-                            new HashMap<>(AddressOperations.WITH_PRIORITIES)),
+            session.topology().declareTemporaryQueue(destination.name(), AddressOperations.WITH_PRIORITIES,
                     Callback.of(status -> callback.onSuccess(status.name()), callback::onFailure));
-        } else if (exchangeExists(addresses.temporaryTopicName(destination.name()))) {
-            // Declaring it again would make this connection an owner.
-            callback.onFailure(
-                    new BrokerError.InUse(BrokerError.Kind.EXCHANGE, destination.name(), session.virtualHost()));
         } else {
             addresses.createTemporaryTopic(destination.name(), callback);
         }

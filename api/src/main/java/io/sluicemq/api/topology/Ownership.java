@@ -1,0 +1,43 @@
+package io.sluicemq.api.topology;
+
+import io.sluicemq.api.message.ConnectionIdentity;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The kind and the owner of a queue or an exchange. The broker records them when it creates the resource, from the
+ * operation that it performs and never from a name or an argument. They do not change.
+ *
+ * @param user the owner of a subscription; null if it belongs to its address, as a declared queue of a topic does
+ * @param connection the owner of a temporary destination; null for a server-named queue that is not exclusive
+ */
+public record Ownership(Kind kind, @Nullable String user, @Nullable ConnectionIdentity connection) {
+
+    public static final Ownership ORDINARY = new Ownership(Kind.ORDINARY, null, null);
+    public static final Ownership INTERNAL = new Ownership(Kind.INTERNAL, null, null);
+
+    /** A queue that was declared by name for an address, and that all readers of the address share. */
+    public static final Ownership ADDRESS_QUEUE = new Ownership(Kind.SUBSCRIPTION, null, null);
+
+    public enum Kind {
+        /** Only the permissions for its name apply. */
+        ORDINARY,
+        /** A queue that holds the messages of a topic, and that the read permission for the topic opens. */
+        SUBSCRIPTION,
+        /** A destination for replies: anyone who knows its name may send to it. */
+        TEMPORARY,
+        /** A queue of the broker itself, for deferred messages or a link. */
+        INTERNAL
+    }
+
+    public static Ownership subscription(String user) {
+        return new Ownership(Kind.SUBSCRIPTION, user, null);
+    }
+
+    public static Ownership temporary(@Nullable ConnectionIdentity connection) {
+        return new Ownership(Kind.TEMPORARY, null, connection);
+    }
+
+    public boolean is(Kind other) {
+        return kind == other;
+    }
+}
