@@ -69,9 +69,6 @@
     <contract.clients>RABBITMQ,QPID_JMS,ARTEMIS,QPID_0_10,ACTIVEMQ_6</contract.clients>
     <!-- Multiplies the tries of property tests and the seeds of simulations. -->
     <test.effort>1</test.effort>
-    <!-- The test kit prints the output of failed tests, and test/report lists the slowest classes. -->
-    <surefire.printSummary>false</surefire.printSummary>
-    <failsafe.printSummary>false</failsafe.printSummary>
     <!-- Allows -Dtest and -Dit.test together with -am. -->
     <surefire.failIfNoSpecifiedTests>false</surefire.failIfNoSpecifiedTests>
     <failsafe.failIfNoSpecifiedTests>false</failsafe.failIfNoSpecifiedTests>
