@@ -10,8 +10,9 @@ import java.util.stream.Collectors;
 
 /**
  * An immutable pattern of dot-separated words, where the word {@code *} matches one word and {@code #} zero or more.
- * Every other word is a literal, including the empty word and {@code a*}. Each comparison takes time proportional to
- * the product of the two lengths at most, so clients may choose both.
+ * ActiveMQ's {@code >} is a synonym of {@code #}. Every other word is a literal, including the empty word and
+ * {@code a*}. Each comparison takes time proportional to the product of the two lengths at most, so clients may choose
+ * both.
  */
 public final class WildcardPattern {
 
@@ -41,7 +42,17 @@ public final class WildcardPattern {
 
     /** Accepts any text; see {@link #validate}. The empty text is one empty word, as in the name of a queue. */
     public static WildcardPattern of(String text) {
-        return new WildcardPattern(text, text.split("\\.", -1));
+        String normal = normalize(text);
+        return new WildcardPattern(normal, normal.split("\\.", -1));
+    }
+
+    /** Replaces each word {@code >} with {@code #}, which is the only form that a topic exchange understands. */
+    public static String normalize(String text) {
+        return text.indexOf('>') < 0
+                ? text
+                : Arrays.stream(text.split("\\.", -1))
+                        .map(word -> word.equals(">") ? ANY_WORDS : word)
+                        .collect(Collectors.joining("."));
     }
 
     /** Like {@link #of}, but the empty key has no words, as in a topic exchange (AMQP 0-9-1 §3.1.3.3). */
@@ -86,7 +97,7 @@ public final class WildcardPattern {
 
     /** Like {@link #validate}, but reports only a wildcard character that is not a word of its own. */
     public static Optional<String> validateWildcards(String text) {
-        return Arrays.stream(text.split("\\.", -1))
+        return Arrays.stream(normalize(text).split("\\.", -1))
                 .filter(word -> !isWildcard(word) && hasWildcardCharacter(word))
                 .findFirst()
                 .map(word -> "has a wildcard inside the word '" + word
@@ -94,7 +105,7 @@ public final class WildcardPattern {
     }
 
     public static boolean hasWildcardCharacter(String text) {
-        return text.contains(ANY_WORD) || text.contains(ANY_WORDS);
+        return text.contains(ANY_WORD) || normalize(text).contains(ANY_WORDS);
     }
 
     /** Returns the words before the first wildcard, each followed by a dot: {@code a.b.} for {@code a.b.*.c}. */

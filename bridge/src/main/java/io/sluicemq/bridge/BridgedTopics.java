@@ -33,6 +33,7 @@ final class BridgedTopics {
     private static List<String> normalize(List<String> patterns) {
         return patterns.stream()
                 .map(pattern -> pattern.startsWith(JMS_PREFIX) ? pattern.substring(JMS_PREFIX.length()) : pattern)
+                .map(WildcardPattern::normalize)
                 .distinct()
                 .toList();
     }

@@ -42,7 +42,7 @@ public final class ResourceNamePattern {
         this.text = text;
         this.wildcards = WildcardPattern.of(regex == null ? text : "");
         this.regex = regex;
-        this.matchesAll = regex == null ? text.equals("#") : isMatchAll(regex.pattern());
+        this.matchesAll = regex == null ? WildcardPattern.normalize(text).equals("#") : isMatchAll(regex.pattern());
     }
 
     private static boolean isMatchAll(String regex) {
@@ -108,7 +108,7 @@ public final class ResourceNamePattern {
         }
         StringBuilder all = new StringBuilder("^");
         boolean needsDot = false;
-        for (String word : text.split("\\.", -1)) {
+        for (String word : WildcardPattern.normalize(text).split("\\.", -1)) {
             if (word.equals("#")) {
                 // A leading '#' includes the dot after each word; any other '#' includes the dot before it.
                 all.append(needsDot ? "(\\.[^.]*)*" : "([^.]*\\.)*");
