@@ -27,6 +27,9 @@ public sealed class Message {
     /** The {@link #ttlMillis} of a message without its own time-to-live. */
     public static final long NO_TTL = -1;
 
+    /** About 1,100 years, so that sums of times cannot overflow. */
+    private static final long MAX_DELAY_MILLIS = 1L << 45;
+
     private static final int MAX_GROUP_LENGTH = 64;
 
     private static final int MAX_OTHER_KEY_CHARACTERS = 128 * 1024;
@@ -41,7 +44,7 @@ public sealed class Message {
     private final byte[] body;
     private final boolean durable;
     private final byte priority;
-    private final long ttlMillis;
+    private long ttlMillis;
     private final @Nullable WeakReference<ConnectionIdentity> publisher;
     private final List<DeadLetterEvent> deaths;
     private List<String> hiddenKeys = List.of();
@@ -176,6 +179,16 @@ public sealed class Message {
 
     public Message notBefore(long millis) {
         notBeforeMillis = millis;
+        return this;
+    }
+
+    /** Schedules the delivery after a delay, if that is positive, and starts the time-to-live when the delay ends. */
+    public Message delay(long nowMillis, long delayMillis) {
+        if (delayMillis > 0) {
+            long delay = Math.min(delayMillis, MAX_DELAY_MILLIS);
+            notBeforeMillis = nowMillis + delay;
+            ttlMillis = ttlMillis == NO_TTL ? NO_TTL : Math.min(ttlMillis, MAX_DELAY_MILLIS) + delay;
+        }
         return this;
     }
 

@@ -117,7 +117,12 @@ public interface TopologyOperations {
             boolean durable,
             boolean autoDelete,
             boolean internal,
-            Map<String, @Nullable Object> arguments) {}
+            Map<String, @Nullable Object> arguments) {
+
+        /** The names of the exchange types. */
+        public static final List<String> TYPES =
+                List.of("direct", "fanout", "topic", "headers", "x-consistent-hash", "x-delayed-message");
+    }
 
     /** A queue declaration. An exclusive queue is private to its connection and is deleted when that closes. */
     record QueueSpec(

@@ -59,7 +59,7 @@ public final class SessionAddressOperations implements AddressOperations {
         Exchange<QueueProxy> exchange = host.table().exchange(name);
         return exchange == null
                 ? new TopicRoute(TOPIC_EXCHANGE, name, name)
-                : new TopicRoute(name, null, exchange.spec().type() == ExchangeType.TOPIC ? "#" : "");
+                : new TopicRoute(name, null, exchange.type() == ExchangeType.TOPIC ? "#" : "");
     }
 
     @Override

@@ -15,12 +15,14 @@ import java.util.Map;
  *
  * @param journaledIds the ids of the journaled targets
  * @param isSelective whether any target filters messages; see {@link #forMessage}
+ * @param isDelayed see {@link TargetQueueSet#isDelayed}
  * @param filters see {@link TargetQueueSet#filters}
  */
-public record RoutingResult(QueueProxy[] targets, long[] journaledIds, boolean isSelective,
+public record RoutingResult(QueueProxy[] targets, long[] journaledIds, boolean isSelective, boolean isDelayed,
         Map<QueueProxy, List<BindingFilter>> filters) implements PublishResult {
 
-    public static final RoutingResult EMPTY = new RoutingResult(new QueueProxy[0], new long[0], false, Map.of());
+    public static final RoutingResult EMPTY =
+            new RoutingResult(new QueueProxy[0], new long[0], false, false, Map.of());
 
     public static RoutingResult of(TargetQueueSet<QueueProxy> found) {
         int size = found.size();
@@ -31,14 +33,15 @@ public record RoutingResult(QueueProxy[] targets, long[] journaledIds, boolean i
         for (int i = 0; i < size; i++) {
             targets[i] = found.get(i);
         }
-        return filtered(targets, found.filters());
+        return filtered(targets, found.isDelayed(), found.filters());
     }
 
     public static RoutingResult of(QueueProxy... targets) {
-        return filtered(targets, Map.of());
+        return filtered(targets, false, Map.of());
     }
 
-    private static RoutingResult filtered(QueueProxy[] targets, Map<QueueProxy, List<BindingFilter>> filters) {
+    private static RoutingResult filtered(
+            QueueProxy[] targets, boolean delayed, Map<QueueProxy, List<BindingFilter>> filters) {
         int journaled = 0;
         boolean selective = !filters.isEmpty();
         for (QueueProxy target : targets) {
@@ -52,7 +55,7 @@ public record RoutingResult(QueueProxy[] targets, long[] journaledIds, boolean i
                 ids[next++] = target.queue().id();
             }
         }
-        return new RoutingResult(targets, ids, selective, filters);
+        return new RoutingResult(targets, ids, selective, delayed, filters);
     }
 
     /** Estimates the work of {@link #forMessage}, in units of {@link MessageFilter#cost}. */

@@ -13,4 +13,9 @@ interface BindingIndex<Q> {
 
     /** Adds the destinations of matching bindings to {@code out}; returns whether any matched. */
     boolean match(String routingKey, MessageHeaderSupplier headers, TargetQueueSet<Q> out);
+
+    /** Returns whether the result depends on more than the routing key, so that it must not be cached. */
+    default boolean readsMessage() {
+        return false;
+    }
 }

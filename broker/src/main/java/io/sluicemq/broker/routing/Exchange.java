@@ -35,7 +35,7 @@ public final class Exchange<Q> {
     }
 
     static <Q> Exchange<Q> of(ExchangeSpec spec) {
-        return new Exchange<>(spec, HashSet.empty(), 0, spec.type().emptyIndex(), null, spec.alternate());
+        return new Exchange<>(spec, HashSet.empty(), 0, spec.emptyIndex(), null, spec.alternate());
     }
 
     Exchange<Q> withAlternate(@Nullable String other) {
@@ -51,8 +51,9 @@ public final class Exchange<Q> {
         return spec.name();
     }
 
+    /** Returns the type that matches the bindings; for a delayed exchange, this is not the declared type. */
     public ExchangeType type() {
-        return spec.type();
+        return spec.matchingType();
     }
 
     public ExchangeSpec spec() {
@@ -88,7 +89,7 @@ public final class Exchange<Q> {
 
     Exchange<Q> with(Binding binding, @Nullable Q queue) {
         if (binding.isFiltered()) {
-            BindingIndex<FilteredTarget<Q>> before = filtered == null ? spec.type().emptyIndex() : filtered;
+            BindingIndex<FilteredTarget<Q>> before = filtered == null ? spec.emptyIndex() : filtered;
             return new Exchange<>(spec, bindings.add(binding), exchangeBindings, index,
                     before.with(binding, new FilteredTarget<>(requireNonNull(queue), binding)), alternate);
         }
@@ -112,7 +113,7 @@ public final class Exchange<Q> {
     /** Adds the destinations matching any of the keys to {@code out}; returns whether any matched. */
     boolean match(String routingKey, List<String> extraKeys, MessageHeaderSupplier headers, TargetQueueSet<Q> out) {
         boolean matched = matchKey(routingKey, headers, out);
-        for (int i = 0; i < extraKeys.size(); i++) {
+        for (int i = 0; i < extraKeys.size() && !(index instanceof ConsistentHashIndex); i++) {
             matched |= matchKey(extraKeys.get(i), headers, out);
         }
         return matched;
@@ -127,11 +128,11 @@ public final class Exchange<Q> {
     /** See {@link RoutingTable#routeStamp}. Not valid for the default exchange. */
     @Nullable
     Object stamp() {
-        return spec.type() == ExchangeType.HEADERS || alternate != null || exchangeBindings > 0 ? null : stamp;
+        return index.readsMessage() || alternate != null || exchangeBindings > 0 ? null : stamp;
     }
 
     @Override
     public String toString() {
-        return "exchange '" + name() + "' (" + type().label() + ", " + bindingCount() + " bindings)";
+        return "exchange '" + name() + "' (" + spec.type().label() + ", " + bindingCount() + " bindings)";
     }
 }

@@ -11,7 +11,7 @@ import org.jspecify.annotations.Nullable;
  * @param alternate the exchange for unroutable messages, or null; it need not exist
  * @param autoDelete whether removing the last outgoing binding deletes the exchange
  * @param internal whether direct publishing is forbidden; enforced by the caller
- * @param arguments stored for display only
+ * @param arguments those that the type does not define are stored for display only
  */
 public record ExchangeSpec(
         String name,
@@ -48,13 +48,42 @@ public record ExchangeSpec(
         return new ExchangeSpec(name, type, true, false, false, null, RoutingArguments.NONE);
     }
 
+    /** Returns the type that matches bindings, which is {@code DELAYED} only if the arguments are invalid. */
+    ExchangeType matchingType() {
+        return type == ExchangeType.DELAYED
+                && ExchangeType.fromLabel(String.valueOf(delayedType())) instanceof ExchangeType inner ? inner : type;
+    }
+
+    private @Nullable Object delayedType() {
+        return arguments.normalizedMap().get(ExchangeType.DELAYED_TYPE);
+    }
+
+    /** Returns null if the arguments are valid for the type. */
+    @Nullable
+    RoutingTableUpdateError validate() {
+        return switch (matchingType()) {
+            case DELAYED -> new RoutingTableUpdateError.InvalidArgument(
+                    ExchangeType.DELAYED_TYPE, delayedType(), "direct, fanout, topic, headers or x-consistent-hash");
+            case CONSISTENT_HASH -> ConsistentHashIndex.validateExchange(arguments);
+            default -> null;
+        };
+    }
+
+    <Q> BindingIndex<Q> emptyIndex() {
+        return matchingType().emptyIndex(arguments);
+    }
+
     /**
-     * Returns the first conflict with a redeclaration, or null. As in RabbitMQ, the alternate exchange is the only
-     * argument compared.
+     * Returns the first conflict with a redeclaration, or null. Of the arguments, only the alternate exchange
+     * and the type of a delayed exchange are compared.
      */
     RoutingTableUpdateError.@Nullable Inequivalent differenceTo(ExchangeSpec requested) {
         if (type != requested.type) {
             return new RoutingTableUpdateError.Inequivalent(name, "type", type.label(), requested.type.label());
+        }
+        if (matchingType() != requested.matchingType()) {
+            return new RoutingTableUpdateError.Inequivalent(
+                    name, ExchangeType.DELAYED_TYPE, delayedType(), requested.delayedType());
         }
         if (durable != requested.durable) {
             return new RoutingTableUpdateError.Inequivalent(name, "durable", durable, requested.durable);

@@ -1,23 +1,34 @@
 package io.sluicemq.broker.routing;
 
 import io.vavr.collection.HashMap;
-import java.util.Locale;
 import org.jspecify.annotations.Nullable;
 
 /** The matching algorithm of an exchange. */
 public enum ExchangeType {
     /** Matches bindings with an equal routing key. */
-    DIRECT,
+    DIRECT("direct"),
     /** Matches every binding. */
-    FANOUT,
+    FANOUT("fanout"),
     /** Matches the routing key against wildcard patterns. */
-    TOPIC,
+    TOPIC("topic"),
     /** Matches message headers against binding arguments. */
-    HEADERS;
+    HEADERS("headers"),
+    /** Matches one binding, chosen by a hash. */
+    CONSISTENT_HASH("x-consistent-hash"),
+    /** Matches like the type in the argument {@value #DELAYED_TYPE}, and delays by the header {@code x-delay}. */
+    DELAYED("x-delayed-message");
+
+    static final String DELAYED_TYPE = "x-delayed-type";
+
+    private final String label;
+
+    ExchangeType(String label) {
+        this.label = label;
+    }
 
     /** The type's name in the protocols. */
     public String label() {
-        return name().toLowerCase(Locale.ROOT);
+        return label;
     }
 
     /** Returns the type with this protocol name, or null. */
@@ -30,18 +41,22 @@ public enum ExchangeType {
         return null;
     }
 
-    <Q> BindingIndex<Q> emptyIndex() {
+    <Q> BindingIndex<Q> emptyIndex(RoutingArguments exchangeArguments) {
         return switch (this) {
             case DIRECT -> new DirectBindingIndex<>(HashMap.empty());
             case FANOUT -> new FanoutBindingIndex<>(BindingTargets.none());
             case TOPIC -> new TopicBindingIndex<>(TopicTrieNode.empty());
             case HEADERS -> new HeadersBindingIndex<>(BindingTargets.none(), HashMap.empty());
+            case CONSISTENT_HASH -> ConsistentHashIndex.empty(exchangeArguments);
+            case DELAYED -> throw new IllegalStateException("a delayed exchange needs a matching type");
         };
     }
 
-    /** Returns null if the binding arguments are valid for this type. */
+    /** Returns null if the binding is valid for this type. */
     @Nullable
-    RoutingTableUpdateError validate(RoutingArguments bindingArguments) {
-        return this == HEADERS ? HeaderCriteria.validate(bindingArguments) : null;
+    RoutingTableUpdateError validate(Binding binding) {
+        return this == HEADERS
+                ? HeaderCriteria.validate(binding.arguments())
+                : this == CONSISTENT_HASH ? ConsistentHashIndex.validate(binding) : null;
     }
 }

@@ -107,6 +107,11 @@ record HeadersBindingIndex<Q>(BindingTargets<Q> always, HashMap<String, Bucket<Q
     }
 
     @Override
+    public boolean readsMessage() {
+        return true;
+    }
+
+    @Override
     public boolean match(String routingKey, MessageHeaderSupplier source, TargetQueueSet<Q> out) {
         boolean matched = !always.isEmpty();
         out.addAll(always);

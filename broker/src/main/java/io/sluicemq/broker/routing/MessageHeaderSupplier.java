@@ -12,4 +12,9 @@ public interface MessageHeaderSupplier {
 
     /** Never returns null. A null value denotes a header that is present without a value. */
     Map<String, @Nullable Object> headers();
+
+    /** Returns the value of a {@code JMS…} selector identifier, or null if the message has none. */
+    default @Nullable Object property(String identifier) {
+        return null;
+    }
 }

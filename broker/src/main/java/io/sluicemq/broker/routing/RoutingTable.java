@@ -174,6 +174,9 @@ public final class RoutingTable<Q> {
         visited.add(exchange);
         for (int i = 0; i < visited.size(); i++) {
             Exchange<Q> at = visited.get(i);
+            if (at.spec().type() == ExchangeType.DELAYED) {
+                out.markDelayed();
+            }
             if (at.isDefault()) {
                 // Reachable only as an alternate exchange.
                 routeByName(routingKey, extraKeys, out);
@@ -228,6 +231,9 @@ public final class RoutingTable<Q> {
     public RoutingTableUpdateResult<Q> declareExchange(ExchangeSpec spec) {
         if (spec.name().equals(DEFAULT)) {
             return new RoutingTableUpdateResult.Rejected<>(new RoutingTableUpdateError.DefaultExchange());
+        }
+        if (spec.validate() instanceof RoutingTableUpdateError invalid) {
+            return new RoutingTableUpdateResult.Rejected<>(invalid);
         }
         Exchange<Q> existing = exchange(spec.name());
         if (existing == null) {
@@ -302,7 +308,7 @@ public final class RoutingTable<Q> {
             return new RoutingTableUpdateResult.Rejected<>(
                     new RoutingTableUpdateError.NoSuchExchange(binding.destination()));
         }
-        RoutingTableUpdateError error = source.type().validate(binding.arguments());
+        RoutingTableUpdateError error = source.type().validate(binding);
         if (error != null) {
             return new RoutingTableUpdateResult.Rejected<>(error);
         }

@@ -18,6 +18,7 @@ public final class TargetQueueSet<Q> {
 
     private final long maxWork;
     private long work;
+    private boolean delayed;
     private final DistinctList<Q> queues = new DistinctList<>();
     private Map<Q, List<BindingFilter>> filters = Map.of();
 
@@ -58,6 +59,15 @@ public final class TargetQueueSet<Q> {
         return work;
     }
 
+    void markDelayed() {
+        delayed = true;
+    }
+
+    /** Returns whether the route passes through an {@code x-delayed-message} exchange. */
+    public boolean isDelayed() {
+        return delayed;
+    }
+
     public int size() {
         return queues.size();
     }
@@ -79,6 +89,7 @@ public final class TargetQueueSet<Q> {
     /** Also resets scratch state left behind if routing threw an exception. */
     public void clear() {
         work = 0;
+        delayed = false;
         queues.clear();
         visited.clear();
         filters = Map.of();

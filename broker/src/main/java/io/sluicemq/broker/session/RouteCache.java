@@ -64,6 +64,11 @@ final class RouteCache {
             }
             return decoded;
         }
+
+        @Override
+        public @Nullable Object property(String identifier) {
+            return requireNonNull(message).format().selectorValue(message, identifier);
+        }
     }
 
     private final Scratch scratch;

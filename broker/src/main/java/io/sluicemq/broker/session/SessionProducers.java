@@ -257,6 +257,9 @@ public final class SessionProducers
         if (route.size() > 0) {
             message.hiddenKeys(List.of()); // message memory does not count them
         }
+        if (route.isDelayed() && message.notBeforeMillis() == 0) {
+            message.delay(context.loop.currentTimeMillis(), delayMillis(message.headers().get("x-delay")));
+        }
         if (route.isSelective()) {
             budget.chargeWork(route.filterCost(message));
             route = route.forMessage(message, session.clientId());
@@ -269,6 +272,16 @@ public final class SessionProducers
         }
         alarm.onPublish(route, message.durable());
         return route;
+    }
+
+    /** As in RabbitMQ's plugin, a value that is not a number of milliseconds below 2^32 means no delay. */
+    private static long delayMillis(@Nullable Object header) {
+        long millis = header instanceof Number number
+                ? number.longValue()
+                : header instanceof CharSequence text && text.toString().matches("[0-9]{1,10}")
+                        ? Long.parseLong(text.toString())
+                        : 0;
+        return millis >>> Integer.SIZE == 0 ? millis : 0;
     }
 
     @Override

@@ -129,7 +129,7 @@ class HttpDefinitionsIT {
                  'topic_permissions': [{}],
                  'parameters': [{'component': 'shovel', 'name': 's', 'vhost': '/'}],
                  'policies': [{'vhost': 'new', 'name': 'p', 'pattern': '', 'definition': {'max-age': '1D'}}],
-                 'exchanges': [{'vhost': 'new', 'name': 'e', 'type': 'x-delayed-message'}],
+                 'exchanges': [{'vhost': 'new', 'name': 'e', 'type': 'x-random'}],
                  'queues': [{'vhost': 'new', 'name': 'valid'}, {'vhost': 'missing', 'name': 'q'},
                             {'vhost': 'new', 'name': 's', 'type': 'stream'}, {'vhost': '/', 'name': 'work'}],
                  'bindings': [{'vhost': 'new', 'source': 'amq.topic', 'destination': 'q', 'destination_type': 'queue'}]}
@@ -138,7 +138,7 @@ class HttpDefinitionsIT {
         assertThat(response.status()).isEqualTo(400);
         assertThat(response.json().path("problems")).hasSize(10);
         assertThat(response.reason()).contains("user 'bad'", "'nobody' not found", "topic permissions", "'shovel'",
-                "'max-age'", "'x-delayed-message'", "queues[1]: no vhost", "streams", "inequivalent", "no queue 'q'");
+                "'max-age'", "'x-random'", "queues[1]: no vhost", "streams", "inequivalent", "no queue 'q'");
         assertThat(admin.get("/api/definitions").http().body()).isEqualTo(before);
     }
 

@@ -23,7 +23,7 @@ class RabbitMqTranslatorTest extends ImportFixture {
                  "permissions": [{"user": "ann", "vhost": "shop", "configure": "", "write": ".*", "read": "(?<=a)b"}],
                  "topic_permissions": [{"user": "ann", "vhost": "shop", "exchange": "x", "write": "a", "read": "a"}],
                  "exchanges": [{"name": "x", "vhost": "shop", "type": "topic", "durable": true, "arguments": {}},
-                  {"name": "later", "vhost": "shop", "type": "x-delayed-message"}],
+                  {"name": "later", "vhost": "shop", "type": "x-random"}],
                  "queues": [{"name": "q", "vhost": "shop", "durable": false, "arguments": {"x-message-ttl": 5}},
                   {"name": "s", "vhost": "shop", "arguments": {"x-queue-type": "stream"}}],
                  "bindings": [{"source": "x", "vhost": "shop", "destination": "q", "destination_type": "queue", "routing_key": "#"},

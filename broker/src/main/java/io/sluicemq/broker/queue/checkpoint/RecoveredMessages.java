@@ -58,11 +58,7 @@ public final class RecoveredMessages {
     public void onPublished(
             long position, int share, int headerBytes, int bodyBytes, int priority, long publishedMillis,
             long ttlMillis, long notBeforeMillis) {
-        long ttl = options.messageTtlMillis();
-        if (ttlMillis != Message.NO_TTL && (ttl == QueueOptions.NONE || ttlMillis < ttl)) {
-            ttl = ttlMillis;
-        }
-        long expiresAt = ttl == QueueOptions.NONE ? QueueEntry.NEVER : publishedMillis + ttl;
+        long expiresAt = QueueEntry.expiresAt(publishedMillis, notBeforeMillis, ttlMillis, options.messageTtlMillis());
         int level = Math.min(priority, levels.length - 1);
         if (notBeforeMillis > publishedMillis) {
             scheduled.add(new ScheduledMessage(

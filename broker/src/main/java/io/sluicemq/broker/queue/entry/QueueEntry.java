@@ -138,6 +138,16 @@ public final class QueueEntry implements Delivery, Runnable {
         state = DELIVERING;
     }
 
+    /**
+     * Returns a message's expiry in epoch milliseconds, or {@link #NEVER}. Its own time-to-live starts when it arrives,
+     * and that of the queue when it becomes deliverable. A negative time-to-live means none.
+     */
+    public static long expiresAt(long arrivalMillis, long notBeforeMillis, long ownTtlMillis, long queueTtlMillis) {
+        long own = ownTtlMillis < 0 ? NEVER : arrivalMillis + ownTtlMillis;
+        long start = Math.max(arrivalMillis, notBeforeMillis);
+        return queueTtlMillis < 0 || start > own - queueTtlMillis ? own : start + queueTtlMillis;
+    }
+
     /** Returns the consumer of an entry that is being delivered or settled. */
     public QueueConsumer assignedConsumer() {
         return requireNonNull(consumer);

@@ -44,16 +44,14 @@ public final class ExpiryScheduler {
 
     /** Returns the expiry of a message arriving now, in epoch milliseconds, or {@link QueueEntry#NEVER}. */
     public long expiresAt(Message message) {
-        return expiresAt(message.ttlMillis());
+        return expiresAt(message.ttlMillis(), message.notBeforeMillis());
     }
 
     /** @param ttlMillis the message's own time-to-live, or {@link Message#NO_TTL} */
-    public long expiresAt(long ttlMillis) {
-        long ttl = queueTtl;
-        if (ttlMillis != Message.NO_TTL && (ttl == QueueOptions.NONE || ttlMillis < ttl)) {
-            ttl = ttlMillis;
-        }
-        return ttl == QueueOptions.NONE ? QueueEntry.NEVER : queue.loop().currentTimeMillis() + ttl;
+    public long expiresAt(long ttlMillis, long notBeforeMillis) {
+        return queueTtl == QueueOptions.NONE && ttlMillis == Message.NO_TTL
+                ? QueueEntry.NEVER
+                : QueueEntry.expiresAt(queue.loop().currentTimeMillis(), notBeforeMillis, ttlMillis, queueTtl);
     }
 
     /** Returns whether a message may expire earlier than those ahead of it. */

@@ -6,6 +6,7 @@ import io.sluicemq.api.admin.Counter;
 import io.sluicemq.api.admin.ServerAdmin;
 import io.sluicemq.api.admin.VirtualHostMetadata;
 import io.sluicemq.api.admin.VirtualHostView;
+import io.sluicemq.api.topology.TopologyOperations.ExchangeSpec;
 import io.sluicemq.api.users.AdminRole;
 import io.sluicemq.management.http.route.ApiException;
 import io.sluicemq.management.http.route.ApiJson;
@@ -88,8 +89,7 @@ public record BrokerHttpRoutes(BrokerAdmin broker, BrokerSnapshotCache snapshots
                 .put("ip_address", each.host())
                 .put("port", each.port()));
         ArrayNode types = json.putArray("exchange_types");
-        List.of("direct", "fanout", "headers", "topic")
-                .forEach(type -> types.addObject().put("name", type).put("enabled", true));
+        ExchangeSpec.TYPES.forEach(type -> types.addObject().put("name", type).put("enabled", true));
         return ApiResponse.of(json);
     }
 

@@ -1,6 +1,7 @@
 package io.sluicemq.server.config.declaration;
 
 import io.sluicemq.api.admin.PolicyDefinition;
+import io.sluicemq.api.topology.TopologyOperations.ExchangeSpec;
 import io.sluicemq.base.option.ConfigEntry;
 import io.sluicemq.base.option.ConfigSection;
 import io.sluicemq.base.option.ConfigSectionList;
@@ -32,7 +33,7 @@ public final class DeclarationConfigKeys {
     static final Option<String> POLICY_NAME = name("Policy name.", "limit");
 
     static final Option<String> TYPE = Option.of(
-            "type", OptionType.oneOf(List.of("direct", "fanout", "topic", "headers")), "Exchange type.")
+            "type", OptionType.oneOf(ExchangeSpec.TYPES), "Exchange type.")
             .defaultsTo("direct");
 
     static final Option<Boolean> DURABLE = Option.of(

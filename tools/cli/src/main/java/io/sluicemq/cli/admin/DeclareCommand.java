@@ -1,11 +1,11 @@
 package io.sluicemq.cli.admin;
 
+import io.sluicemq.api.topology.TopologyOperations.ExchangeSpec;
 import io.sluicemq.cli.CommandGroup;
 import io.sluicemq.cli.http.BrokerConnectionOptions;
 import io.sluicemq.cli.http.HttpApiClient;
 import io.sluicemq.cli.http.RequestFailedException;
 import io.sluicemq.cli.text.JsonYamlCodec;
-import java.util.List;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
@@ -28,7 +28,6 @@ import tools.jackson.databind.node.ObjectNode;
         })
 public final class DeclareCommand extends CommandGroup {
 
-    private static final List<String> TYPES = List.of("direct", "fanout", "topic", "headers");
     private static final String ARGUMENT = "Optional argument; numeric values are sent as numbers. Repeatable.";
 
     @Command(name = "queue", mixinStandardHelpOptions = true,
@@ -78,7 +77,7 @@ public final class DeclareCommand extends CommandGroup {
                 boolean created = api.create(api.pathInHost("exchanges", name), body);
                 return "exchange " + name + (created ? " created" : " already exists");
             } catch (RequestFailedException e) {
-                throw e.getMessage().startsWith("unknown exchange type") ? e.withChoices(type, TYPES) : e;
+                throw e.getMessage().startsWith("unknown exchange type") ? e.withChoices(type, ExchangeSpec.TYPES) : e;
             }
         });
     }

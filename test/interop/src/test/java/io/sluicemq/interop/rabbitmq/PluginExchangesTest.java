@@ -1,0 +1,95 @@
+package io.sluicemq.interop.rabbitmq;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import com.rabbitmq.client.AMQP.BasicProperties;
+import com.rabbitmq.client.Channel;
+import io.sluicemq.interop.lab.DisabledOnRabbitMq;
+import io.sluicemq.interop.lab.InteropExtension;
+import io.sluicemq.interop.lab.InteropFixture;
+import java.util.List;
+import java.util.Map;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.ExtendWith;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+
+/** The exchange types that RabbitMQ provides as plugins. */
+@ExtendWith(InteropExtension.class)
+@DisabledOnRabbitMq("the plugins are not enabled")
+class PluginExchangesTest {
+
+    private static final int KEYS = 40;
+
+    @ParameterizedTest
+    @CsvSource({"none, none", "hash-header, customer", "hash-property, correlation_id", "hash-property, message_id"})
+    void shouldRouteEachHashedValueToOneQueue(String argument, String value, InteropFixture lab) throws Exception {
+        String exchange = lab.exchange("x-consistent-hash", Map.of(argument, value));
+        String one = lab.boundQueue(exchange, "1");
+        String two = lab.boundQueue(exchange, "1");
+        for (int i = 0; i < 2 * KEYS; i++) {
+            String hashed = "value-" + i % KEYS;
+            BasicProperties properties = new BasicProperties.Builder()
+                    .headers(Map.of("customer", value.equals("customer") ? hashed : "same"))
+                    .correlationId(value.equals("correlation_id") ? hashed : "same")
+                    .messageId(value.equals("message_id") ? hashed : "same")
+                    .build();
+            lab.publish(exchange, value.equals("none") ? hashed : "same", properties, hashed);
+        }
+
+        List<String> first = lab.drain(one);
+        assertThat(lab.drain(two)).isNotEmpty().hasSize(2 * KEYS - first.size()).doesNotContainAnyElementsOf(first);
+    }
+
+    @Test
+    void shouldRejectABindingKeyThatIsNotAWeight(InteropFixture lab) throws Exception {
+        String exchange = lab.exchange("x-consistent-hash", Map.of());
+        String queue = lab.queue();
+        Channel channel = lab.channel();
+        assertThatThrownBy(() -> channel.queueBind(queue, exchange, "orders")).cause()
+                .hasMessageContainingAll("406", "a weight from 1");
+    }
+
+    @ParameterizedTest
+    @CsvSource({
+        "x-delayed-message, none, none, x-delayed-type",
+        "x-delayed-message, x-delayed-type, x-delayed-message, x-delayed-type",
+        "x-consistent-hash, hash-property, priority, hash-property"
+    })
+    void shouldRejectInvalidArguments(String type, String argument, String value, String named, InteropFixture lab)
+            throws Exception {
+        Channel channel = lab.channel();
+        assertThatThrownBy(() -> channel.exchangeDeclare(lab.name("x"), type, false, true, Map.of(argument, value)))
+                .cause().hasMessageContainingAll("406", named);
+    }
+
+    @Test
+    void shouldDelayByTheHeaderAndRouteByTheInnerType(InteropFixture lab) throws Exception {
+        String exchange = lab.exchange("x-delayed-message", Map.of("x-delayed-type", "topic"));
+        String queue = lab.boundQueue(exchange, "a.*");
+        lab.publish(exchange, "a.b", delayed(3_600_000), "next hour");
+        lab.publish(exchange, "other", delayed(1), "not routed");
+        lab.publish(exchange, "a.b", delayed(-3_600_000), "now");
+        lab.publish(exchange, "a.b", delayed("20"), "soon");
+
+        assertThat(lab.consume(queue).bodies(2)).containsExactly("now", "soon");
+    }
+
+    @Test
+    void shouldStartTheTimeToLiveWhenTheDelayEnds(InteropFixture lab) throws Exception {
+        String exchange = lab.exchange("x-delayed-message", Map.of("x-delayed-type", "fanout"));
+        String expired = lab.queue();
+        String queue = lab.queue(Map.of(
+                "x-message-ttl", 1, "x-dead-letter-exchange", "", "x-dead-letter-routing-key", expired));
+        lab.bind(queue, exchange, "");
+        lab.publish(exchange, "", delayed(3_600_000).builder().expiration("1").build(), "delayed");
+        lab.publish(exchange, "", delayed(30), "due");
+
+        assertThat(lab.consume(expired).nextBody()).isEqualTo("due");
+    }
+
+    private static BasicProperties delayed(Object millis) {
+        return new BasicProperties.Builder().headers(Map.of("x-delay", millis)).build();
+    }
+}
