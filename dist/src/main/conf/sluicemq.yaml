@@ -382,6 +382,38 @@ topics:
         # 506. `consumer`: send basic.cancel, if the client supports it. AMQP 1.0 always closes the link.
         #disconnect-scope: channel
 
+# Rules that copy or redirect the messages of addresses; see [routing
+# rules](../guides/routing-rules.md#diverts). Reloadable.
+diverts:
+  # The name of the divert.
+  #- name: audit
+    # One of `virtual-hosts`.
+    #virtual-host: /
+    # The addresses whose messages are diverted.
+    #match: "orders.#"
+    # Whether `match` selects queues, topics and exchanges, or all of these.
+    #type: address
+    # A JMS selector. Only matching messages are diverted.
+    #filter: "region = 'EU'"
+    # Send the message to the targets instead of its own address.
+    #exclusive: false
+    # Where the messages go.
+    #targets:
+      # The target's name. Except in a queue's name, `{address}` stands for the source address.
+      #- name: audit
+        # `queue`: the broker creates it. `topic`: a topic or exchange. `address`: whichever of these exist.
+        #type: queue
+        # A JMS selector. Only matching messages are diverted.
+        #filter: "region = 'EU'"
+
+# Topics that queues subscribe to by their names; see [routing
+# rules](../guides/routing-rules.md#virtual-topics). If unset, ActiveMQ's default names apply. Reloadable.
+virtual-topics:
+  # The virtual topics.
+  #- match: "VirtualTopic.#"
+    # What precedes the topic in the name of a queue that receives it.
+    #prefix: "Consumer.*."
+
 # Limits by virtual host. Reloadable, but a host's first total size or message limit requires a restart.
 virtual-host-limits:
   # The virtual host, one of `virtual-hosts`.

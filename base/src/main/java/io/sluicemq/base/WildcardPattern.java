@@ -7,6 +7,7 @@ import java.util.Comparator;
 import java.util.List;
 import java.util.Optional;
 import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
 
 /**
  * An immutable pattern of dot-separated words, where the word {@code *} matches one word and {@code #} zero or more.
@@ -58,6 +59,16 @@ public final class WildcardPattern {
     /** Like {@link #of}, but the empty key has no words, as in a topic exchange (AMQP 0-9-1 §3.1.3.3). */
     public static WildcardPattern ofBindingKey(String key) {
         return key.isEmpty() ? new WildcardPattern(key, new String[0]) : of(key);
+    }
+
+    @Override
+    public boolean equals(@Nullable Object other) {
+        return other instanceof WildcardPattern that && Arrays.equals(words, that.words);
+    }
+
+    @Override
+    public int hashCode() {
+        return text.hashCode();
     }
 
     private static String[] pad(String[] words) {

@@ -51,6 +51,7 @@ final class BridgedTopics {
                     pattern,
                     topic -> firstMatch(topic) == index,
                     topic -> firstMatch(topic) >= compiled.size() - patterns.size(),
+                    new BridgedQueueNames(entry),
                     !entry.onDemand()));
         }
         return all;
@@ -75,6 +76,7 @@ final class BridgedTopics {
                 null,
                 topic -> false,
                 topic -> false,
+                queue -> false,
                 false);
     }
 

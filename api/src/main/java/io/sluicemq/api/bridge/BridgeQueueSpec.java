@@ -15,6 +15,7 @@ import org.jspecify.annotations.Nullable;
  * @param pattern the topic pattern; null for replies
  * @param topics selects the topics within the pattern; called on any event loop
  * @param entryTopics selects the topics within any pattern of the link; called on any event loop
+ * @param entryQueues selects the local queues whose messages the link transfers; called on any event loop
  * @param always whether to collect messages without interest from the peer
  */
 public record BridgeQueueSpec(
@@ -25,6 +26,7 @@ public record BridgeQueueSpec(
         @Nullable String pattern,
         Predicate<String> topics,
         Predicate<String> entryTopics,
+        Predicate<String> entryQueues,
         boolean always) {
 
     /** The prefix of the queue's name. */

@@ -36,6 +36,9 @@ public interface AddressOperations {
     /** Returns whether the queue exists, even if another connection has locked it. */
     boolean queueExists(String name);
 
+    /** Returns whether a queue with this name receives a virtual topic. Wildcards in such a name select topics. */
+    boolean isVirtualTopicQueue(String name);
+
     /** Returns a queue's declaration, or null if the queue does not exist. */
     @Nullable
     QueueSpec queueSpec(String name);

@@ -63,6 +63,11 @@ public final class SessionAddressOperations implements AddressOperations {
     }
 
     @Override
+    public boolean isVirtualTopicQueue(String name) {
+        return host.rules().virtualTopicOf(name) != null;
+    }
+
+    @Override
     public boolean queueExists(String name) {
         return host.table().queue(name) != null;
     }

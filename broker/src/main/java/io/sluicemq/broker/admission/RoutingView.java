@@ -2,6 +2,7 @@ package io.sluicemq.broker.admission;
 
 import io.sluicemq.broker.capacity.CapacityAccount;
 import io.sluicemq.broker.eventloop.QueueProxy;
+import io.sluicemq.broker.routing.RoutingRules;
 import io.sluicemq.broker.routing.RoutingTable;
 import org.jspecify.annotations.Nullable;
 
@@ -11,6 +12,8 @@ public interface RoutingView {
     String name();
 
     RoutingTable<QueueProxy> table();
+
+    RoutingRules rules();
 
     /** Returns the account of the topic or exchange that a message is sent to, or null if it is unlimited. */
     @Nullable

@@ -10,6 +10,7 @@ import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.routing.Binding;
 import io.sluicemq.broker.routing.Exchange;
 import io.sluicemq.broker.routing.RoutingArguments;
+import io.sluicemq.broker.routing.RoutingRules;
 import io.sluicemq.broker.routing.RoutingTable;
 import io.sluicemq.broker.vhost.TopologyWriter;
 import java.util.List;
@@ -47,6 +48,14 @@ final class BridgeBindings {
     /** Returns whether the exchange can have topics of the link queue. */
     static boolean isRelevant(BridgeQueueSpec spec, Exchange<QueueProxy> exchange) {
         return !exchange.isInternal() && (isTopicExchange(exchange.name()) || spec.includes(exchange.name(), ""));
+    }
+
+    /**
+     * Returns whether a queue receives a virtual topic and the link transfers the queue itself. Its copies are made on
+     * the producer's broker and cross as messages of the queue, so the topic must not deliver them a second time.
+     */
+    static boolean crossesAsQueue(BridgeQueueSpec spec, RoutingRules rules, String queue) {
+        return rules.virtualTopicOf(queue) != null && spec.entryQueues().test(queue);
     }
 
     static boolean isTopicExchange(String exchange) {

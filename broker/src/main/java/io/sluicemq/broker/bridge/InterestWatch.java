@@ -85,7 +85,9 @@ final class InterestWatch implements BridgeOperations.Watch, SessionBridgeOperat
                     String key = BridgeBindings.isTopicExchange(exchange.name())
                             ? BridgeBindings.narrow(spec, binding.routingKey())
                             : binding.routingKey();
-                    if (key != null && BridgeBindings.toInterest(table, binding) instanceof BridgeInterest interest) {
+                    if (key != null
+                            && !BridgeBindings.crossesAsQueue(spec, host.rules(), binding.destination())
+                            && BridgeBindings.toInterest(table, binding) instanceof BridgeInterest interest) {
                         add(found, interest, key);
                     }
                 }

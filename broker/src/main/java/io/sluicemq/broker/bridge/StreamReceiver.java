@@ -31,6 +31,7 @@ import io.sluicemq.broker.vhost.StreamMarkRegistry;
 import io.sluicemq.broker.vhost.VirtualHost;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.List;
 import java.util.Objects;
 import java.util.function.Predicate;
@@ -288,7 +289,9 @@ final class StreamReceiver implements InboundStream, StreamMarkRegistry.Receiver
             if (result instanceof RoutingResult || result == PublishRefusal.NO_EXCHANGE) {
                 // Another product sends this node's own messages back to it.
                 boolean echo = message.path().contains(host.nodeId());
-                route = result instanceof RoutingResult found && !echo ? found : RoutingResult.EMPTY;
+                route = result instanceof RoutingResult found && !echo
+                        ? withoutLinkedQueues(found)
+                        : RoutingResult.EMPTY;
                 return null;
             }
             String exchange = message.exchange();
@@ -299,6 +302,14 @@ final class StreamReceiver implements InboundStream, StreamMarkRegistry.Receiver
             }
             return new BrokerError.AccessRefused(session.user(), BrokerError.Kind.EXCHANGE, exchange, host.name(),
                     "write access to exchange '" + exchange + "' refused for user '" + session.user() + "'");
+        }
+
+        private RoutingResult withoutLinkedQueues(RoutingResult found) {
+            QueueProxy[] kept = Arrays.stream(found.targets())
+                    .filter(each -> !BridgeBindings.crossesAsQueue(
+                            requireNonNull(topics), host.rules(), each.queue().name()))
+                    .toArray(QueueProxy[]::new);
+            return kept.length == found.size() ? found : RoutingResult.of(kept);
         }
 
         QueueProxy target() {

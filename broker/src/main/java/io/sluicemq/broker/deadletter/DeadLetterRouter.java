@@ -17,6 +17,7 @@ import io.sluicemq.broker.queue.options.QueueOptions;
 import io.sluicemq.broker.routing.BindingFilter;
 import io.sluicemq.broker.routing.Exchange;
 import io.sluicemq.broker.routing.MatchingLimitException;
+import io.sluicemq.broker.routing.MessageRouter;
 import io.sluicemq.broker.routing.RoutingTable;
 import io.sluicemq.broker.routing.TargetQueueSet;
 import io.sluicemq.broker.settings.DeferralQueue;
@@ -48,7 +49,8 @@ final class DeadLetterRouter {
     private final IntConsumer routeWatchers;
     private final Runnable createPoisonQueue;
     private final DeadLetterPublisher publisher;
-    private final TargetQueueSet<QueueProxy> routes = new TargetQueueSet<>(MessageFilter.MAX_COST);
+    private final MessageRouter<QueueProxy> router = new MessageRouter<>();
+    private final TargetQueueSet<QueueProxy> routes = router.targets();
     /** Queues whose dead letters were expensive to route, and which wait for their next turn. */
     private final Set<Queue> yielding = new HashSet<>(0);
 
@@ -165,7 +167,7 @@ final class DeadLetterRouter {
         routes.clear();
         try {
             if (exchange != null) {
-                table.route(exchange, message.routingKey(), message.extraKeys(), message::headers, routes);
+                router.route(table, host.rules(), exchange, message);
                 chargeWork(source, routes.work());
             }
             return true;

@@ -123,6 +123,8 @@ public final class BrokerEngine implements BridgeBroker {
         }
         if (store != null) {
             recover(store, new MulticastAccountRecovery(store.journal(), config), stateListener);
+        } else {
+            hosts.values().forEach(VirtualHost::applyRoutingRules);
         }
     }
 
@@ -157,6 +159,7 @@ public final class BrokerEngine implements BridgeBroker {
                 for (LoopContext context : contexts) {
                     context.loop.execute(host.shard(context.loop.index())::open);
                 }
+                host.applyRoutingRules();
                 register(host);
             }
         });

@@ -148,6 +148,10 @@ final class Authorizer {
         if (topic != null && !mayReadTopicOf(queue)) {
             return deny(Permission.READ, Kind.EXCHANGE, topic.toString());
         }
+        if (host.rules().virtualTopicOf(queue.name()) instanceof String virtual
+                && !mayReadFrom(TOPIC_EXCHANGE, virtual)) {
+            return deny(Permission.READ, Kind.EXCHANGE, virtual);
+        }
         Object exchange = queue.arguments().get(DEAD_LETTER_EXCHANGE);
         Object key = queue.arguments().get(DEAD_LETTER_KEY);
         Object expiry = queue.arguments().get(EXPIRY_ADDRESS);

@@ -63,7 +63,7 @@ public final class SessionProducers
         this.registry = registry;
         this.budget = budget;
         this.authorizer = authorizer;
-        this.routeCache = new RouteCache(registry.routingScratch, budget::chargeWork);
+        this.routeCache = new RouteCache(registry.router, budget::chargeWork);
         this.admission = new AdmissionController(
                 context.loop, context.counters, context.memory, context.metrics.blockedNanos,
                 spec.name(), false);
@@ -238,7 +238,7 @@ public final class SessionProducers
 
     @Override
     public PublishResult route(Message message) {
-        PublishResult result = routeCache.find(host.table(), message, authorizer);
+        PublishResult result = routeCache.find(host.table(), host.rules(), message, authorizer);
         if (result == PublishRefusal.NO_ACCESS && isReply(message)) {
             // The requester is not on this broker, which is no fault of the replier.
             result = message.exchange().isEmpty() ? RoutingResult.EMPTY : PublishRefusal.NO_EXCHANGE;
@@ -286,7 +286,7 @@ public final class SessionProducers
 
     @Override
     public RoutingResult routeFor(Message example) {
-        return routeCache.find(host.table(), example, null) instanceof RoutingResult route
+        return routeCache.find(host.table(), host.rules(), example, null) instanceof RoutingResult route
                 ? route
                 : RoutingResult.EMPTY;
     }

@@ -16,7 +16,9 @@ import io.sluicemq.broker.eventloop.BatchedLoopQuery;
 import io.sluicemq.broker.eventloop.CrossLoopCallback;
 import io.sluicemq.broker.eventloop.LoopContext;
 import io.sluicemq.broker.memory.Budget;
+import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.memory.LargestHolders;
+import io.sluicemq.broker.routing.MessageRouter;
 import io.sluicemq.broker.vhost.VirtualHost;
 import java.util.HashMap;
 import java.util.LinkedHashSet;
@@ -38,7 +40,7 @@ public final class SessionRegistry {
     final LoopContext context;
     final Set<ServerSession> sessions = new LinkedHashSet<>();
     final Map<String, DirectReplyAddress> replyAddresses = new HashMap<>();
-    final RouteCache.Scratch routingScratch = new RouteCache.Scratch();
+    final MessageRouter<QueueProxy> router = new MessageRouter<>();
 
     /** The registries of all loops, by loop index. */
     final SessionRegistry[] peers;

@@ -12,6 +12,7 @@ import static io.sluicemq.broker.settings.AddressConfigKeys.SLOW_CONSUMER;
 
 import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
 import io.sluicemq.base.WildcardPattern;
+import io.sluicemq.broker.routing.RoutingRules;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.Comparator;
@@ -67,6 +68,7 @@ public final class AddressSettings {
 
     private final List<AddressRule> rules;
     private final SlowConsumerTopicRules topics;
+    private final RoutingRules routing;
     private final Map<String, VirtualHostPolicies> policies;
     /** By {@link WildcardPattern#literalPrefix}, so that a lookup skips unrelated rules. Most specific first. */
     private final Map<String, List<Entry>> byPrefix;
@@ -89,6 +91,13 @@ public final class AddressSettings {
      */
     public AddressSettings(
             List<AddressRule> rules, SlowConsumerTopicRules topics, Map<String, VirtualHostPolicies> policies) {
+        this(rules, topics, policies, RoutingRules.DEFAULT);
+    }
+
+    private AddressSettings(
+            List<AddressRule> rules, SlowConsumerTopicRules topics, Map<String, VirtualHostPolicies> policies,
+            RoutingRules routing) {
+        this.routing = routing;
         this.policies = Map.copyOf(policies);
         this.rules = List.copyOf(rules);
         this.topics = topics;
@@ -128,6 +137,15 @@ public final class AddressSettings {
 
     public List<AddressRule> rules() {
         return rules;
+    }
+
+    /** Returns the routing rules of all virtual hosts. */
+    public RoutingRules routing() {
+        return routing;
+    }
+
+    public AddressSettings withRouting(RoutingRules next) {
+        return new AddressSettings(rules, topics, policies, next);
     }
 
     public SlowConsumerTopicRules topics() {
@@ -278,7 +296,8 @@ public final class AddressSettings {
     @Override
     public boolean equals(@Nullable Object other) {
         return other instanceof AddressSettings settings && rules.equals(settings.rules)
-                && topics.equals(settings.topics) && policies.equals(settings.policies);
+                && topics.equals(settings.topics) && policies.equals(settings.policies)
+                && routing.equals(settings.routing);
     }
 
     @Override

@@ -15,7 +15,7 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Creates the dead-letter and expiry queues that address settings name, once a queue needs them. */
+/** Creates the dead-letter and expiry queues that address settings name, and the target queues of diverts. */
 @LoopOwned
 final class DeadLetterQueueCreator {
 
@@ -55,7 +55,7 @@ final class DeadLetterQueueCreator {
         host.topology().declareQueue(new BrokerQueueOwner(host, "address-settings"), spec, options, null,
                 new CrossLoopCallback<>(loop, Callback.of(_ -> {}, error -> LogEvent.DEAD_LETTER_QUEUE_NOT_CREATED.log(
                         LOG, failures, loop.nanoTime(),
-                        "Failed to create dead-letter queue '{}' in virtual host '{}': {}",
+                        "Failed to create the dead-letter queue or divert target '{}' in virtual host '{}': {}",
                         name, host.name(), error))));
     }
 }

@@ -456,6 +456,9 @@ public final class TopologyWriter {
         if (bound != null) {
             bind(spec.name(), bound);
         }
+        if (host.ruleApplier().bindingOf(spec.name()) instanceof Binding binding) {
+            bindUnlimited(binding);
+        }
         respond(record != null, response, new QueueStatus(spec.name(), 0, 0));
     }
 
@@ -473,6 +476,16 @@ public final class TopologyWriter {
         home.counters.increment(Counter.BINDINGS);
         publish(applied, isDurable(published.get(), binding) ? bound(spec) : null);
         host.onBound(binding);
+    }
+
+    /** Adds a binding that a rule requires, even beyond the memory limit. A queue has at most one. */
+    void bindUnlimited(Binding binding) {
+        if (published.get().bind(binding) instanceof RoutingTableUpdateResult.Applied<QueueProxy> applied) {
+            budget.restore(TopologyBudget.bytesOf(binding, published.get()));
+            home.counters.increment(Counter.BINDINGS);
+            publish(applied, isDurable(published.get(), binding) ? bound(binding.toSpec()) : null);
+            host.onBound(binding);
+        }
     }
 
     private static RoutingTableUpdateResult.Applied<QueueProxy> requireApplied(
@@ -617,6 +630,7 @@ public final class TopologyWriter {
             if (queue.owner() instanceof QueueOwner owner) {
                 home.loop.send(owner.context().loop, () -> owner.removeOwnedQueue(listed));
             }
+            host.ruleApplier().onQueueRemoved(queue.name());
             if (host.isDeadLetterAddress(queue.name())) {
                 // Without its target, a dead letter would be held indefinitely.
                 home.loop.execute(host::createAllDeadLetterQueues);

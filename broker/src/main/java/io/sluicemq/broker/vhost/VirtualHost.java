@@ -27,6 +27,7 @@ import io.sluicemq.broker.queue.options.QueueOptions;
 import io.sluicemq.broker.routing.Binding;
 import io.sluicemq.broker.routing.Exchange;
 import io.sluicemq.broker.routing.MessageHeaderSupplier;
+import io.sluicemq.broker.routing.RoutingRules;
 import io.sluicemq.broker.routing.RoutingTable;
 import io.sluicemq.broker.routing.TargetQueueSet;
 import io.sluicemq.broker.settings.AddressLimits;
@@ -89,6 +90,8 @@ public final class VirtualHost implements RoutingView {
     private final TopicAccountRegistry topicAccounts;
     private InheritedQueueLimits queueLimits;
     private final DeadLetterQueueCreator deadLetterQueues = new DeadLetterQueueCreator(this);
+    private final RoutingRuleApplier ruleApplier = new RoutingRuleApplier(this, deadLetterQueues);
+    private final SnapshotRef<RoutingRules> rules;
 
     /**
      * @param queueIds the next queue ID, shared by all virtual hosts
@@ -119,6 +122,7 @@ public final class VirtualHost implements RoutingView {
                         ? null
                         : newAccount(CapacityAccount.Kind.VIRTUAL_HOST, name, null, home.loop, ownLimits));
         this.settings = new SnapshotRef<>(config.addressSettings());
+        this.rules = new SnapshotRef<>(config.addressSettings().routing().in(name));
         table.publish(withPolicies(table.get()));
         this.topicAccounts = new TopicAccountRegistry(config.addressSettings(),
                 (topic, limits) -> newAccount(CapacityAccount.Kind.TOPIC, topic, null, home.loop, limits));
@@ -414,6 +418,7 @@ public final class VirtualHost implements RoutingView {
 
     /** Starts the recovered queues once their dead-letter queues exist. Call on the start-up thread. */
     public void start(List<QueueProxy> recovered) {
+        applyRoutingRules();
         if (lacksDeadLetterQueues()) {
             home.loop.execute(() -> {
                 createAllDeadLetterQueues();
@@ -442,6 +447,11 @@ public final class VirtualHost implements RoutingView {
     public void addressSettings(AddressSettings next, List<CompletableFuture<Void>> applied) {
         AddressSettings before = settings.get();
         settings.publish(next);
+        if (!before.routing().equals(next.routing())) {
+            rules.publish(next.routing().in(name));
+            ruleApplier.apply();
+            routesChanged();
+        }
         if (before.rules().equals(next.rules()) && before.topics().equals(next.topics())
                 && before.policiesOf(name).equals(policies())) {
             applied.forEach(each -> each.complete(null)); // only other tenants' policies have changed
@@ -501,6 +511,20 @@ public final class VirtualHost implements RoutingView {
     @Override
     public RoutingTable<QueueProxy> table() {
         return table.get();
+    }
+
+    @Override
+    public RoutingRules rules() {
+        return rules.get();
+    }
+
+    /** Creates what the routing rules need, before any later change. Call once, from any thread. */
+    public void applyRoutingRules() {
+        home.loop.execute(ruleApplier::apply);
+    }
+
+    RoutingRuleApplier ruleApplier() {
+        return ruleApplier;
     }
 
     public VirtualHostShard shard(int loopIndex) {

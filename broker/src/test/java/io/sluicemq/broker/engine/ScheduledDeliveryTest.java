@@ -178,7 +178,7 @@ class ScheduledDeliveryTest {
 
     @ParameterizedTest
     @ValueSource(booleans = {true, false})
-    void shouldExpireCountingFromItsArrival(boolean durable) {
+    void shouldCountItsOwnTimeToLiveFromItsArrivalAndThatOfTheQueueFromItsDeliveryTime(boolean durable) {
         client.declaresDurable("dead", Map.of());
         client.declaresDurable(
                 "q", Map.of("x-dead-letter-exchange", "", "x-dead-letter-routing-key", "dead"));
@@ -195,6 +195,9 @@ class ScheduledDeliveryTest {
         broker.advanceMillis(100);
         assertThat(client.depth("q")).isZero();
         assertThat(takesAll("dead")).containsExactly("never", "shortly");
+        broker.advanceMillis(900);
+        assertThat(client.depth("ttl")).isEqualTo(1);
+        broker.advanceMillis(1_000);
         assertThat(broker.counters().get(Counter.DROPPED_BY_EXPIRY)).isEqualTo(1);
         assertNothingIsLeft();
     }
@@ -202,7 +205,7 @@ class ScheduledDeliveryTest {
     @Test
     void shouldExpireInTimeThoughItStandsBehindOthersThatExpireLater() {
         client.declares("q", Map.of("x-message-ttl", 1_000));
-        client.publishes(message("q", "first", false, 500));
+        client.publishes(message("q", "first", false, 500, 1_000));
         broker.advanceMillis(300);
         client.publishes(TestBroker.message("", "q", "second"));
         broker.advanceMillis(500);

@@ -2,6 +2,7 @@ package io.sluicemq.broker.routing;
 
 import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.EnumSet;
 import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
@@ -115,12 +116,17 @@ final class NaiveRouter {
         }
     }
 
+    static ExchangeType[] standardTypes() {
+        return EnumSet.range(ExchangeType.DIRECT, ExchangeType.HEADERS).toArray(ExchangeType[]::new);
+    }
+
     private static boolean matches(ExchangeType type, Binding binding, String key, Map<String, Object> headers) {
         return switch (type) {
             case DIRECT -> binding.routingKey().equals(key);
             case FANOUT -> true;
             case TOPIC -> topicMatches(words(binding.routingKey()), words(key));
             case HEADERS -> headersMatch(binding.arguments().asMap(), headers);
+            case CONSISTENT_HASH, DELAYED -> throw new IllegalArgumentException("not modelled: " + type);
         };
     }
 

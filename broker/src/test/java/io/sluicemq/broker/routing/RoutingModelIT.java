@@ -232,7 +232,7 @@ class RoutingModelIT {
 
     private static Arbitrary<Action> declarations(String name) {
         return Combinators.combine(
-                Arbitraries.of(ExchangeType.values()),
+                Arbitraries.of(NaiveRouter.standardTypes()),
                 Arbitraries.of(true, false),
                 Arbitraries.of("", "e0", "e1", "e2", "amq.topic", "absent").injectNull(0.6))
                 .as((type, autoDelete, alternate) -> new Action.Declare(

@@ -4,8 +4,10 @@ import static io.sluicemq.broker.routing.RoutingTableBuilder.applied;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.catchThrowable;
 
+import java.util.Collections;
 import java.util.List;
 import java.util.Map;
+import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
 
 class RoutingTableTest {
@@ -19,6 +21,36 @@ class RoutingTableTest {
 
     private void assertUnchanged(RoutingTableUpdateResult<TestQueue> outcome) {
         assertThat(outcome).isEqualTo(new RoutingTableUpdateResult.Unchanged<>(to.table()));
+    }
+
+    @Test
+    void shouldHashKeysByWeightAndMoveOnlyThoseOfARemovedBinding() {
+        RoutingTable<String> table = RoutingTable.withDefaults();
+        table = tableOf(table.declareExchange(ExchangeSpec.durable("x", ExchangeType.CONSISTENT_HASH)));
+        for (String weight : List.of("1", "2", "7")) {
+            table = tableOf(table.addQueue(weight, weight));
+            table = tableOf(table.bind(Binding.toQueue("x", weight, weight)));
+        }
+        List<String> before = hashed(table);
+        List<String> after = hashed(tableOf(table.removeQueue("2")));
+
+        assertThat(Collections.frequency(before, "1")).isBetween(900, 1100);
+        assertThat(Collections.frequency(before, "2")).isBetween(1850, 2150);
+        assertThat(IntStream.range(0, before.size()).filter(i -> !before.get(i).equals(after.get(i))))
+                .allMatch(i -> before.get(i).equals("2"));
+    }
+
+    private static RoutingTable<String> tableOf(RoutingTableUpdateResult<String> outcome) {
+        return ((RoutingTableUpdateResult.Applied<String>) outcome).table();
+    }
+
+    private static List<String> hashed(RoutingTable<String> table) {
+        return IntStream.range(0, 10_000).mapToObj(key -> {
+            TargetQueueSet<String> targets = new TargetQueueSet<>();
+            table.route(table.exchange("x"), "key-" + key, List.of("ignored"), MessageHeaderSupplier.NONE, targets);
+            assertThat(targets.size()).isOne();
+            return targets.get(0);
+        }).toList();
     }
 
     // Predeclared exchanges
@@ -479,7 +511,7 @@ class RoutingTableTest {
 
     @Test
     void shouldLookUpTypesByLabel() {
-        for (ExchangeType type : ExchangeType.values()) {
+        for (ExchangeType type : NaiveRouter.standardTypes()) {
             assertThat(ExchangeType.fromLabel(type.label())).isEqualTo(type);
         }
         assertThat(ExchangeType.fromLabel("x-unknown")).isNull();

@@ -16,6 +16,7 @@ import io.sluicemq.broker.settings.AddressSettings;
 import io.sluicemq.security.HashedPassword;
 import io.sluicemq.security.PermissionGrant;
 import io.sluicemq.server.config.address.AddressSettingsReader;
+import io.sluicemq.server.config.address.RoutingRuleConfig;
 import io.sluicemq.server.config.address.VhostConfigKeys;
 import io.sluicemq.server.config.declaration.DeclarationReader;
 import io.sluicemq.server.config.declaration.DeclaredTopology;
@@ -133,7 +134,7 @@ public record ServerConfig(
                 HttpConfig.of(settings.section(HttpConfigKeys.HTTP)),
                 AddressSettingsReader.addresses(
                         settings.list(AddressConfigKeys.ADDRESS_SETTINGS), settings.list(AddressConfigKeys.TOPICS),
-                        problems),
+                        problems).withRouting(RoutingRuleConfig.read(settings, virtualHosts, problems)),
                 AddressSettingsReader.virtualHosts(
                         settings.list(VhostConfigKeys.VIRTUAL_HOST_LIMITS), virtualHosts, problems),
                 AddressSettingsReader.hostLimits(settings.list(VhostConfigKeys.VIRTUAL_HOST_LIMITS)),

@@ -6,6 +6,7 @@ import io.sluicemq.base.option.NameOptionType;
 import io.sluicemq.base.option.Option;
 import io.sluicemq.base.option.OptionType;
 import io.sluicemq.broker.settings.AddressConfigKeys;
+import io.sluicemq.server.config.address.RoutingRuleConfig;
 import io.sluicemq.server.config.address.VhostConfigKeys;
 import io.sluicemq.server.config.declaration.DeclarationConfigKeys;
 import io.sluicemq.server.config.listener.HttpConfigKeys;
@@ -78,6 +79,8 @@ public final class ServerConfigKeys {
             DeclarationConfigKeys.DECLARATIONS,
             AddressConfigKeys.ADDRESS_SETTINGS,
             AddressConfigKeys.TOPICS,
+            RoutingRuleConfig.DIVERTS,
+            RoutingRuleConfig.VIRTUAL_TOPICS,
             VhostConfigKeys.VIRTUAL_HOST_LIMITS,
             BridgeConfigKeys.BRIDGES,
             BridgeConfigKeys.FEDERATIONS,
@@ -86,6 +89,7 @@ public final class ServerConfigKeys {
     /** The entries that a reload applies; all others require a restart. */
     public static final List<ConfigEntry> RELOADABLE =
             List.of(VIRTUAL_HOSTS, AddressConfigKeys.ADDRESS_SETTINGS, AddressConfigKeys.TOPICS,
+                    RoutingRuleConfig.DIVERTS, RoutingRuleConfig.VIRTUAL_TOPICS,
                     VhostConfigKeys.VIRTUAL_HOST_LIMITS, UserConfigKeys.USERS, UserConfigKeys.USERS_FILE,
                     DeclarationConfigKeys.DECLARATIONS, BridgeConfigKeys.BRIDGES, BridgeConfigKeys.FEDERATIONS);
 

@@ -84,13 +84,16 @@ final class ActiveMqTranslator {
                     .forEach(name -> config.queue(new OutputNode(queue).put("name", name))));
             list.each("topic", topic -> names(topic).forEach(config::address));
         });
-        each("compositeTopic", this::compositeTopic);
-        each("virtualTopic", topic -> {
-            if (!topic.text("name", "VirtualTopic.>").startsWith("VirtualTopic.")
-                    || !topic.text("prefix", "Consumer.*.").equals("Consumer.*.")) {
-                throw topic.unsupported("only the names VirtualTopic.> and the prefix Consumer.*. are supported");
+        each("compositeTopic", topic -> composite(topic, "topic"));
+        each("compositeQueue", queue -> composite(queue, "queue"));
+        each("virtualTopic", this::virtualTopic);
+        each("mirroredQueue", mirror -> mirror(
+                mirror, mirror.text("prefix", "VirtualTopic.Mirror.") + "{address}" + mirror.text("postfix", "")));
+        for (SourceNode broker : brokers) {
+            if (broker.flag("useMirroredQueues", false) && broker.search("mirroredQueue").isEmpty()) {
+                mirror(broker.get("useMirroredQueues"), "VirtualTopic.Mirror.{address}");
             }
-        });
+        }
         new ActiveMqPolicies(config).translate(this, brokers);
         each("networkConnector", this::networkConnector);
         security();
@@ -151,19 +154,36 @@ final class ActiveMqTranslator {
         SettingMapping.apply(TRANSPORT, connector, config.root);
     }
 
-    private void compositeTopic(SourceNode topic) {
-        OutputNode queues = config.address(topic.get("name").resourceName()).at("queues");
-        for (String kind : List.of("queue", "filteredDestination")) {
-            topic.each("forwardTo/" + kind, target -> {
-                String name = target.find("physicalName", "queue")
-                        .orElseThrow(() -> target.unsupported("a topic can forward only to queues")).text();
-                queues.append(name,
-                        new OutputNode(target).put("name", name).put("filter",
-                                target.findText("selector").orElse(null)));
-            });
+    private void composite(SourceNode composite, String type) {
+        String name = composite.get("name").resourceName();
+        String match = patterns(composite.get("name")).getFirst();
+        OutputNode divert =
+                config.divert(composite, type + "-" + name, match, type, composite.flag("forwardOnly", true));
+        for (String kind : List.of("queue", "topic")) {
+            composite.each("forwardTo/" + kind,
+                    target -> names(target).forEach(each -> ImportedConfig.target(divert, target, each, kind, null)));
         }
-        if (topic.flag("forwardOnly", true)) {
-            topic.approximated("the topic's own subscribers also receive its messages");
+        composite.each("forwardTo/filteredDestination", target -> {
+            SourceNode to = target.get("queue", "topic");
+            ImportedConfig.target(divert, target, to.text(), to.name(), target.findText("selector").orElse(null));
+        });
+    }
+
+    private void mirror(SourceNode source, String topic) {
+        ImportedConfig.target(config.divert(source, "mirror", "#", "queue", false), source, topic, "topic", null);
+    }
+
+    private void virtualTopic(SourceNode topic) {
+        if (!topic.text("postfix", "").isEmpty()) {
+            throw topic.unsupported("the name of a consumer queue must end with the topic");
+        }
+        if (topic.flag("selectorAware", false)) {
+            topic.approximated("a consumer queue also receives the messages that its consumers do not select");
+        }
+        String prefix = topic.text("prefix", "Consumer.*.");
+        for (String match : topic.find("name").map(ActiveMqTranslator::patterns).orElse(List.of("#"))) {
+            config.root.at("virtual-topics")
+                    .append(prefix + match, new OutputNode(topic).put("match", match).put("prefix", prefix));
         }
     }
 

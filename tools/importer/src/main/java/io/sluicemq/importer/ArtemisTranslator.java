@@ -104,6 +104,7 @@ final class ArtemisTranslator {
         }
         each("acceptors", "acceptor", this::acceptor);
         each("addresses", "address", this::address);
+        each("diverts", "divert", this::divert);
         each("security-settings", "security-setting", this::securitySetting);
         ArtemisAddressSettings settings = new ArtemisAddressSettings(config, queuesByAddress);
         each("address-settings", "address-setting", setting -> {
@@ -199,6 +200,28 @@ final class ArtemisTranslator {
             address.approximated("an anycast address without queues becomes a queue");
         } else if (!address.has("anycast")) {
             config.address(name);
+        }
+    }
+
+    private void divert(SourceNode source) {
+        for (String name : List.of("transformer", "transformer-class-name")) {
+            source.find(name).ifPresent(node -> node.skip(Kind.UNSUPPORTED, "messages are diverted unchanged"));
+        }
+        source.find("routing-name").ifPresent(node -> node.skip(Kind.NOT_NEEDED, "a divert has one name"));
+        String match = withoutPrefix(patterns(source.get("address")).getFirst());
+        String filter = source.find("filter").map(ArtemisTranslator::filter).orElse(null);
+        String routingType = source.find("routing-type")
+                .map(node -> node.oneOf("STRIP", "PASS", "OFFSET", "ANYCAST", "MULTICAST")).orElse("STRIP");
+        List<String> targets = source.get("forwarding-address").words();
+        OutputNode divert = config.divert(
+                source, source.get("name").text(), match, null, source.flag("exclusive", false)).put("filter", filter);
+        for (String target : targets) {
+            String name = withoutPrefix(target);
+            // The type "queue" creates the queue, which is wrong for an address that has queues with other names.
+            boolean queue = (routingType.equals("ANYCAST") || target.startsWith(ImportedConfig.QUEUES))
+                    && queuesByAddress.getOrDefault(name, List.of(name)).equals(List.of(name));
+            String type = queue ? "queue" : routingType.equals("MULTICAST") ? "topic" : "address";
+            ImportedConfig.target(divert, source, name, type, null);
         }
     }
 

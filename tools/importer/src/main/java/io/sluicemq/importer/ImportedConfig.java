@@ -30,7 +30,8 @@ final class ImportedConfig {
     ImportedConfig() {
         // Fixes the order of the output.
         List.of("listeners", "virtual-hosts", "users", "limits", "storage", "amqp10", "address-settings", "topics",
-                "virtual-host-limits", "declarations", "bridges", "federations").forEach(root::at);
+                "virtual-host-limits", "declarations", "diverts", "virtual-topics", "bridges", "federations")
+                .forEach(root::at);
     }
 
     static String withoutPrefix(String name) {
@@ -82,6 +83,19 @@ final class ImportedConfig {
 
     OutputNode address(String name) {
         return declarations(DEFAULT_HOST, "addresses").element("name", name);
+    }
+
+    /** Adds a divert and returns it; the caller adds its targets with {@link #target}. */
+    OutputNode divert(SourceNode source, String name, String match, @Nullable String type, boolean exclusive) {
+        OutputNode divert = new OutputNode(source).put("name", name).put("match", match).put("type", type)
+                .put("exclusive", exclusive ? true : null);
+        root.at("diverts").append(name, divert);
+        return divert;
+    }
+
+    static void target(OutputNode divert, SourceNode source, String name, String type, @Nullable String filter) {
+        divert.at("targets").append(type + " " + name + " " + filter,
+                new OutputNode(source).put("name", name).put("type", type).put("filter", filter));
     }
 
     /** Adds a listener. One with TLS is commented out, because its keys are in a Java key store. */

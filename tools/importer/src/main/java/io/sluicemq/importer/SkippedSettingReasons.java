@@ -57,8 +57,6 @@ final class SkippedSettingReasons {
             row("ha-policy|cluster-.*|(broadcast|discovery)-groups|shared-store|backup", UNSUPPORTED,
                     "use a SluiceMQ cluster for availability, or a duplex federation to share load"),
             row("max-disk-usage", UNSUPPORTED, "set storage.disk-free-limit or storage.max-size, which are sizes"),
-            row("diverts?|compositeQueue|mirroredQueue", UNSUPPORTED,
-                    "messages are not forwarded or copied; use an exchange with bindings"),
             row("auto-delete-.*|gcInactiveDestinations|inactiveTime?outBeforeGC|config-delete-.*", UNSUPPORTED,
                     "a queue remains until it is deleted"),
             row("(min-|max-)?expiry-delay", UNSUPPORTED, "set the queue argument x-message-ttl, or a policy"),

@@ -43,6 +43,38 @@ class ActiveMqTranslatorTest extends ImportFixture {
     }
 
     @Test
+    void shouldTranslateVirtualDestinations() throws IOException {
+        convert("activemq.xml", """
+                <destinationInterceptors>
+                  <mirroredQueue prefix="" postfix=".qmirror"/>
+                  <virtualDestinationInterceptor><virtualDestinations>
+                    <virtualTopic name="prices.&gt;" prefix="Subscribers.*."/>
+                    <compositeQueue name="orders"><forwardTo>
+                      <topic physicalName="news"/>
+                      <filteredDestination selector="odd = 'yes'" queue="odd"/>
+                    </forwardTo></compositeQueue>
+                    <compositeTopic name="events" forwardOnly="false">
+                      <forwardTo><queue physicalName="audit"/></forwardTo>
+                    </compositeTopic>
+                  </virtualDestinations></virtualDestinationInterceptor>
+                </destinationInterceptors>
+                """);
+
+        assertOutput("""
+                diverts:
+                  - {name: topic-events, match: events, type: topic, targets: [{name: audit, type: queue}]}
+                  - name: queue-orders
+                    match: orders
+                    type: queue
+                    exclusive: true
+                    targets: [{name: news, type: topic}, {name: odd, type: queue, filter: "odd = 'yes'"}]
+                  - {name: mirror, match: '#', type: queue, targets: [{name: '{address}.qmirror', type: topic}]}
+                virtual-topics: [{match: prices.#, prefix: Subscribers.*.}]
+                """);
+        assertReported();
+    }
+
+    @Test
     void shouldNotInheritFromAWiderPolicyEntry() throws IOException {
         convert("activemq.xml", """
                 <policyEntries>

@@ -8,6 +8,37 @@ import org.junit.jupiter.api.Test;
 class ArtemisTranslatorTest extends ImportFixture {
 
     @Test
+    void shouldTranslateDiverts() throws IOException {
+        convert("broker.xml", """
+                <core><diverts>
+                  <divert name="prices">
+                    <address>prices</address>
+                    <forwarding-address>a,b</forwarding-address>
+                    <filter string="AMQPriority &gt; 4"/>
+                    <exclusive>true</exclusive>
+                    <transformer-class-name>Enrich</transformer-class-name>
+                  </divert>
+                  <divert name="spy">
+                    <address>orders.#</address>
+                    <forwarding-address>spy</forwarding-address>
+                    <routing-type>ANYCAST</routing-type>
+                  </divert>
+                </diverts></core>
+                """);
+
+        assertOutput("""
+                diverts:
+                  - name: prices
+                    match: prices
+                    exclusive: true
+                    filter: JMSPriority > 4
+                    targets: [{name: a, type: address}, {name: b, type: address}]
+                  - {name: spy, match: orders.#, targets: [{name: spy, type: queue}]}
+                """);
+        assertReported("broker.xml:7: unsupported");
+    }
+
+    @Test
     void shouldLeaveRoomForTheOtherMemoryLimits() throws IOException {
         convert("broker.xml", """
                 <core>

@@ -7,7 +7,6 @@ import io.sluicemq.api.consumer.ConsumerHandle;
 import io.sluicemq.api.consumer.ConsumerSpec;
 import io.sluicemq.api.message.MessageFilter;
 import io.sluicemq.api.session.BrokerSession;
-import io.sluicemq.api.topology.AddressOperations;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.protocol.common.address.JmsDestination;
 import io.sluicemq.protocol.common.address.JmsSourceResolver;
@@ -55,11 +54,12 @@ final class ConsumerOpener {
         }
         List<Predicate<String>> wildcards = new ArrayList<>();
         for (JmsDestination part : parts) {
-            String virtualTopic = part.topic() ? null : DestinationSyntax.virtualTopic(part.name());
-            if (!part.topic() && virtualTopic == null && DestinationSyntax.isWildcard(part.name())) {
+            if (!part.topic()
+                    && DestinationSyntax.isWildcard(part.name())
+                    && !session.addresses().isVirtualTopicQueue(part.name())) {
                 wildcards.add(DestinationSyntax.matcher(part.name()));
             } else if (destinations.checkOwner(part, steps)) {
-                openPart(part, virtualTopic, steps);
+                openPart(part, steps);
             }
         }
         if (!wildcards.isEmpty()) {
@@ -67,7 +67,7 @@ final class ConsumerOpener {
         }
     }
 
-    private void openPart(JmsDestination part, @Nullable String virtualTopic, CommandSteps steps) {
+    private void openPart(JmsDestination part, CommandSteps steps) {
         JmsDestination target = part.topic() && !part.temporary()
                 ? new JmsDestination(DestinationSyntax.toBindingKey(part.name()), true, false)
                 : destinations.toBroker(part);
@@ -77,23 +77,8 @@ final class ConsumerOpener {
                 false,
                 selector,
                 command.noLocal() ? connection.handshake().clientId() : null);
-        new JmsSourceResolver(session, destinations.resolver()).open(request, steps.then(source -> {
-            Runnable subscribed = () -> {
-                if (virtualTopic != null) {
-                    bind(source.queue(), virtualTopic, steps);
-                }
-            };
-            subscribe(part, source, false, steps.then(_ -> subscribed.run()));
-        }));
-    }
-
-    /** The queue stays an ordinary one. Its consumer needs read permission for it and for the topic, as in ActiveMQ. */
-    private void bind(String queue, String topic, CommandSteps steps) {
-        AddressOperations.TopicRoute route = session.addresses().topic(DestinationSyntax.toBindingKey(topic));
-        session.topology().describeQueue(
-                queue,
-                steps.then(spec -> session.topology().declareBoundQueue(spec, route.exchange(), route.bindingKey(),
-                        steps.then(_ -> {}))));
+        new JmsSourceResolver(session, destinations.resolver())
+                .open(request, steps.then(source -> subscribe(part, source, false, steps.then(_ -> {}))));
     }
 
     private void subscribe(

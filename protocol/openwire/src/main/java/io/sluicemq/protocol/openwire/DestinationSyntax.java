@@ -4,9 +4,8 @@ import io.sluicemq.protocol.common.address.JmsDestination;
 import java.util.List;
 import java.util.function.Predicate;
 import java.util.stream.Stream;
-import org.jspecify.annotations.Nullable;
 
-/** ActiveMQ's conventions for destination names: composites, wildcards and virtual topics. */
+/** ActiveMQ's conventions for destination names: composites and wildcards. */
 final class DestinationSyntax {
     static final int MAX_PARTS = 256;
 
@@ -68,12 +67,5 @@ final class DestinationSyntax {
     static String toBindingKey(String topic) {
         int rest = ("." + topic + ".").indexOf(".>.");
         return rest < 0 ? topic : topic.substring(0, rest) + "#";
-    }
-
-    /** Returns the topic of a queue named {@code Consumer.NAME.VirtualTopic.…}, or null. */
-    static @Nullable String virtualTopic(String queue) {
-        String[] parts = queue.split("\\.", 3);
-        boolean consumerQueue = parts.length == 3 && parts[0].equals("Consumer") && !isWildcard(parts[1]);
-        return consumerQueue && parts[2].startsWith("VirtualTopic.") ? parts[2] : null;
     }
 }

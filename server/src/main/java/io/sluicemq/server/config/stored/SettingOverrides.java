@@ -147,7 +147,8 @@ public final class SettingOverrides {
             }
         }
         AddressSettings addresses = new AddressSettings(
-                List.copyOf(merged.values()), base.addressSettings().topics(), policies(hosts, base, stored));
+                List.copyOf(merged.values()), base.addressSettings().topics(), policies(hosts, base, stored))
+                .withRouting(base.addressSettings().routing());
         return base.withShared(
                 List.copyOf(hosts), base.users(), base.limits(), addresses, sizes, quotas, base.declarations());
     }

@@ -9,6 +9,7 @@ import io.sluicemq.security.HashedPassword;
 import io.sluicemq.server.config.LimitConfigKeys;
 import io.sluicemq.server.config.ServerConfig;
 import io.sluicemq.server.config.ServerConfigKeys;
+import io.sluicemq.server.config.address.RoutingRuleConfig;
 import io.sluicemq.server.config.address.VhostConfigKeys;
 import io.sluicemq.server.config.declaration.DeclarationConfigKeys;
 import io.sluicemq.server.config.declaration.DeclaredTopology;
@@ -24,7 +25,7 @@ import tools.jackson.databind.node.ObjectNode;
 public final class SharedConfiguration {
     public static final List<ConfigEntry> ENTRIES = List.of(ServerConfigKeys.VIRTUAL_HOSTS, UserConfigKeys.USERS,
             AddressConfigKeys.ADDRESS_SETTINGS, AddressConfigKeys.TOPICS, VhostConfigKeys.VIRTUAL_HOST_LIMITS,
-            DeclarationConfigKeys.DECLARATIONS);
+            DeclarationConfigKeys.DECLARATIONS, RoutingRuleConfig.DIVERTS, RoutingRuleConfig.VIRTUAL_TOPICS);
 
     private static final ConfigLocation LOCATION = ConfigLocation.of("the cluster's settings");
     private static final String USERS = UserConfigKeys.USERS.key();

@@ -10,6 +10,7 @@ import jakarta.jms.Session;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -72,6 +73,38 @@ class BridgedTopicsTest extends LinkedBrokers {
         awaitNumbers(wildcard, 1);
         assertThat(consumer.receive(30_000).getBody(byte[].class)).isEqualTo(Node.body(1));
         eventually(() -> assertThat(a.status().sent()).as("two probes and the message").isEqualTo(3));
+    }
+
+    @Test
+    void shouldDeliverAVirtualTopicOnceWithAConsumerOnEachBroker() throws Exception {
+        String queue = "Consumer.a.VirtualTopic.X";
+        Node a = start("a", "").declare(queue);
+        Node b = start("b", "").declare(queue);
+        Subscriber plain = subscribe(b, TOPICS, "VirtualTopic.X");
+        a.reload(entry("bridges", b.port(), "queues: ['>'], topics: ['>'], duplex: true"));
+        awaitPath(a, "VirtualTopic.X", plain);
+        Subscriber local = a.consume(queue, 0, true);
+        Subscriber remote = b.consume(queue, 0, true);
+
+        for (int i = 0; i < 20; i++) {
+            publish(a, TOPICS, "VirtualTopic.X", i);
+        }
+
+        awaitNumbers(plain, range(20).toArray(Integer[]::new));
+        // The topic has crossed, so a second copy would precede this message.
+        publish(b, "", queue, 20);
+        eventually(() -> assertThat(Stream.concat(local.received().stream(), remote.received().stream()))
+                .filteredOn(each -> each >= 0)
+                .containsExactlyInAnyOrderElementsOf(range(21)));
+    }
+
+    @Test
+    void shouldTreatTheQueueOfAVirtualTopicAsASubscriberIfOnlyTheTopicIsLinked() throws Exception {
+        Node a = start("a", "");
+        Node b = start("b", "").declare("Consumer.a.VirtualTopic.X");
+        a.reload(entry("bridges", b.port(), "topics: ['VirtualTopic.>']"));
+
+        awaitPath(a, "VirtualTopic.X", b.consume("Consumer.a.VirtualTopic.X", 0, true));
     }
 
     @Test

@@ -1,0 +1,154 @@
+package io.sluicemq.broker.routing;
+
+import static io.sluicemq.api.topology.AddressOperations.TOPIC_EXCHANGE;
+import static java.util.Objects.requireNonNull;
+
+import io.sluicemq.api.message.Message;
+import io.sluicemq.api.message.MessageFilter;
+import io.sluicemq.broker.routing.Divert.Side;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Finds the queues of a message by applying the diverts and then the bindings. The original and its copies form one
+ * route, so they are admitted, journaled and confirmed together. One thread reuses an instance for all its messages.
+ */
+public final class MessageRouter<Q> implements MessageHeaderSupplier {
+
+    private final TargetQueueSet<Q> targets = new TargetQueueSet<>(MessageFilter.MAX_COST);
+
+    /** The diverts that have led to the address being routed. None applies twice, so a cycle ends. */
+    private final List<Divert> path = new ArrayList<>();
+
+    private @Nullable Message message;
+    private @Nullable Map<String, @Nullable Object> decoded;
+    private boolean diverted;
+    private boolean filtered;
+
+    /** Returns the result of the latest {@link #route}. The caller clears it. */
+    public TargetQueueSet<Q> targets() {
+        return targets;
+    }
+
+    /** Returns whether a divert matched the address of the latest message, so that other exchanges may be involved. */
+    public boolean isDiverted() {
+        return diverted;
+    }
+
+    /** Returns false if the diverts of the latest message depend on more than its address. */
+    public boolean isCacheable() {
+        return !filtered;
+    }
+
+    /**
+     * Adds the message's queues to {@link #targets}.
+     *
+     * @param exchange the message's exchange, in this table
+     * @throws MatchingLimitException if the work exceeds {@link MessageFilter#MAX_COST}
+     */
+    public void route(RoutingTable<Q> table, RoutingRules rules, Exchange<Q> exchange, Message routed) {
+        message = routed;
+        diverted = false;
+        filtered = false;
+        try {
+            List<String> otherKeys = otherKeys(routed);
+            if (rules.diverts().isEmpty()) {
+                table.route(exchange, routed.routingKey(), otherKeys, this, targets);
+            } else {
+                routeWithDiverts(table, rules.diverts(), exchange, otherKeys);
+            }
+        } finally {
+            message = null;
+            decoded = null;
+            path.clear();
+        }
+    }
+
+    /** All keys are routed together, because the alternate exchange applies only if none matches. */
+    private static List<String> otherKeys(Message message) {
+        if (message.hiddenKeys().isEmpty()) {
+            return message.extraKeys();
+        }
+        List<String> keys = new ArrayList<>(message.extraKeys());
+        keys.addAll(message.hiddenKeys());
+        return keys;
+    }
+
+    private void routeWithDiverts(
+            RoutingTable<Q> table, List<Divert> diverts, Exchange<Q> exchange, List<String> otherKeys) {
+        List<String> keys = new ArrayList<>(otherKeys);
+        keys.addFirst(requireNonNull(message).routingKey());
+        if (exchange.isDefault() || exchange.name().equals(TOPIC_EXCHANGE)) {
+            Side side = exchange.isDefault() ? Side.QUEUE : Side.TOPIC;
+            keys.removeIf(address -> divert(table, diverts, address, side));
+        } else if (divert(table, diverts, exchange.name(), Side.TOPIC)) {
+            keys.clear();
+        }
+        if (!keys.isEmpty()) {
+            table.route(exchange, keys.getFirst(), keys.subList(1, keys.size()), this, targets);
+        }
+    }
+
+    /** Applies an address's diverts. Returns whether an exclusive one took the message, which no other then sees. */
+    private boolean divert(RoutingTable<Q> table, List<Divert> diverts, String address, Side side) {
+        targets.charge(diverts.size() * (TargetQueueSet.STEP_COST + address.length()));
+        List<Divert> selected = diverts.stream()
+                .filter(divert -> divert.matches(address, side) && !path.contains(divert) && selects(divert.filter()))
+                .toList();
+        boolean exclusive = selected.stream().anyMatch(Divert::exclusive);
+        boolean complete = true;
+        for (Divert divert : selected) {
+            diverted = true;
+            if (divert.exclusive() == exclusive) {
+                path.add(divert);
+                for (Divert.Target target : divert.targets()) {
+                    complete &= !selects(target.filter()) || forward(table, diverts, target, address);
+                }
+                path.removeLast();
+            }
+        }
+        // While a target queue is missing, the message stays at its own address so that it is not lost.
+        return exclusive && complete;
+    }
+
+    /** Returns false if the target is a queue that does not exist. */
+    private boolean forward(RoutingTable<Q> table, List<Divert> diverts, Divert.Target target, String source) {
+        String address = target.name().replace(Divert.PLACEHOLDER, source);
+        for (Side side : List.of(Side.QUEUE, Side.TOPIC)) {
+            if (target.side().includes(side) && !divert(table, diverts, address, side)) {
+                Exchange<Q> named = side == Side.TOPIC ? table.exchange(address) : null;
+                Exchange<Q> exchange = named != null
+                        ? named
+                        : requireNonNull(table.exchange(side == Side.QUEUE ? "" : TOPIC_EXCHANGE));
+                filtered |= table.routeStamp(exchange) == null;
+                table.route(exchange, named != null ? requireNonNull(message).routingKey() : address, this, targets);
+            }
+        }
+        return target.side() != Side.QUEUE || table.queue(address) != null;
+    }
+
+    private boolean selects(@Nullable MessageFilter filter) {
+        if (filter == null) {
+            return true;
+        }
+        filtered = true;
+        targets.charge(filter.cost(requireNonNull(message)));
+        return filter.matches(message);
+    }
+
+    /** Decodes the headers only if an exchange needs them. */
+    @Override
+    public Map<String, @Nullable Object> headers() {
+        if (decoded == null) {
+            decoded = requireNonNull(message).headers();
+        }
+        return decoded;
+    }
+
+    @Override
+    public @Nullable Object property(String identifier) {
+        return requireNonNull(message).format().selectorValue(message, identifier);
+    }
+}

@@ -1,0 +1,66 @@
+package io.sluicemq.broker.routing;
+
+import io.sluicemq.base.WildcardPattern;
+import java.util.Arrays;
+import java.util.List;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+
+/** The configured diverts and virtual topics. Immutable. */
+public record RoutingRules(List<Divert> diverts, List<VirtualTopic> virtualTopics) {
+
+    /** No diverts, and ActiveMQ's default names for virtual topics. */
+    public static final RoutingRules DEFAULT = new RoutingRules(
+            List.of(),
+            List.of(new VirtualTopic(WildcardPattern.of("VirtualTopic.#"), WildcardPattern.of("Consumer.*"))));
+
+    /**
+     * Subscribes each queue whose name is a prefix followed by a topic to that topic.
+     *
+     * @param prefix the first words of the queue's name; it has no {@code #}
+     */
+    public record VirtualTopic(WildcardPattern topics, WildcardPattern prefix) {
+
+        private @Nullable String topicOf(String queue) {
+            int prefixWords = prefix.toString().split("\\.").length;
+            String[] words = queue.split("\\.", prefixWords + 1);
+            if (words.length <= prefixWords) {
+                return null;
+            }
+            String start = String.join(".", Arrays.asList(words).subList(0, prefixWords));
+            String topic = WildcardPattern.normalize(words[prefixWords]);
+            return prefix.matches(start)
+                    && !WildcardPattern.hasWildcardCharacter(start)
+                    && topics.covers(WildcardPattern.of(topic)) ? topic : null;
+        }
+    }
+
+    public RoutingRules {
+        diverts = List.copyOf(diverts);
+        virtualTopics = List.copyOf(virtualTopics);
+    }
+
+    /** Returns the rules that apply in one virtual host. */
+    public RoutingRules in(String virtualHost) {
+        return new RoutingRules(
+                diverts.stream().filter(divert -> divert.virtualHost().equals(virtualHost)).toList(), virtualTopics);
+    }
+
+    /** Returns the binding key of the virtual topics that a queue with this name receives, or null. */
+    public @Nullable String virtualTopicOf(String queue) {
+        for (VirtualTopic rule : virtualTopics) {
+            if (rule.topicOf(queue) instanceof String topic) {
+                return topic;
+            }
+        }
+        return null;
+    }
+
+    /** Returns the names of the queues that the diverts send to. */
+    public Stream<String> targetQueues() {
+        return diverts.stream()
+                .flatMap(divert -> divert.targets().stream())
+                .filter(target -> target.side() == Divert.Side.QUEUE)
+                .map(Divert.Target::name);
+    }
+}

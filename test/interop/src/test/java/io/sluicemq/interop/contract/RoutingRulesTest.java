@@ -1,0 +1,232 @@
+package io.sluicemq.interop.contract;
+
+import static io.sluicemq.interop.contract.ContractDestination.queue;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import com.rabbitmq.client.Channel;
+import com.rabbitmq.client.Connection;
+import com.rabbitmq.client.GetResponse;
+import com.rabbitmq.client.MessageProperties;
+import io.sluicemq.server.SluiceMQ;
+import io.sluicemq.server.config.format.ConfigException;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+
+/** Diverts and virtual topics apply to every protocol. */
+class RoutingRulesTest {
+
+    private static final String BASE = """
+            io-threads: 2
+            storage: {segment-size: 1MiB}
+            users:
+              - {name: app, password: secret}
+              - name: limited
+                password: secret
+                permissions:
+                  - {virtual-host: /, configure: ['Consumer.>'], write: [orders.new], read: ['Consumer.>']}
+            """;
+
+    private static final String DIVERTS = """
+            diverts:
+              - {name: audit, match: 'orders.>', targets: [{name: orders.audit}]}
+              - name: by-region
+                match: orders.new
+                filter: region IS NOT NULL
+                exclusive: true
+                targets: [{name: eu, filter: "region = 'EU'"}, {name: regional}]
+              - {name: mirror, match: eu, type: queue, targets: [{name: 'VirtualTopic.{address}', type: topic}]}
+            """;
+
+    @TempDir
+    Path dir;
+
+    private final List<ContractConnection> connections = new ArrayList<>();
+    private SluiceMQ broker;
+    private Connection rabbit;
+    private Channel channel;
+
+    private void start(String rules) throws Exception {
+        broker = SluiceMQ.builder().config(configure(rules)).data(dir.resolve("data")).port(0).start();
+        rabbit = RabbitMqContractDriver.open(broker.amqpPort(), "app", "secret");
+        channel = rabbit.createChannel();
+        channel.confirmSelect();
+    }
+
+    private Path configure(String rules) throws Exception {
+        return Files.writeString(dir.resolve("a.yaml"), BASE + rules);
+    }
+
+    @AfterEach
+    void stop() throws Exception {
+        while (!connections.isEmpty()) {
+            connections.removeLast().close();
+        }
+        rabbit.close();
+        broker.close();
+    }
+
+    private ContractSession session(ContractClient client, String user) throws Exception {
+        connections.add(client.driver.connect(
+                new ContractDriver.Settings(broker.amqpPort(), user, "secret", "id" + connections.size(), true)));
+        return connections.getLast().session();
+    }
+
+    private void declare(String... queues) throws Exception {
+        for (String queue : queues) {
+            channel.queueDeclare(queue, true, false, false, null);
+        }
+    }
+
+    private void publish(String exchange, String key, String body) throws Exception {
+        channel.basicPublish(exchange, key, MessageProperties.PERSISTENT_BASIC, body.getBytes(StandardCharsets.UTF_8));
+        channel.waitForConfirmsOrDie(30_000);
+    }
+
+    private List<String> drain(String queue) throws Exception {
+        List<String> bodies = new ArrayList<>();
+        for (GetResponse next; (next = channel.basicGet(queue, true)) != null;) {
+            bodies.add(new String(next.getBody(), StandardCharsets.UTF_8));
+        }
+        return bodies;
+    }
+
+    @ParameterizedTest
+    @CsvSource({"QPID_JMS, ARTEMIS", "ARTEMIS, ACTIVEMQ_6", "ACTIVEMQ_6, QPID_JMS"})
+    void shouldCopyAndRedirectWithPermissionForTheOriginalAddressOnly(ContractClient producer, ContractClient consumer)
+            throws Exception {
+        start(DIVERTS);
+        declare("orders.new", "Consumer.a.VirtualTopic.eu");
+        ContractSession sender = session(producer, "limited");
+        sender.send(queue("orders.new"), ContractMessage.of("Paris", Map.of("region", "EU")));
+        sender.send(queue("orders.new"), ContractMessage.of("Lima", Map.of("region", "SA")));
+        sender.send(queue("orders.new"), ContractMessage.of("Rome", Map.of("region", "EU")));
+        sender.send(queue("orders.new"), "nowhere");
+
+        ContractSession receiver = session(consumer, "app");
+        receiver.consume(queue("orders.new")).take("nowhere");
+        receiver.consume(queue("orders.audit")).take("nowhere");
+        receiver.consume(queue("eu")).take("Paris", "Rome");
+        receiver.consume(queue("regional")).take("Paris", "Lima", "Rome");
+        receiver.consume(queue("Consumer.a.VirtualTopic.eu")).take("Paris", "Rome");
+    }
+
+    @ParameterizedTest
+    @CsvSource({"QPID_JMS, QPID_JMS", "ACTIVEMQ_6, ARTEMIS", "ARTEMIS, ACTIVEMQ_6"})
+    void shouldDeliverAVirtualTopicToAQueueThatAnyClientCreates(ContractClient producer, ContractClient consumer)
+            throws Exception {
+        start("");
+        ContractSession.Receiver receiver = session(consumer, "app").consume(queue("Consumer.a.VirtualTopic.X"));
+
+        session(producer, "app").send(
+                new ContractDestination(ContractDestination.Kind.TOPIC, "VirtualTopic.X", null), "1", "2", "3");
+
+        receiver.take("1", "2", "3");
+    }
+
+    @Test
+    void shouldNeedReadPermissionForTheTopicToCreateItsQueue() throws Exception {
+        start("");
+        declare("Consumer.granted.VirtualTopic.X");
+        try (Connection limited = RabbitMqContractDriver.open(broker.amqpPort(), "limited", "secret")) {
+            assertThatThrownBy(() -> limited.createChannel()
+                    .queueDeclare("Consumer.spy.VirtualTopic.X", true, false, false, null))
+                    .hasStackTraceContaining("ACCESS_REFUSED");
+            publish("amq.topic", "VirtualTopic.X", "1");
+            assertThat(limited.createChannel().basicGet("Consumer.granted.VirtualTopic.X", true)).isNotNull();
+        }
+    }
+
+    @Test
+    void shouldFollowAReloadAndARestart() throws Exception {
+        start("");
+        declare("a", "Consumer.x.VirtualTopic.T", "Sub.x.prices.>");
+        publish("", "a", "before");
+        String rules = """
+                diverts: [{name: move, match: a, exclusive: true, targets: [{name: b}]}]
+                virtual-topics: [{match: 'prices.#', prefix: 'Sub.*.'}]
+                """;
+        configure(rules);
+        assertThat(broker.reload().applied()).containsExactly("diverts", "virtual-topics");
+        publish("", "a", "reloaded");
+        publish("amq.topic", "VirtualTopic.T", "no longer virtual");
+        publish("amq.topic", "prices.eu", "price");
+        stop();
+        start("");
+        publish("", "a", "restarted");
+        publish("amq.topic", "VirtualTopic.T", "virtual again");
+        publish("amq.topic", "prices.eu", "no longer virtual");
+
+        assertThat(drain("a")).containsExactly("before", "restarted");
+        assertThat(drain("b")).containsExactly("reloaded");
+        assertThat(drain("Consumer.x.VirtualTopic.T")).containsExactly("virtual again");
+        assertThat(drain("Sub.x.prices.>")).containsExactly("price");
+    }
+
+    @Test
+    void shouldDivertCommitsDeadLettersAndExchangesOnceEach() throws Exception {
+        start("""
+                diverts:
+                  - {name: there, match: a, exclusive: true, targets: [{name: b}]}
+                  - {name: back, match: b, exclusive: true, targets: [{name: a}, {name: c}]}
+                  - {name: events, match: events, targets: [{name: c}]}
+                """);
+        channel.exchangeDeclare("events", "fanout");
+        channel.queueBind("c", "events", "");
+        channel.queueDeclare("expiring", true, false, false,
+                Map.of("x-dead-letter-exchange", "", "x-dead-letter-routing-key", "a"));
+        Channel transacted = rabbit.createChannel();
+        transacted.txSelect();
+        transacted.basicPublish("", "a", null, "rolled back".getBytes(StandardCharsets.UTF_8));
+        transacted.txRollback();
+        transacted.basicPublish("", "a", null, "committed".getBytes(StandardCharsets.UTF_8));
+        transacted.txCommit();
+        publish("events", "", "event");
+        publish("", "expiring", "dead");
+        channel.basicReject(channel.basicGet("expiring", false).getEnvelope().getDeliveryTag(), false);
+
+        ContractSession receiver = session(ContractClient.RABBITMQ, "app");
+        receiver.consume(queue("a")).take("committed", "dead");
+        receiver.consume(queue("c")).take("committed", "event", "dead");
+        assertThat(drain("b")).isEmpty();
+    }
+
+    @Test
+    void shouldDropOnlyTheCopyIfTheTargetsPolicySaysSo() throws Exception {
+        start("""
+                diverts: [{name: audit, match: a, targets: [{name: audit.a}]}]
+                address-settings: [{match: 'audit.>', max-size-messages: 1, address-full-policy: drop}]
+                """);
+        declare("a");
+        publish("", "a", "1");
+        publish("", "a", "2");
+
+        assertThat(drain("a")).containsExactly("1", "2");
+        assertThat(drain("audit.a")).containsExactly("1");
+    }
+
+    @ParameterizedTest
+    @CsvSource(delimiter = '|', value = {
+        "diverts: [{name: d, match: a}] | needs at least one target",
+        "diverts: [{name: d, match: a*, targets: [{name: b}]}] | dot-separated words",
+        "diverts: [{name: d, match: a, filter: a =, targets: [{name: b}]}] | invalid filter",
+        "diverts: [{name: d, match: a, virtual-host: v, targets: [{name: b}]}] | unknown virtual host 'v'",
+        "diverts: [{name: d, match: a, targets: [{name: \"b.{address}\"}]}] | cannot create the queue",
+        "virtual-topics: [{match: a, prefix: Consumer}] | each end in a dot"
+    })
+    void shouldRejectAnInvalidRule(String rule, String expectation) throws Exception {
+        start("");
+        configure(rule);
+        assertThatThrownBy(broker::reload).isInstanceOf(ConfigException.class)
+                .hasMessageContainingAll("a.yaml:9:", expectation);
+    }
+}
