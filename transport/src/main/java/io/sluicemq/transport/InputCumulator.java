@@ -7,7 +7,7 @@ import io.netty.buffer.ByteBufAllocator;
 final class InputCumulator {
 
     /** A buffer more than this many times larger than its content is replaced. */
-    private static final int TRIM_FACTOR = 4;
+    private static final int TRIM_FACTOR = 2;
 
     private InputCumulator() {}
 

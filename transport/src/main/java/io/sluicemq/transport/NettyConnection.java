@@ -133,6 +133,7 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Tran
     @Override
     public void handlerAdded(ChannelHandlerContext added) {
         context = added;
+        ReceiveBufferAllocator.limit(channel, () -> engine == null ? Integer.MAX_VALUE : engine.maxReadBytes());
     }
 
     @Override

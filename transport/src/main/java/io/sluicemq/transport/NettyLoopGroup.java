@@ -34,7 +34,6 @@ public final class NettyLoopGroup implements AutoCloseable {
     private final List<NettyLoop> loops = new ArrayList<>();
     private final LoopThreadFactory threads = new LoopThreadFactory();
     private final MultiThreadIoEventLoopGroup group;
-    private final ReceiveBufferAllocator receiveBuffers = new ReceiveBufferAllocator();
 
     /**
      * Starts {@code count} event loops.
@@ -118,7 +117,7 @@ public final class NettyLoopGroup implements AutoCloseable {
     void configure(Channel channel, ListenerOptions options) {
         ChannelConfig config = channel.config();
         config.setAllocator(allocator);
-        config.setRecvByteBufAllocator(receiveBuffers);
+        config.setRecvByteBufAllocator(new ReceiveBufferAllocator());
         config.setWriteBufferWaterMark(new WriteBufferWaterMark(options.lowWaterBytes(), options.highWaterBytes()));
         config.setOption(ChannelOption.TCP_NODELAY, true);
         config.setOption(ChannelOption.SO_KEEPALIVE, true);

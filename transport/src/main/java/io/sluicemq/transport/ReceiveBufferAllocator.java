@@ -2,13 +2,15 @@ package io.sluicemq.transport;
 
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.ByteBufAllocator;
+import io.netty.channel.Channel;
 import io.netty.channel.DefaultMaxMessagesRecvByteBufAllocator;
 import io.netty.channel.RecvByteBufAllocator;
+import java.util.function.IntSupplier;
 
 /**
  * Allocates receive buffers of 2 to 64 KiB, adapting to traffic, and limits reads per iteration for fairness. Each
  * buffer has {@link #HEADROOM} free bytes at the front, so a preceding partial frame can be prepended without moving
- * the new data. Thread-safe; each handle belongs to one connection.
+ * the new data. Each connection has its own allocator.
  */
 final class ReceiveBufferAllocator extends DefaultMaxMessagesRecvByteBufAllocator {
 
@@ -18,8 +20,17 @@ final class ReceiveBufferAllocator extends DefaultMaxMessagesRecvByteBufAllocato
     private static final int MAX_BYTES = 64 * 1024;
     private static final int MAX_READS_PER_ITERATION = 4;
 
+    private IntSupplier limit = () -> MAX_BYTES;
+
     ReceiveBufferAllocator() {
         super(MAX_READS_PER_ITERATION);
+    }
+
+    /** Limits each further read of the channel to the bytes that {@code maxBytes} then returns. */
+    static void limit(Channel channel, IntSupplier maxBytes) {
+        if (channel.config().getRecvByteBufAllocator() instanceof ReceiveBufferAllocator allocator) {
+            allocator.limit = maxBytes;
+        }
     }
 
     @Override
@@ -41,6 +52,7 @@ final class ReceiveBufferAllocator extends DefaultMaxMessagesRecvByteBufAllocato
 
         @Override
         public ByteBuf allocate(ByteBufAllocator allocator) {
+            size = Math.min(size, limit.getAsInt());
             ByteBuf buffer = allocator.ioBuffer(HEADROOM + size);
             return buffer.setIndex(HEADROOM, HEADROOM);
         }

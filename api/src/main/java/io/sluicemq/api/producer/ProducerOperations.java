@@ -59,6 +59,17 @@ public interface ProducerOperations {
      */
     void addBufferedBytes(long deltaBytes);
 
+    /**
+     * Applies the budget for input, which may call {@code SessionListener.spillInput} and {@code onInputWait}. Call after
+     * each read, once its {@linkplain #addBufferedBytes buffered bytes} are reported.
+     */
+    default void checkInput() {}
+
+    /** Returns the most bytes that the protocol should read before the next {@link #checkInput}. */
+    default int maxReadBytes() {
+        return Integer.MAX_VALUE;
+    }
+
     /** Returns whether a memory or disk alarm is active, even if it does not block this session. */
     boolean isResourceAlarmActive();
 

@@ -22,6 +22,12 @@ public interface SessionListener {
      */
     default void onYield(boolean yielding) {}
 
+    /** Asks the protocol to move incomplete bodies to the journal, because memory for input is short. */
+    default void spillInput() {}
+
+    /** Asks the protocol to stop reading (true) until there is memory for input, or to continue. The values alternate. */
+    default void onInputWait(boolean waiting) {}
+
     default ConnectionDetails details() {
         return ConnectionDetails.UNKNOWN;
     }

@@ -13,6 +13,11 @@ public interface ProtocolEngine {
      */
     void input(ByteBuf in);
 
+    /** Returns the most bytes that the transport should read from the socket before the next {@link #input}. */
+    default int maxReadBytes() {
+        return Integer.MAX_VALUE;
+    }
+
     /** Called when {@link TransportConnection#isWritable} changes. */
     void writabilityChanged();
 

@@ -10,6 +10,7 @@ import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.capacity.CapacityAccount;
 import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.eventloop.RoutingResult;
+import io.sluicemq.broker.memory.InputBudget;
 import io.sluicemq.broker.memory.LoopMemoryTracker;
 import io.sluicemq.broker.metrics.LoopCounters;
 import io.sluicemq.broker.settings.AddressFullPolicy;
@@ -44,6 +45,8 @@ public final class AdmissionController {
     private final Map<Object, ProducerWaitQueue> waitQueues = new LinkedHashMap<>(0);
     private final boolean internal;
     private long nextSequence;
+    private InputBudget.@Nullable Account input;
+    private long blockedBytes;
 
     /** Null unless the session defers blocked publishes. */
     @Nullable
@@ -63,6 +66,23 @@ public final class AdmissionController {
 
     String name() {
         return name;
+    }
+
+    /** Counts the memory of blocked requests as a connection's input. */
+    public void chargeTo(InputBudget.Account account) {
+        input = account;
+    }
+
+    /** Returns the memory that blocked requests use. */
+    public long blockedBytes() {
+        return blockedBytes;
+    }
+
+    void addBlockedBytes(long deltaBytes) {
+        blockedBytes += deltaBytes;
+        if (input != null) {
+            input.adjust(deltaBytes);
+        }
     }
 
     public boolean isInternal() {

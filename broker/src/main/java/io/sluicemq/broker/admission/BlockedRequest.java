@@ -100,6 +100,7 @@ public final class BlockedRequest implements CapacityRequest.Requester {
         account = full;
         long bytes = request.memoryBytes();
         admission.memory.charge(bytes);
+        admission.addBlockedBytes(bytes);
         admission.counters.add(Counter.PARKED_MESSAGES, request.publishes());
         admission.counters.add(Counter.PARKED_BYTES, bytes);
         request.onBlocked(full);
@@ -114,6 +115,7 @@ public final class BlockedRequest implements CapacityRequest.Requester {
         leaveGate();
         long bytes = request.memoryBytes();
         admission.memory.release(bytes);
+        admission.addBlockedBytes(-bytes);
         admission.counters.add(Counter.PARKED_MESSAGES, -request.publishes());
         admission.counters.add(Counter.PARKED_BYTES, -bytes);
         if (request.producer() != null) {

@@ -70,9 +70,13 @@ public final class CrossLoopBackpressure {
         resumeIfCaughtUp();
     }
 
+    public boolean isCongested() {
+        return isBehind(MAX_IN_FLIGHT_BYTES);
+    }
+
     /** Returns whether producers must pause; if so, {@code resume} runs once they may continue. */
     public boolean congested(Runnable resume) {
-        if (!isBehind(MAX_IN_FLIGHT_BYTES)) {
+        if (!isCongested()) {
             return false;
         }
         paused.add(resume);

@@ -29,6 +29,7 @@ public final class LoopMemoryTracker implements QueueMemoryAccounting {
     private final LoopCounters counters;
     private final MemoryHolderTracker holders;
     private final PageOutScheduler pageOuts;
+    private final InputBudget input;
     private final JournalReadLimiter reads = new JournalReadLimiter(this);
     private final UnackedAllowance.Pool unackedPool;
     private boolean tight;
@@ -47,6 +48,7 @@ public final class LoopMemoryTracker implements QueueMemoryAccounting {
         this.holders = new MemoryHolderTracker(budget, loop, queues, this::notifyQueues);
         this.unackedPool = budget.unackedEntries().addLoop(loop, counters);
         this.pageOuts = new PageOutScheduler(loop);
+        this.input = new InputBudget(loop, budget, counters);
     }
 
     public MemoryBudget budget() {
@@ -56,6 +58,10 @@ public final class LoopMemoryTracker implements QueueMemoryAccounting {
     @Override
     public UnackedAllowance.Pool unackedPool() {
         return unackedPool;
+    }
+
+    public InputBudget input() {
+        return input;
     }
 
     public JournalReadLimiter reads() {

@@ -45,7 +45,7 @@ public record MessageMemoryLimits(long budgetBytes) {
         return budgetBytes / 4;
     }
 
-    /** The fair shares of input that all sessions buffer outside queues. */
+    /** The input that all sessions buffer outside queues. {@link InputBudget} bounds the excess. */
     long bufferedInputBytes() {
         return budgetBytes / 8;
     }

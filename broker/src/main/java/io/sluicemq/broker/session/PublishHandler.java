@@ -20,6 +20,7 @@ import io.sluicemq.broker.eventloop.SharedMessageState;
 import io.sluicemq.broker.journal.BrokerJournal;
 import io.sluicemq.broker.journal.StreamCompletion;
 import io.sluicemq.broker.journal.StreamSequence;
+import io.sluicemq.broker.memory.InputBudget;
 import java.util.List;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
@@ -35,9 +36,11 @@ final class PublishHandler {
 
     private final LoopContext context;
     private final AdmissionController admission;
+    private final InputBudget.Account input;
     final DuplicateDetector duplicates;
 
-    PublishHandler(LoopContext context, AdmissionController admission, String virtualHost) {
+    PublishHandler(LoopContext context, AdmissionController admission, InputBudget.Account input, String virtualHost) {
+        this.input = input;
         this.duplicates = new DuplicateDetector(context, virtualHost);
         this.context = context;
         this.admission = admission;
@@ -172,6 +175,7 @@ final class PublishHandler {
             completion.addPending();
         }
         context.memory.charge(message.sizeBytes());
+        input.adjust(message.memoryBytes());
         context.journalBackpressure.park(() -> {
             boolean journaled = message.durable() && route.isJournaled();
             long position = journaled ? append(message, route, completion) : BrokerJournal.NONE;
@@ -180,6 +184,7 @@ final class PublishHandler {
                 return;
             }
             context.memory.release(message.sizeBytes());
+            input.adjust(-message.memoryBytes());
             enqueue(message, route, reserved, position, journaled ? context.requireJournal().lastShare() : 0,
                     completion,
                     producer);

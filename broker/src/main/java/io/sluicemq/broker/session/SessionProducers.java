@@ -12,6 +12,7 @@ import io.sluicemq.api.producer.ProducerCredits;
 import io.sluicemq.api.producer.PublishRefusal;
 import io.sluicemq.api.producer.PublishResult;
 import io.sluicemq.api.session.Broker.SessionSpec;
+import io.sluicemq.api.session.SessionListener;
 import io.sluicemq.api.topology.Ownership;
 import io.sluicemq.api.topology.TopologyOperations;
 import io.sluicemq.base.Loop;
@@ -26,6 +27,7 @@ import io.sluicemq.broker.eventloop.LoopContext;
 import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.eventloop.RoutingResult;
 import io.sluicemq.broker.memory.HostShares;
+import io.sluicemq.broker.memory.InputBudget;
 import io.sluicemq.broker.routing.Exchange;
 import io.sluicemq.broker.transaction.LocalTransaction;
 import io.sluicemq.broker.transaction.SessionTransactions;
@@ -40,7 +42,9 @@ import org.jspecify.annotations.Nullable;
 /** Routes a session's messages and applies flow control to its producers and transactions. */
 @LoopOwned
 public final class SessionProducers
-        implements BridgeSession.Producers, CreditReservation.Owner, LocalTransaction.Owner {
+        implements BridgeSession.Producers, CreditReservation.Owner, LocalTransaction.Owner, InputBudget.Holder {
+
+    private static final int CONGESTED_READ_BYTES = 4096;
 
     private final ServerSession session;
     private final VirtualHost host;
@@ -52,6 +56,8 @@ public final class SessionProducers
     private final AdmissionController admission;
     private final PublishHandler publisher;
     private final SessionAlarmState alarm;
+    private final SessionListener listener;
+    private final InputBudget.Account input;
     private final Set<CreditReservation> credits = new LinkedHashSet<>(0);
 
     SessionProducers(
@@ -64,10 +70,13 @@ public final class SessionProducers
         this.budget = budget;
         this.authorizer = authorizer;
         this.routeCache = new RouteCache(registry.router, budget::chargeWork);
+        this.listener = spec.listener();
+        this.input = context.memory.input().open(host.name(), this);
         this.admission = new AdmissionController(
                 context.loop, context.counters, context.memory, context.metrics.blockedNanos,
                 spec.name(), false);
-        this.publisher = new PublishHandler(context, admission, host.name());
+        admission.chargeTo(input);
+        this.publisher = new PublishHandler(context, admission, input, host.name());
         this.alarm = new SessionAlarmState(context, spec);
     }
 
@@ -327,7 +336,35 @@ public final class SessionProducers
     @Override
     public void addBufferedBytes(long deltaBytes) {
         alarm.addBufferedBytes(deltaBytes);
+        input.adjust(deltaBytes);
         context.memory.adjust(deltaBytes);
+    }
+
+    @Override
+    public InputBudget.Account input() {
+        return input;
+    }
+
+    @Override
+    public void checkInput() {
+        input.check();
+    }
+
+    @Override
+    public int maxReadBytes() {
+        // Each connection learns of congestion only from its own read, and there may be thousands in one iteration.
+        return context.crossLoop.isCongested() ? CONGESTED_READ_BYTES : input.maxReadBytes();
+    }
+
+    @Override
+    public void spill() {
+        listener.spillInput();
+        alarm.transactions.pageOutAll();
+    }
+
+    @Override
+    public void onInputWait(boolean waiting) {
+        listener.onInputWait(waiting);
     }
 
     @Override
@@ -392,6 +429,7 @@ public final class SessionProducers
     void close() {
         addBufferedBytes(-alarm.bufferedBytes());
         abortBlockedPublishes();
+        input.close();
     }
 
     @Override

@@ -53,7 +53,8 @@ final class SessionWaits {
                 Objects.requireNonNullElse(context.alarms.reason(), "the disk of the journal");
             case REPLICATION -> "the cluster's followers or the leader's disk";
             case THROTTLED, FULL_ADDRESS -> "the consumers of " + latestQueues(session);
-            case INPUT_MEMORY, LARGE_MESSAGE -> "the incomplete messages of other connections";
+            case INPUT_MEMORY -> session.producers().input().describeHolder();
+            case LARGE_MESSAGE -> "the incomplete messages of other connections";
         };
     }
 

@@ -14,6 +14,7 @@ import io.sluicemq.broker.admission.credit.CreditReservation;
 import io.sluicemq.broker.eventloop.LoopContext;
 import io.sluicemq.broker.eventloop.RoutingResult;
 import io.sluicemq.broker.memory.HostShares;
+import io.sluicemq.broker.memory.InputBudget;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.function.Consumer;
@@ -39,6 +40,8 @@ public final class LocalTransaction implements Transaction {
         PublishResult route(Message message);
 
         SessionTransactions transactions();
+
+        InputBudget.Account input();
 
         HostShares shares();
 

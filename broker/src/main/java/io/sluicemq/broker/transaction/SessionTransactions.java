@@ -66,6 +66,11 @@ public final class SessionTransactions {
         List.copyOf(buffers).forEach(TransactionBuffer::pageOutExcess);
     }
 
+    /** Pages out every uncommitted message, because memory for input is short. */
+    public void pageOutAll() {
+        List.copyOf(buffers).forEach(buffer -> buffer.pageOutAbove(0));
+    }
+
     /** Rolls back the transactions that hold the resource of an active alarm. Their commits fail. */
     public void abortHolders() {
         long significantBytes = here.memory.budget().limits().holderShareBytes();

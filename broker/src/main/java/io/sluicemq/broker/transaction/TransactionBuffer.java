@@ -51,6 +51,8 @@ final class TransactionBuffer {
     private int nextToPage;
     /** The size of the messages from {@link #nextToPage} onwards. */
     private long pageableBytes;
+    /** This transaction's part of its connection's input. */
+    private long inputBytes;
     private boolean awaitingJournal;
     private boolean sealed;
     private @Nullable BrokerError failure;
@@ -109,11 +111,23 @@ final class TransactionBuffer {
     }
 
     void pageOutExcess() {
-        if (!awaitingJournal && pageableBytes > maxResidentBytes() && !pageOut()) {
+        pageOutAbove(maxResidentBytes());
+    }
+
+    void pageOutAbove(long residentBytes) {
+        if (!awaitingJournal && pageableBytes > residentBytes && !pageOut()) {
             // A parked write pauses the producer until the journal has caught up.
             awaitingJournal = true;
             here.journalBackpressure.park(this::retryPageOut, List.of());
         }
+        updateInput();
+    }
+
+    /** Only the commit frees what cannot be paged out, so waiting for that memory would deadlock. */
+    private void updateInput() {
+        long bytes = canPage() ? pageableBytes : 0;
+        session.input().adjust(bytes - inputBytes);
+        inputBytes = bytes;
     }
 
     /** Pages out as much as the journal accepts now. */
@@ -172,6 +186,7 @@ final class TransactionBuffer {
 
     private void retryPageOut() {
         awaitingJournal = !pageOut();
+        updateInput();
         if (awaitingJournal) {
             here.journalBackpressure.stillFull();
         }
@@ -225,6 +240,7 @@ final class TransactionBuffer {
     /** Stops paging and returns the live list of messages. {@link #onCommitted} or {@link #discard} must follow. */
     List<PendingPublish> seal() {
         sealed = true;
+        updateInput();
         return publishes;
     }
 

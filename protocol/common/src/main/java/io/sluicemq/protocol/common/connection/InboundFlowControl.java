@@ -2,6 +2,9 @@ package io.sluicemq.protocol.common.connection;
 
 import io.sluicemq.api.session.WaitReason;
 import io.sluicemq.base.LoopOwned;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /** Connection-wide backpressure: resource alarms, congested event loops, and the memory of unprocessed input. */
@@ -11,9 +14,14 @@ public final class InboundFlowControl {
     /** Lower bound of the limit on incomplete messages, regardless of the maximum message size. */
     private static final long MIN_PARTIAL_LIMIT_BYTES = 16L << 20;
 
+    private static final int MAX_READ_BYTES = 64 << 10;
+    /** No budget covers a connection before its login. */
+    private static final int MAX_HANDSHAKE_READ_BYTES = 4096;
+
     private final ProtocolConnection connection;
     private final ReadPauseTracker pauses;
     private final Runnable caughtUp;
+    private final Set<Runnable> spillables = new LinkedHashSet<>(0);
 
     private boolean publishedSinceCheck;
     private boolean hasPublished;
@@ -23,6 +31,7 @@ public final class InboundFlowControl {
     private long bytesDuringAlarm;
     private long parkedBytes;
     private long partialBytes;
+    private long unreadBytes;
     private long reportedBytes;
 
     InboundFlowControl(ProtocolConnection connection, ReadPauseTracker pauses) {
@@ -41,9 +50,39 @@ public final class InboundFlowControl {
         return hasPublished;
     }
 
+    /** Applies the budget for input after a read, of which the transport retains {@code retainedBytes}. */
+    void onRead(int retainedBytes) {
+        unreadBytes = retainedBytes;
+        onBatchProcessed();
+        if (connection.running()) {
+            connection.session().producers().checkInput();
+        }
+    }
+
+    /** Returns the size of the next read. A buffer should not be allocated further ahead of the bytes that arrive. */
+    public int maxReadBytes() {
+        return connection.hasSession()
+                ? Math.min(MAX_READ_BYTES, connection.session().producers().maxReadBytes())
+                : MAX_HANDSHAKE_READ_BYTES;
+    }
+
+    /** Registers an action that moves an incomplete body to the journal when memory for input is short. */
+    public void addSpillable(Runnable spill) {
+        spillables.add(spill);
+    }
+
+    public void removeSpillable(Runnable spill) {
+        spillables.remove(spill);
+    }
+
+    void spill() {
+        List.copyOf(spillables).forEach(Runnable::run);
+        onBatchProcessed();
+    }
+
     /** Reports the buffered bytes, and pauses reading if the batch has congested other event loops. */
     void onBatchProcessed() {
-        long delta = parkedBytes + partialBytes - reportedBytes;
+        long delta = parkedBytes + partialBytes + unreadBytes - reportedBytes;
         if (delta != 0 && connection.hasSession()) {
             reportedBytes += delta; // first: the report may clear an alarm, which re-enters this method
             connection.session().producers().addBufferedBytes(delta);

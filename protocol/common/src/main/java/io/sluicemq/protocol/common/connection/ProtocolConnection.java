@@ -258,7 +258,26 @@ public abstract class ProtocolConnection implements ProtocolEngine, SessionListe
         if (phase == Phase.CLOSED) {
             in.skipBytes(in.readableBytes());
         }
-        inbound.onBatchProcessed();
+        inbound.onRead(in.readableBytes());
+    }
+
+    @Override
+    public final int maxReadBytes() {
+        return inbound.maxReadBytes();
+    }
+
+    @Override
+    public final void spillInput() {
+        inbound.spill();
+    }
+
+    @Override
+    public final void onInputWait(boolean waiting) {
+        if (waiting) {
+            pauses.add(WaitReason.INPUT_MEMORY);
+        } else {
+            pauses.remove(WaitReason.INPUT_MEMORY);
+        }
     }
 
     public final boolean canRead() {
