@@ -122,4 +122,18 @@ final class AppendBuffer {
         int end = sealed;
         return end != OPEN ? end : (int) Math.min(claimed, capacity);
     }
+
+    /** Returns the end of the consecutive complete records that start at {@code from} and before {@code limit}. */
+    int completeEnd(int from, int limit) {
+        int stop = Math.min(limit, claimedBytes());
+        int end = from;
+        while (end < stop) {
+            int length = JournalRecordFormat.lengthAcquire(memory, end);
+            if (length == 0) {
+                break;
+            }
+            end += JournalRecordFormat.aligned(length);
+        }
+        return end;
+    }
 }

@@ -35,6 +35,9 @@ final class JournalWriter implements JournalWorkerScheduler.Step {
     private final JournalWorkerScheduler workers;
     private final JournalTail tail;
     private final long batchBytes;
+    /** Null on a local disk, which is written directly. */
+    private final @Nullable WritePipeline pipeline;
+
     private final RecordReservation claim = new RecordReservation();
     private final ByteBuffer seal =
             ByteBuffer.allocateDirect(JournalRecordFormat.SEAL_BYTES).order(ByteOrder.LITTLE_ENDIAN);
@@ -68,7 +71,13 @@ final class JournalWriter implements JournalWorkerScheduler.Step {
         this.written = recoveredEnd;
         this.synced = recoveredEnd;
         this.idleSinceNanos = workers.nanoTime();
+        this.pipeline = disk.isReplicated() ? new WritePipeline(workers, journal::wakeWriter, tail.current()) : null;
         switchTo(tail.current());
+    }
+
+    /** Opens the file of the segment that is being written. */
+    interface SegmentFile {
+        DiskFile open() throws IOException;
     }
 
     long written() {
@@ -124,6 +133,12 @@ final class JournalWriter implements JournalWorkerScheduler.Step {
         if (mustSync(now)) {
             syncDue = true;
             return 0;
+        }
+        if (pipeline != null) {
+            long pause = pipeline.submit(this::open);
+            if (!pipeline.isEmpty()) {
+                return wrote ? 0 : pause;
+            }
         }
         if (closing) {
             return close(wrote);
@@ -183,26 +198,10 @@ final class JournalWriter implements JournalWorkerScheduler.Step {
         boolean wrote = false;
         long batchEnd = written + batchBytes;
         while (true) {
-            int limit = buffer.claimedBytes();
-            int end = offset;
-            while (end < limit) {
-                int length = JournalRecordFormat.lengthAcquire(buffer.memory, end);
-                if (length == 0) {
-                    break;
-                }
-                end += JournalRecordFormat.aligned(length);
-            }
+            int end = pipeline == null ? write() : pipeline.writtenEnd(buffer, offset);
             if (end > offset) {
                 if (written == synced) {
                     unsyncedSinceNanos = workers.nanoTime();
-                }
-                DiskFile target = open();
-                view.limit(end).position(offset);
-                long fileOffset = buffer.base + offset - buffer.segment.start;
-                if (mode instanceof SyncMode.Always) {
-                    target.writeBeforeSync(view, fileOffset);
-                } else {
-                    target.write(view, fileOffset);
                 }
                 offset = end;
                 written = buffer.base + end;
@@ -229,7 +228,26 @@ final class JournalWriter implements JournalWorkerScheduler.Step {
         }
     }
 
+    /** Writes the complete records of the current buffer and returns the offset of their end. */
+    private int write() throws IOException {
+        int end = buffer.completeEnd(offset, Integer.MAX_VALUE);
+        if (end > offset) {
+            DiskFile target = open();
+            view.limit(end).position(offset);
+            long fileOffset = buffer.base + offset - buffer.segment.start;
+            if (mode instanceof SyncMode.Always) {
+                target.writeBeforeSync(view, fileOffset);
+            } else {
+                target.write(view, fileOffset);
+            }
+        }
+        return end;
+    }
+
     private void switchTo(AppendBuffer next) {
+        if (pipeline != null) {
+            pipeline.advanceTo(next);
+        }
         view = next.memory.duplicate();
         offset = 0;
         buffer = next;

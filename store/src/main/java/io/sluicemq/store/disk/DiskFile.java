@@ -3,6 +3,7 @@ package io.sluicemq.store.disk;
 import java.io.Closeable;
 import java.io.IOException;
 import java.nio.ByteBuffer;
+import java.util.concurrent.CompletableFuture;
 
 /** An open file of a {@link Disk}. Threads may access disjoint ranges concurrently. */
 public interface DiskFile extends Closeable {
@@ -17,6 +18,15 @@ public interface DiskFile extends Closeable {
     /** Like {@link #write}, with the hint that a sync follows. The device may start writing large data early. */
     default void writeBeforeSync(ByteBuffer source, long offset) throws IOException {
         write(source, offset);
+    }
+
+    /**
+     * Like {@link #writeBeforeSync}, but may return before the bytes are visible. It has copied them by then. Writes
+     * complete in the order of the calls.
+     */
+    default CompletableFuture<Void> writeAsync(ByteBuffer source, long offset) throws IOException {
+        writeBeforeSync(source, offset);
+        return CompletableFuture.completedFuture(null);
     }
 
     /** Reads until {@code target} is full or the file ends; returns the byte count. */

@@ -87,7 +87,7 @@ final class LeaderEpoch implements Epoch {
 
     /** Blocks until the entry is applied or the epoch is closed. */
     void await(CompletableFuture<Void> applied) throws EpochEndedException {
-        workers.await(applied);
+        workers.await(applied.exceptionally(_ -> null));
         requireOpen();
     }
 
@@ -118,8 +118,8 @@ final class LeaderEpoch implements Epoch {
             throw new IllegalArgumentException("cannot replicate " + name + " of " + content.length
                     + " bytes: the limit is " + Replica.MAX_DOCUMENT_BYTES);
         }
-        workers.await(
-                CompletableFuture.anyOf(propose(ReplicaEntry.Kind.DOCUMENT, name, 0, ByteBuffer.wrap(content)), ended));
+        CompletableFuture<Void> applied = propose(ReplicaEntry.Kind.DOCUMENT, name, 0, ByteBuffer.wrap(content));
+        workers.await(CompletableFuture.anyOf(applied.exceptionally(_ -> null), ended));
         if (ended.isDone()) {
             throw new EpochEndedException(ended.join());
         }
@@ -148,7 +148,7 @@ final class LeaderEpoch implements Epoch {
         end("the broker engine has stopped");
         synchronized (this) {
             closed = true;
-            inFlight.forEach(proposal -> proposal.applied.complete(null));
+            inFlight.forEach(proposal -> proposal.applied.completeExceptionally(new EpochEndedException(ended.join())));
             inFlight.clear();
         }
     }

@@ -11,7 +11,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
 
 /**
- * The leader's view of its replica. Each change blocks until it is committed and applied locally, so syncs have nothing
+ * The leader's view of its replica. A change completes when it is committed and applied locally, so syncs have nothing
  * to do. Files are created with temporary names, and the bytes before the end of a finished write never change.
  */
 final class ReplicatedDisk implements Disk {
@@ -116,6 +116,11 @@ final class ReplicatedDisk implements Disk {
 
         @Override
         public void write(ByteBuffer source, long offset) throws IOException {
+            epoch.await(writeAsync(source, offset));
+        }
+
+        @Override
+        public CompletableFuture<Void> writeAsync(ByteBuffer source, long offset) throws IOException {
             checkAppends(offset);
             ArrayDeque<CompletableFuture<Void>> parts = new ArrayDeque<>(MAX_ENTRIES_IN_FLIGHT);
             int partBytes = log.maxWriteBytes();
@@ -128,8 +133,9 @@ final class ReplicatedDisk implements Disk {
                     epoch.await(parts.remove());
                 }
             }
-            commit(ReplicaEntry.Kind.WRITE, name, at, source);
+            CompletableFuture<Void> applied = epoch.propose(ReplicaEntry.Kind.WRITE, name, at, source);
             source.position(source.limit());
+            return applied;
         }
 
         /** Recovery mistakes corruption of the last records for a torn tail; the other nodes must keep them. */

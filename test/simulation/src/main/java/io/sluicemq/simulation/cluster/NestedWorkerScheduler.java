@@ -27,9 +27,7 @@ final class NestedWorkerScheduler implements JournalWorkerScheduler {
 
     @Override
     public void await(CompletableFuture<?> future) {
-        if (simulation.fault != PlantedFault.EARLY_CONFIRM || !simulation.worker.equals("journal-writer")) {
-            simulation.runUntil(future::isDone);
-        }
+        simulation.runUntil(future::isDone);
     }
 
     void step() {

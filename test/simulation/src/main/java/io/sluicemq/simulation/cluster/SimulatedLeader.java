@@ -40,7 +40,12 @@ final class SimulatedLeader {
     }
 
     void start() throws IOException {
-        Disk disk = simulation.fault == PlantedFault.EARLY_DELIVERY ? new ForwardingDisk(epoch.disk()) : epoch.disk();
+        Disk disk =
+                switch (simulation.fault) {
+                    case EARLY_DELIVERY -> new ForwardingDisk(epoch.disk());
+                    case EARLY_CONFIRM -> new EarlyConfirmDisk(epoch.disk());
+                    default -> epoch.disk();
+                };
         RecoveredBrokerState store = RecoveredBrokerState.open(disk, OPTIONS, workers, new UUID(1, 2));
         BrokerConfig config = new BrokerConfig(List.of("/"), 64 << 20, () -> "generated")
                 .withFormats(List.of(SimulatedMessageFormat.FORMAT));

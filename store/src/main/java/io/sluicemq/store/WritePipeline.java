@@ -1,0 +1,99 @@
+package io.sluicemq.store;
+
+import io.sluicemq.store.disk.DiskFile;
+import java.io.IOException;
+import java.util.ArrayDeque;
+import java.util.concurrent.CompletableFuture;
+
+/**
+ * Keeps several batches in flight on a replicated disk, so that a record does not wait for the commit of the previous
+ * batch. It runs ahead of the {@link JournalWriter}, within one segment, and is confined to the writer's thread.
+ *
+ * <p>An entry of the consensus log costs much more than its bytes. Batches that are not full are therefore spread
+ * evenly over the commit latency; otherwise a burst would spend all of them on its first few records.
+ */
+final class WritePipeline {
+    static final int MAX_BATCHES = 8;
+
+    /** A batch ends with the record that reaches this size. */
+    private static final int FULL_BYTES = 768 << 10;
+
+    private static final int BATCHES_PER_COMMIT = 3;
+
+    private record Batch(AppendBuffer buffer, int end, long startNanos, CompletableFuture<Void> written) {}
+
+    private final JournalWorkerScheduler workers;
+    private final Runnable wakeWriter;
+    private final ArrayDeque<Batch> inFlight = new ArrayDeque<>(MAX_BATCHES);
+
+    /** The records between the two offsets of this buffer are complete and not submitted yet. */
+    private AppendBuffer buffer;
+
+    private int submitted;
+    private int scanned;
+    private long latencyNanos;
+
+    WritePipeline(JournalWorkerScheduler workers, Runnable wakeWriter, AppendBuffer first) {
+        this.workers = workers;
+        this.wakeWriter = wakeWriter;
+        this.buffer = first;
+    }
+
+    boolean isEmpty() {
+        return inFlight.isEmpty() && submitted == scanned;
+    }
+
+    /** Follows the writer into a buffer, unless the pipeline is already there or further. */
+    void advanceTo(AppendBuffer next) {
+        if (buffer.next == next) {
+            buffer = next;
+            submitted = 0;
+            scanned = 0;
+        }
+    }
+
+    /** Submits the batches that are due, and returns the nanoseconds until the next one is. */
+    long submit(JournalWriter.SegmentFile file) throws IOException {
+        while (inFlight.size() < MAX_BATCHES) {
+            scanned = buffer.completeEnd(scanned, submitted + FULL_BYTES);
+            if (scanned == submitted) {
+                AppendBuffer next = buffer.next;
+                if (next == null || buffer.sealed() != submitted || next.segment != buffer.segment) {
+                    break;
+                }
+                advanceTo(next);
+                continue;
+            }
+            long now = workers.nanoTime();
+            if (!inFlight.isEmpty() && scanned - submitted < FULL_BYTES && buffer.next == null) {
+                long delay = inFlight.getLast().startNanos + latencyNanos / BATCHES_PER_COMMIT - now;
+                if (delay > 0) {
+                    return delay;
+                }
+            }
+            DiskFile target = file.open();
+            CompletableFuture<Void> written = target.writeAsync(
+                    buffer.memory.slice(submitted, scanned - submitted),
+                    buffer.base + submitted - buffer.segment.start);
+            inFlight.add(new Batch(buffer, scanned, now, written));
+            submitted = scanned;
+            written.whenComplete((_, _) -> wakeWriter.run());
+        }
+        return JournalWorkerScheduler.UNTIL_WOKEN;
+    }
+
+    /** Returns the offset up to which the writer's buffer is written, given that it is written up to {@code from}. */
+    int writtenEnd(AppendBuffer oldest, int from) throws IOException {
+        int end = from;
+        while (inFlight.peek() instanceof Batch batch && batch.buffer == oldest && batch.written.isDone()) {
+            if (batch.written.isCompletedExceptionally()) {
+                Throwable cause = batch.written.exceptionNow();
+                throw cause instanceof IOException failure ? failure : new IOException(cause);
+            }
+            inFlight.remove();
+            latencyNanos += (workers.nanoTime() - batch.startNanos - latencyNanos) / 4;
+            end = batch.end;
+        }
+        return end;
+    }
+}
