@@ -325,7 +325,8 @@ groups:
         annotations:
           summary: "Member {{ $labels.member }} has less than 2 GiB of usable disk space"
           runbook: >-
-            Free disk space. The fullest reachable member blocks the producers of persistent messages.
+            Free disk space. A follower stops replicating below 128 MiB. Producers of persistent messages are blocked
+            if no majority has space.
       - alert: SluiceMQClusterFrequentElections
         expr: increase(sluicemq_cluster_elections_total[15m]) > 5
         for: 1m

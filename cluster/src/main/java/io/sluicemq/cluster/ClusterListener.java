@@ -2,6 +2,7 @@ package io.sluicemq.cluster;
 
 import io.sluicemq.store.replica.Epoch;
 import java.io.IOException;
+import java.nio.file.Path;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
@@ -27,6 +28,14 @@ public interface ClusterListener {
 
     /** Serves another node's {@link Cluster#callLeader}. May block. */
     byte[] onRequest(byte[] request) throws IOException;
+
+    /** The journal refuses messages below this much free disk space. */
+    long diskFreeLimitBytes();
+
+    /** Returns the free space of the data directory's disk. May block. */
+    default long freeDiskBytes(Path data) {
+        return data.toFile().getUsableSpace();
+    }
 
     /** The node cannot continue, and the process must stop. */
     void onFatal(String reason);

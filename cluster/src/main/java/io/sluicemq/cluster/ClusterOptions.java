@@ -3,6 +3,7 @@ package io.sluicemq.cluster;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.Map;
+import java.util.Objects;
 import javax.net.ssl.X509ExtendedKeyManager;
 import javax.net.ssl.X509ExtendedTrustManager;
 import org.jspecify.annotations.Nullable;
@@ -30,6 +31,10 @@ public record ClusterOptions(
         long catchUpBytesPerSecond,
         String version,
         int maxRecordVersion) {
+
+    NodeAddress ownAddress() {
+        return Objects.requireNonNull(nodes.get(node), "this node's address");
+    }
 
     /** A node's ports for consensus, for requests and file transfer, and for forwarded clients. */
     public record NodeAddress(String host, int port, int transferPort, int forwardPort) {}

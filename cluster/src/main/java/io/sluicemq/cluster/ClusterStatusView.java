@@ -12,6 +12,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Function;
 import java.util.stream.Stream;
 
 /** Combines the local state with the peers' latest reports, without blocking. */
@@ -23,18 +24,12 @@ record ClusterStatusView(LocalMember local, NodeMonitor monitor, LeadershipContr
         Replica replica = local.replica();
         long commitIndex = raft == null ? self.appliedIndex() : raft.commitIndex();
         long commitWait = leadership.commitWaitNanos();
-        List<String> waitingFor = new ArrayList<>();
-        List<String> unavailable = new ArrayList<>();
-        for (String id : self.memberIds()) {
-            String node = MemberIdentity.nodeOf(id);
-            NodeReport report = monitor.latest(node);
-            if (!report.votesAs(id)) {
-                unavailable.add(describe(node, report, self));
-            }
-            if (raft != null && commitWait > 0 && raft.syncedIndex(id) <= commitIndex) {
-                waitingFor.add(node);
-            }
-        }
+        List<String> waitingFor = self.memberIds().stream()
+                .filter(id -> raft != null && commitWait > 0 && raft.syncedIndex(id) <= commitIndex)
+                .map(MemberIdentity::nodeOf)
+                .toList();
+        List<String> unavailable = List.copyOf(
+                unavailable(local, self.memberIds(), monitor::latest, self.state() == NodeState.NO_QUORUM).values());
         int size = self.memberIds().size();
         return new ClusterStatus(
                 self.clusterId().isEmpty() ? null : self.clusterId(),
@@ -52,6 +47,28 @@ record ClusterStatusView(LocalMember local, NodeMonitor monitor, LeadershipContr
                 replica == null ? Histogram.ofLatencies().snapshot() : replica.commitNanos(),
                 replica == null ? Histogram.ofSizes().snapshot() : replica.entryBytes(),
                 ClusterRecordVersion.of(replica));
+    }
+
+    /**
+     * Returns the members that a majority cannot rely on, each with the reason, by node name. A member that is low on
+     * disk space is one of them as long as the others have a majority, because losing that would block publishers.
+     *
+     * @param electing whether members that know no leader count as available
+     */
+    static Map<String, String> unavailable(
+            LocalMember local, List<String> memberIds, Function<String, NodeReport> reports, boolean electing) {
+        DiskSpacePolicy disks = local.diskSpace(reports);
+        Map<String, String> reasons = new TreeMap<>();
+        for (String id : memberIds) {
+            String node = MemberIdentity.nodeOf(id);
+            NodeReport report = reports.apply(node);
+            if (!report.votesAs(id) || (report.state() == NodeState.NO_QUORUM && !electing)) {
+                reasons.put(node, describe(node, report, local.report()));
+            } else if (disks.isLow(report) && disks.hasMajority() && !electing) {
+                reasons.put(node, node + " has only " + (report.usableBytes() >> 20) + " MiB of free disk space");
+            }
+        }
+        return reasons;
     }
 
     /** Returns whether another cluster is working on the configured nodes. */
@@ -104,6 +121,7 @@ record ClusterStatusView(LocalMember local, NodeMonitor monitor, LeadershipContr
                     foreign ? NodeState.FAILED : report.state(),
                     voter || report.state() == NodeState.CATCHING_UP ? lag : 0,
                     report.usableBytes(),
+                    local.diskSpace(monitor::latest).isLow(report),
                     report.version(),
                     report.maxRecordVersion()));
         });

@@ -25,12 +25,9 @@ import org.slf4j.LoggerFactory;
 /** Keeps an epoch open while this node leads, and hands leadership over. */
 final class LeadershipController {
     private static final Logger LOG = LoggerFactory.getLogger(LeadershipController.class);
-    /** Ratis commits nothing that the leader has not synced, so a leader with a stalled disk must step down. */
-    private static final Duration MAX_COMMIT_WAIT = Duration.ofSeconds(5);
-
+    private static final Duration MAX_STALL = Duration.ofSeconds(5);
+    private static final long HANDOVER_BACK_OFF_NANOS = TimeUnit.SECONDS.toNanos(10);
     private static final long EPOCH_BACK_OFF_NANOS = TimeUnit.MILLISECONDS.toNanos(500);
-    /** Leaves space for the consensus log and for journal files that are not fully allocated. */
-    private static final long RESERVED_BYTES = 256 << 20;
 
     private final LocalMember local;
     private final NodeMonitor monitor;
@@ -44,6 +41,8 @@ final class LeadershipController {
     // Confined to the thread that calls evaluate.
     private @Nullable CompletableFuture<Epoch> beginning;
     private long beginNanos = System.nanoTime() - EPOCH_BACK_OFF_NANOS;
+    private long handoverNanos = System.nanoTime() - HANDOVER_BACK_OFF_NANOS;
+    private final StallDetector stall = new StallDetector();
     private @Nullable String leader;
     private long leaderTerm;
     private boolean commitDelayed;
@@ -65,7 +64,7 @@ final class LeadershipController {
     void evaluate() {
         RaftMember raft = local.raft();
         if (raft != null) {
-            raft.adaptElectionTimeout();
+            raft.maintainConnections();
         }
         announce(raft == null ? null : raft.leader(), raft == null ? 0 : raft.term());
         if (commitDelayed != (TimeUnit.NANOSECONDS.toMillis(commitWaitNanos()) > ClusterStatus.SLOW_COMMIT_MILLIS)) {
@@ -80,20 +79,31 @@ final class LeadershipController {
                 listener.onPromoted(begun);
             }
         }
+        long now = System.nanoTime();
         if (raft == null || !raft.isReadyLeader() || transfers.get() > 0) {
+            stall.update(false, 0, 0, 0, now);
             return;
         }
-        long sinceBegin = System.nanoTime() - beginNanos;
-        Duration wait = Duration.ofNanos(beginning != null ? sinceBegin : commitWaitNanos());
-        if (wait.compareTo(MAX_COMMIT_WAIT) > 0 && wait.compareTo(electionTimeout) > 0) {
-            if (raft.membership().memberIds().size() > 1) {
-                stepDown("a change was not committed within " + wait.toSeconds() + " s");
+        NodeReport self = local.report();
+        boolean pending = beginning != null || commitWaitNanos() > 0;
+        Duration stalled = Duration.ofNanos(
+                stall.update(pending, raft.syncedIndex(self.memberId()), raft.commitIndex(), self.appliedIndex(), now));
+        if (stalled.compareTo(MAX_STALL) > 0 && stalled.compareTo(electionTimeout) > 0) {
+            if (self.memberIds().size() > 1) {
+                stepDown("this node's disk has completed no write for " + stalled.toSeconds() + " s");
             }
-        } else if (beginning == null && liveEpoch() == null && sinceBegin >= EPOCH_BACK_OFF_NANOS) {
+        } else if (now - handoverNanos >= HANDOVER_BACK_OFF_NANOS && diskSpace().shouldHandOver(self)) {
+            stepDown("this node is low on disk space, and a majority is not");
+            handoverNanos = System.nanoTime();
+        } else if (beginning == null && liveEpoch() == null && now - beginNanos >= EPOCH_BACK_OFF_NANOS) {
             beginNanos = System.nanoTime();
             beginning = raft.replica().beginEpoch(new LeaderLog(raft));
             beginning.thenRun(wakeUp);
         }
+    }
+
+    private DiskSpacePolicy diskSpace() {
+        return local.diskSpace(monitor::latest);
     }
 
     private void announce(@Nullable String current, long term) {
@@ -125,12 +135,13 @@ final class LeadershipController {
         return elections.get();
     }
 
-    /** Returns the ID of the most up-to-date reachable follower. */
+    /** Returns the ID of the most up-to-date working follower, preferring those with disk space. */
     Optional<String> successor(RaftMember raft) {
         String self = local.report().memberId();
         return raft.membership().memberIds().stream()
                 .filter(id -> !id.equals(self) && monitor.latest(MemberIdentity.nodeOf(id)).votesAs(id))
-                .max(Comparator.comparingLong(raft::syncedIndex));
+                .max(Comparator.comparing((String id) -> !diskSpace().isLow(monitor.latest(MemberIdentity.nodeOf(id))))
+                        .thenComparingLong(raft::syncedIndex));
     }
 
     /** Ends the epoch and gives up leadership, if this node has it. */
@@ -189,12 +200,7 @@ final class LeadershipController {
 
         @Override
         public long usableBytes() {
-            long least = local.report().usableBytes();
-            for (String id : raft.membership().memberIds()) {
-                NodeReport member = monitor.latest(MemberIdentity.nodeOf(id));
-                least = member.votesAs(id) ? Math.min(least, member.usableBytes()) : least;
-            }
-            return Math.max(0, least - RESERVED_BYTES);
+            return diskSpace().usableBytes(local.report());
         }
     }
 }

@@ -6,6 +6,7 @@ import io.sluicemq.base.LogRateLimiter;
 import io.sluicemq.cluster.net.NodeNetwork;
 import io.sluicemq.cluster.net.NodePayload;
 import io.sluicemq.cluster.net.NodeRequest;
+import io.sluicemq.cluster.raft.ElectionBackOff;
 import io.sluicemq.cluster.raft.RaftEvents;
 import io.sluicemq.cluster.raft.RaftMember;
 import io.sluicemq.cluster.storage.CorruptMemberException;
@@ -20,6 +21,8 @@ import io.sluicemq.store.replica.LogPosition;
 import io.sluicemq.store.replica.Replica;
 import io.sluicemq.store.replica.ReplicaListener;
 import java.io.IOException;
+import java.net.InetSocketAddress;
+import java.net.ServerSocket;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.HashMap;
@@ -29,6 +32,7 @@ import java.util.Optional;
 import java.util.UUID;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.Function;
 import java.util.function.LongSupplier;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
@@ -50,6 +54,8 @@ final class LocalMember implements RaftEvents, ReplicaListener {
         COPYING,
         JOIN_INTERRUPTED,
         RUNNING,
+        /** Does not replicate until disk space is freed. */
+        DISK_FULL,
         REMOVED,
         FOREIGN,
         CORRUPT,
@@ -61,6 +67,10 @@ final class LocalMember implements RaftEvents, ReplicaListener {
     private final NodeNetwork network;
     private final ClusterListener listener;
     private final Runnable roleChanged;
+    /** Ratis binds the port only while it runs. A reload does not move it. */
+    private final InetSocketAddress consensusAddress;
+
+    private final ElectionBackOff backOff = new ElectionBackOff();
     private final AtomicBoolean markerAdvanced = new AtomicBoolean();
     private final LogRateLimiter catchUpLog = new LogRateLimiter(TimeUnit.SECONDS.toNanos(10));
 
@@ -82,6 +92,7 @@ final class LocalMember implements RaftEvents, ReplicaListener {
         this.network = network;
         this.listener = listener;
         this.roleChanged = roleChanged;
+        this.consensusAddress = new InetSocketAddress(options.get().bindHost(), options.get().ownAddress().port());
     }
 
     /** Returns the Ratis server, or null unless this node is a working member. */
@@ -96,7 +107,12 @@ final class LocalMember implements RaftEvents, ReplicaListener {
     }
 
     synchronized void start() throws IOException {
-        usableBytes = files.data().toFile().getUsableSpace();
+        try (var probe = new ServerSocket()) {
+            probe.bind(consensusAddress);
+        } catch (IOException e) {
+            throw NodeNetwork.cannotListen(consensusAddress, e);
+        }
+        usableBytes = listener.freeDiskBytes(files.data());
         hasJournal = files.hasJournal();
         try {
             MemberIdentity stored = files.hasClusterState() ? files.readIdentity() : null;
@@ -131,12 +147,12 @@ final class LocalMember implements RaftEvents, ReplicaListener {
     }
 
     private void run(MemberIdentity member) throws IOException {
-        Duration timeout = options.get().electionTimeout();
+        var settings = new RaftMember.Options(consensusAddress, options.get().electionTimeout(), backOff.factor());
         long start = System.nanoTime();
         Replica verified = openReplica();
         requireReadable(ClusterRecordVersion.of(verified));
         long opened = System.nanoTime();
-        var server = new RaftMember(member, directory(member), verified, network, timeout, this);
+        var server = new RaftMember(member, directory(member), verified, network, settings, this);
         server.start();
         LogEvent.CLUSTER_MEMBER_STARTED.log(
                 LOG,
@@ -273,13 +289,20 @@ final class LocalMember implements RaftEvents, ReplicaListener {
 
     /** Acts on failures, removal and the need for a snapshot, and purges the log. Called periodically. */
     synchronized void maintain(NodeMonitor monitor) {
-        usableBytes = files.data().toFile().getUsableSpace();
+        usableBytes = listener.freeDiskBytes(files.data());
         RaftMember server = raft;
         MemberIdentity member = identity;
         String source = snapshotSource;
         IOException reported = failure;
         if (reported != null && phase != Phase.CORRUPT && phase != Phase.STOPPED) {
             fail(reported);
+        }
+        if (phase == Phase.DISK_FULL && member != null && usableBytes >= DiskSpacePolicy.RESERVED_BYTES) {
+            try {
+                run(member);
+            } catch (IOException e) {
+                fail(e);
+            }
         }
         if (reported != null || server == null || member == null) {
             return;
@@ -297,6 +320,17 @@ final class LocalMember implements RaftEvents, ReplicaListener {
                 LogEvent.CLUSTER_OPERATION_FAILED.log(LOG, "Replication stopped; verifying the log and restarting");
                 stopRaft(Phase.STARTING);
                 run(member);
+            } else if (!isLeader() && diskSpace(monitor::latest).shouldPause(report())) {
+                stopRaft(Phase.DISK_FULL);
+                LogEvent.CLUSTER_OPERATION_FAILED.log(LOG, "This node is {}", report().problem());
+            } else if (backOff.update(server.term(), server.leader() != null, isLeader(), System.nanoTime())) {
+                if (backOff.factor() > 1) {
+                    LogEvent.CLUSTER_ELECTIONS_FAILING.log(
+                            LOG, "No leader after three terms; raising the election timeout to {} ms",
+                            options.get().electionTimeout().toMillis() * backOff.factor());
+                }
+                stopRaft(Phase.STARTING);
+                run(member);
             } else if (source != null) {
                 catchUp(source, member);
             } else {
@@ -311,6 +345,16 @@ final class LocalMember implements RaftEvents, ReplicaListener {
         } catch (IOException e) {
             fail(e);
         }
+    }
+
+    DiskSpacePolicy diskSpace(Function<String, NodeReport> reports) {
+        return new DiskSpacePolicy(
+                listener.diskFreeLimitBytes(),
+                report().memberIds().stream().map(MemberIdentity::nodeOf).map(reports).toList());
+    }
+
+    private boolean isLeader() {
+        return role(raft) == NodeState.LEADER;
     }
 
     /** Member IDs are never reused, so absence from a later committed membership is final. */
@@ -386,7 +430,7 @@ final class LocalMember implements RaftEvents, ReplicaListener {
         stop(Phase.STOPPED);
     }
 
-    /** Serves the consensus port. */
+    /** See {@link RaftMember#handle}. */
     byte[] handle(NodeRequest type, byte[] payload) throws IOException {
         RaftMember server = raft();
         if (server != null) {
@@ -412,7 +456,7 @@ final class LocalMember implements RaftEvents, ReplicaListener {
                 switch (now) {
                     case UNJOINED, JOIN_INTERRUPTED, REMOVED -> NodeState.UNJOINED;
                     case STARTING, COPYING -> NodeState.CATCHING_UP;
-                    case FOREIGN, CORRUPT, STOPPED -> NodeState.FAILED;
+                    case DISK_FULL, FOREIGN, CORRUPT, STOPPED -> NodeState.FAILED;
                     case RUNNING -> role(server);
                 };
         return new NodeReport(
@@ -443,7 +487,10 @@ final class LocalMember implements RaftEvents, ReplicaListener {
         if (leader == null) {
             return NodeState.NO_QUORUM;
         }
-        return leader.equals(options.get().node()) ? NodeState.LEADER : NodeState.FOLLOWER;
+        if (leader.equals(options.get().node())) {
+            return NodeState.LEADER;
+        }
+        return server.isCaughtUp() ? NodeState.FOLLOWER : NodeState.CATCHING_UP;
     }
 
     private String problem(Phase now, NodeState state) {
@@ -458,6 +505,9 @@ final class LocalMember implements RaftEvents, ReplicaListener {
         return switch (now) {
             case UNJOINED -> "not a cluster member; run 'sluicemq cluster init' once, or 'add' or 'replace' it";
             case JOIN_INTERRUPTED -> "waiting for a leader to complete its join";
+            case DISK_FULL ->
+                "out of disk space, and replicates again when " + (DiskSpacePolicy.RESERVED_BYTES >> 20)
+                        + " MiB are free";
             case REMOVED -> "removed from the cluster";
             case FOREIGN -> "using the data directory of another cluster; empty the directory and replace the node";
             case STARTING -> "verifying its files";

@@ -18,9 +18,11 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.ReentrantLock;
+import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -315,7 +317,13 @@ final class MembershipOperations {
                 ? leadership.successor(raft).orElseThrow(() -> new IllegalStateException("no follower is available"))
                 : memberId(node);
         String target = MemberIdentity.nodeOf(id);
-        NodeReport peer = monitor.query(target);
+        if (monitor.query(target).state() == NodeState.CATCHING_UP) {
+            changes.await(
+                    () -> monitor.latest(target).state() != NodeState.CATCHING_UP,
+                    electionWait,
+                    "node " + target + " is catching up with the leader");
+        }
+        NodeReport peer = monitor.latest(target);
         if (!peer.votesAs(id)) {
             throw new IllegalStateException("node " + ClusterStatusView.describe(target, peer, local.report()));
         }
@@ -340,19 +348,12 @@ final class MembershipOperations {
 
     /** Returns why the members have no working majority without the node, or empty if they have one. */
     private Optional<String> missingMajority(List<String> members, String without) {
-        int working = 0;
-        var problems = new StringBuilder();
-        for (String id : members) {
-            String node = MemberIdentity.nodeOf(id);
-            if (!node.equals(without)) {
-                NodeReport peer = monitor.query(node);
-                if (peer.votesAs(id) && peer.state() != NodeState.NO_QUORUM) {
-                    working++;
-                } else {
-                    problems.append("; ").append(ClusterStatusView.describe(node, peer, local.report()));
-                }
-            }
-        }
+        members.stream().map(MemberIdentity::nodeOf).filter(node -> !node.equals(without)).forEach(monitor::query);
+        Map<String, String> unavailable = ClusterStatusView.unavailable(local, members, monitor::latest, false);
+        unavailable.remove(without);
+        long others = members.stream().filter(id -> !MemberIdentity.nodeOf(id).equals(without)).count();
+        long working = others - unavailable.size();
+        String problems = unavailable.values().stream().map(problem -> "; " + problem).collect(Collectors.joining());
         int majority = members.size() / 2 + 1;
         return working >= majority
                 ? Optional.empty()

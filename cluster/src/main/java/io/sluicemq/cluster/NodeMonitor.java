@@ -107,7 +107,7 @@ final class NodeMonitor implements AutoCloseable {
             try {
                 while (true) {
                     long start = System.nanoTime();
-                    try (NodeConnection connection = network.connect(node, NodeRequest.STATUS)) {
+                    try (NodeConnection connection = network.connect(node)) {
                         for (;; start = System.nanoTime()) {
                             update(start, NodeReport.decode(connection.call(NodeRequest.STATUS, new byte[0])));
                             Thread.sleep(INTERVAL);

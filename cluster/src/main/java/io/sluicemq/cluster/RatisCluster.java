@@ -10,15 +10,13 @@ import io.sluicemq.cluster.ClusterOptions.NodeAddress;
 import io.sluicemq.cluster.net.NodeConnection;
 import io.sluicemq.cluster.net.NodeNetwork;
 import io.sluicemq.cluster.net.NodeRequest;
+import io.sluicemq.cluster.raft.RaftMember;
 import io.sluicemq.store.replica.Replica;
 import java.io.IOException;
-import java.net.ProtocolException;
 import java.net.SocketTimeoutException;
-import java.security.GeneralSecurityException;
 import java.time.Duration;
 import java.util.HashMap;
 import java.util.Map;
-import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.ScheduledExecutorService;
@@ -26,9 +24,6 @@ import java.util.concurrent.ScheduledThreadPoolExecutor;
 import java.util.concurrent.ThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
-import javax.net.ssl.KeyManager;
-import javax.net.ssl.SSLContext;
-import javax.net.ssl.TrustManager;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -80,9 +75,8 @@ public final class RatisCluster implements Cluster {
     }
 
     private void open() throws IOException {
-        NodeAddress own = Objects.requireNonNull(options.nodes().get(options.node()), "this node's address");
+        NodeAddress own = options.ownAddress();
         reload(options);
-        network.listen(options.bindHost(), own.port(), () -> local::handle);
         network.listen(options.bindHost(), own.transferPort(), () -> new RemoteSnapshot.Sender(local, this::handle));
         local.start();
         repeat(control, leadership::evaluate);
@@ -136,7 +130,7 @@ public final class RatisCluster implements Cluster {
                 }
                 yield listener.onRequest(payload);
             }
-            default -> throw new ProtocolException(type + " is not served on the transfer port");
+            default -> local.handle(type, payload);
         };
     }
 
@@ -151,8 +145,8 @@ public final class RatisCluster implements Cluster {
             return listener.onRequest(request);
         }
         long deadline = System.nanoTime() + timeout.toNanos();
-        try (NodeConnection connection = network.connect(leader, NodeRequest.APPLICATION)) {
-            return connection.call(NodeRequest.APPLICATION, request.length, out -> out.write(request), () -> {
+        try (NodeConnection connection = network.connect(leader)) {
+            return connection.call(NodeRequest.APPLICATION, request, () -> {
                 if (!leader.equals(status().leader())) {
                     throw new IOException("node " + leader + " is no longer the leader");
                 }
@@ -226,19 +220,13 @@ public final class RatisCluster implements Cluster {
                 .forEach((node, address) -> routes.put(
                         node, new NodeNetwork.Route(address.host(), address.port(), address.transferPort())));
         MutualTls tls = changed.tls();
-        network.configure(routes, tls == null ? null : context(tls));
+        network.configure(
+                new NodeNetwork.Settings(routes, tls == null ? null : tls.keys(), tls == null ? null : tls.trust()));
+        if (local.raft() instanceof RaftMember raft) {
+            raft.maintainConnections();
+        }
         options = changed;
         monitor.watch(closed.get() ? Set.of() : routes.keySet());
-    }
-
-    private static SSLContext context(MutualTls tls) {
-        try {
-            SSLContext context = SSLContext.getInstance("TLSv1.3");
-            context.init(new KeyManager[] {tls.keys()}, new TrustManager[] {tls.trust()}, null);
-            return context;
-        } catch (GeneralSecurityException e) {
-            throw new IllegalArgumentException("invalid cluster TLS settings: " + e.getMessage(), e);
-        }
     }
 
     @Override

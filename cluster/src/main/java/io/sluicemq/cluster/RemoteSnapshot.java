@@ -31,7 +31,7 @@ final class RemoteSnapshot implements SnapshotSource {
     private long nextReadNanos = System.nanoTime();
 
     RemoteSnapshot(NodeNetwork network, String node, UUID clusterId, LongSupplier bytesPerSecond) throws IOException {
-        this.connection = network.connect(node, NodeRequest.OPEN_SNAPSHOT);
+        this.connection = network.connect(node);
         this.bytesPerSecond = bytesPerSecond;
         byte[] request = clusterId.toString().getBytes(UTF_8);
         DataInputStream in = NodePayload.decode(connection.call(NodeRequest.OPEN_SNAPSHOT, request));

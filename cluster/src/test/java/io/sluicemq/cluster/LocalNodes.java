@@ -30,6 +30,7 @@ import java.util.UUID;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.BooleanSupplier;
+import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.awaitility.Awaitility;
 
@@ -39,7 +40,7 @@ final class LocalNodes implements AutoCloseable {
     private static final AtomicInteger NEXT_PORT = new AtomicInteger(10_000 + new Random().nextInt(20_000));
 
     /** Long enough that a busy machine does not depose the leader that a test relies on. */
-    private static final Duration ELECTION_TIMEOUT = Duration.ofSeconds(3);
+    Duration electionTimeout = Duration.ofSeconds(3);
 
     private final Path root;
     private final Map<String, Node> nodes = new TreeMap<>();
@@ -74,10 +75,14 @@ final class LocalNodes implements AutoCloseable {
     }
 
     private static int freePort() {
-        try (var socket = new ServerSocket(NEXT_PORT.getAndIncrement(), 1, InetAddress.getLoopbackAddress())) {
-            return socket.getLocalPort();
+        return IntStream.generate(NEXT_PORT::getAndIncrement).filter(LocalNodes::isFree).findFirst().orElseThrow();
+    }
+
+    static boolean isFree(int port) {
+        try (var _ = new ServerSocket(port, 1, InetAddress.getLoopbackAddress())) {
+            return true;
         } catch (IOException inUse) {
-            return freePort();
+            return false;
         }
     }
 
@@ -105,7 +110,11 @@ final class LocalNodes implements AutoCloseable {
         MutualTls tls;
         long catchUpRate;
         int maxRecordVersion = RecordVersion.CURRENT.number();
+        volatile long freeDiskBytes = 1L << 40;
         volatile Epoch epoch;
+        /** The consensus port as the other nodes know it. */
+        int publicPort = address.port();
+
         private List<Node> unreachable = List.of();
 
         Node(String name) {
@@ -115,10 +124,18 @@ final class LocalNodes implements AutoCloseable {
 
         ClusterOptions options() {
             Map<String, NodeAddress> addresses = new HashMap<>();
-            nodes.forEach((other, node) -> addresses.put(other, unreachable.contains(node) ? nowhere : node.address));
+            nodes.forEach((other, node) -> addresses.put(other, addressOf(node)));
             return new ClusterOptions(
-                    data, name, "127.0.0.1", addresses, tls, ELECTION_TIMEOUT, 1 << 20, catchUpRate, "test",
+                    data, name, "127.0.0.1", addresses, tls, electionTimeout, 1 << 20, catchUpRate, "test",
                     maxRecordVersion);
+        }
+
+        private NodeAddress addressOf(Node node) {
+            if (unreachable.contains(node)) {
+                return nowhere;
+            }
+            int port = node == this ? address.port() : node.publicPort;
+            return new NodeAddress("127.0.0.1", port, node.address.transferPort(), 1);
         }
 
         void start() throws IOException {
@@ -226,6 +243,16 @@ final class LocalNodes implements AutoCloseable {
         @Override
         public byte[] onRequest(byte[] request) {
             return (name + ":" + request.length).getBytes(UTF_8);
+        }
+
+        @Override
+        public long diskFreeLimitBytes() {
+            return 50 << 20;
+        }
+
+        @Override
+        public long freeDiskBytes(Path directory) {
+            return freeDiskBytes;
         }
 
         @Override

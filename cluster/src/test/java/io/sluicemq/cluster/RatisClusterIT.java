@@ -7,9 +7,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import io.sluicemq.api.admin.ClusterStatus.NodeState;
 import io.sluicemq.api.admin.ClusterUnavailableException;
 import io.sluicemq.cluster.ClusterOptions.MutualTls;
-import io.sluicemq.cluster.net.NodeNetwork;
 import io.sluicemq.cluster.net.NodePayload;
-import io.sluicemq.cluster.net.NodeRequest;
 import io.sluicemq.cluster.storage.DirectoryOrigin;
 import io.sluicemq.cluster.storage.MemberFiles;
 import io.sluicemq.cluster.storage.MemberIdentity;
@@ -18,6 +16,7 @@ import io.sluicemq.store.disk.DiskFile;
 import io.sluicemq.store.replica.EpochEndedException;
 import io.sluicemq.testkit.TestCertificates;
 import java.io.IOException;
+import java.net.ConnectException;
 import java.net.Socket;
 import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
@@ -28,7 +27,6 @@ import java.security.KeyStore;
 import java.time.Duration;
 import java.util.Arrays;
 import java.util.List;
-import java.util.Map;
 import java.util.Random;
 import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
@@ -38,8 +36,12 @@ import javax.net.ssl.X509ExtendedKeyManager;
 import javax.net.ssl.X509ExtendedTrustManager;
 import org.apache.ratis.proto.RaftProtos.RaftRpcRequestProto;
 import org.apache.ratis.proto.RaftProtos.RequestVoteRequestProto;
+import org.apache.ratis.proto.grpc.RaftServerProtocolServiceGrpc;
 import org.apache.ratis.protocol.RaftGroupId;
 import org.apache.ratis.thirdparty.com.google.protobuf.ByteString;
+import org.apache.ratis.thirdparty.io.grpc.ManagedChannel;
+import org.apache.ratis.thirdparty.io.grpc.StatusRuntimeException;
+import org.apache.ratis.thirdparty.io.grpc.netty.NettyChannelBuilder;
 import org.apache.ratis.util.ProtoUtils;
 import org.awaitility.Awaitility;
 import org.junit.jupiter.api.AfterEach;
@@ -130,7 +132,7 @@ class RatisClusterIT {
         c.start();
 
         c.awaitReason("b is not a cluster member");
-        assertThatThrownBy(() -> requestVote(b, old)).hasMessageContaining("not a cluster member");
+        assertThatThrownBy(() -> requestVote(b, old)).hasRootCauseInstanceOf(ConnectException.class);
         assertThatThrownBy(b.cluster::init).hasMessageContaining("node c already belongs to cluster");
         assertThat(ClusterDirectory.isMember(b.data)).isFalse();
 
@@ -220,7 +222,8 @@ class RatisClusterIT {
         c.start();
 
         c.awaitReason("b is corrupt");
-        assertThatThrownBy(() -> requestVote(b, b.identity())).hasMessageContaining("was acknowledged");
+        b.awaitReason("was acknowledged");
+        assertThatThrownBy(() -> requestVote(b, b.identity())).hasRootCauseInstanceOf(ConnectException.class);
         assertThat(b.data.resolve("set-aside-1")).doesNotExist();
 
         a.start();
@@ -376,7 +379,8 @@ class RatisClusterIT {
         d.start();
 
         d.awaitReason("the data directory of another cluster");
-        assertThatThrownBy(() -> requestVote(d, d.identity())).hasMessageContaining("another cluster");
+        LocalNodes.await("the port closes", () -> LocalNodes.isFree(d.address.port()));
+        assertThatThrownBy(() -> requestVote(d, d.identity())).hasRootCauseInstanceOf(ConnectException.class);
         assertThatThrownBy(() -> a.cluster.add("d")).hasMessageContaining("has the data of cluster");
     }
 
@@ -425,9 +429,9 @@ class RatisClusterIT {
     void shouldCloseAConnectionThatSendsAnInvalidFrame() throws IOException {
         a.start();
         for (int length : new int[] {-1, Integer.MAX_VALUE}) {
-            try (var socket = new Socket("127.0.0.1", a.address.port())) {
+            try (var socket = new Socket("127.0.0.1", a.address.transferPort())) {
                 socket.getOutputStream().write(NodePayload.encode(out -> {
-                    out.writeBytes("SMQ\1");
+                    out.writeBytes("SMQ\2");
                     out.writeUTF("a");
                     out.writeByte(0);
                     out.writeInt(length);
@@ -455,9 +459,16 @@ class RatisClusterIT {
                 .setReplyId(ByteString.copyFromUtf8(addressee.memberId()))
                 .setRaftGroupId(ProtoUtils.toRaftGroupIdProtoBuilder(RaftGroupId.valueOf(addressee.clusterId())));
         var request = RequestVoteRequestProto.newBuilder().setServerRequest(header).setPreVote(true);
-        try (var network = new NodeNetwork("c", Duration.ofSeconds(30))) {
-            network.configure(Map.of(node.name, new NodeNetwork.Route("127.0.0.1", node.address.port(), 1)), null);
-            return network.call(node.name, NodeRequest.REQUEST_VOTE, request.build().toByteArray());
+        ManagedChannel channel = NettyChannelBuilder.forAddress("127.0.0.1", node.address.port())
+                .proxyDetector(_ -> null)
+                .usePlaintext()
+                .build();
+        try {
+            return RaftServerProtocolServiceGrpc.newBlockingStub(channel).requestVote(request.build()).toByteArray();
+        } catch (StatusRuntimeException e) {
+            throw new IOException(e.getMessage(), e);
+        } finally {
+            channel.shutdownNow();
         }
     }
 }

@@ -211,6 +211,11 @@ final class ClusterNode implements ClusterListener {
     }
 
     @Override
+    public long diskFreeLimitBytes() {
+        return runtime.config().storage().diskFreeLimit();
+    }
+
+    @Override
     public void onFatal(String reason) {
         runtime.fail(reason);
     }

@@ -266,7 +266,8 @@ final class SegmentHousekeeper implements JournalWorkerScheduler.Step {
             long usable = disk.usableBytes();
             lowDiskReason = usable >= options.diskFreeLimitBytes()
                     ? null
-                    : "the disk of " + disk.location() + " has " + usable + " bytes free, below the disk-free-limit of "
+                    : (disk.isReplicated() ? "a cluster member that commits need" : "the disk of " + disk.location())
+                            + " has " + usable + " bytes free, below the disk-free-limit of "
                             + options.diskFreeLimitBytes();
             diskCheckNotBefore = now + SPACE_CHECK_NANOS;
         }

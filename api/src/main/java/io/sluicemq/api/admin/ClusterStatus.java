@@ -4,6 +4,7 @@ import io.sluicemq.base.HistogramData;
 import java.util.List;
 import java.util.Locale;
 import java.util.Optional;
+import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -44,6 +45,14 @@ public record ClusterStatus(
         if (!reason.isEmpty()) {
             return Optional.of(reason);
         }
+        List<Member> voters = members.stream().filter(Member::voter).toList();
+        List<Member> low = voters.stream().filter(Member::lowOnDisk).toList();
+        long withSpace = voters.stream().filter(member -> member.usableBytes() >= 0).count() - low.size();
+        if (low.stream().anyMatch(member -> withSpace <= voters.size() / 2 || member.name().equals(leader))) {
+            return Optional.of(low.stream()
+                    .map(member -> member.name() + " has only " + (member.usableBytes() >> 20) + " MiB")
+                    .collect(Collectors.joining(", ", "persistent messages wait for disk space: ", "")));
+        }
         return commitWaitMillis > SLOW_COMMIT_MILLIS
                 ? Optional.of("confirms have waited " + commitWaitMillis + " ms for replication; not yet synced by "
                         + String.join(", ", waitingFor.isEmpty() ? List.of(node) : waitingFor))
@@ -54,6 +63,7 @@ public record ClusterStatus(
     public enum NodeState {
         /** Not a member: awaits {@code cluster init}, {@code add} or {@code replace}. */
         UNJOINED,
+        /** Lacks committed entries, which it receives from the leader's log or by copying files. */
         CATCHING_UP,
         FOLLOWER,
         LEADER,
@@ -75,6 +85,7 @@ public record ClusterStatus(
      *
      * @param lagEntries committed entries that the node has not applied
      * @param usableBytes free disk space, or -1 if unknown
+     * @param lowOnDisk whether that is too little for the journal; publishers need it on the leader and on a majority
      * @param version the product version, or empty if unknown
      * @param maxRecordVersion the highest record version that the node reads, or -1 if unknown
      */
@@ -85,6 +96,7 @@ public record ClusterStatus(
             NodeState state,
             long lagEntries,
             long usableBytes,
+            boolean lowOnDisk,
             String version,
             int maxRecordVersion) {}
 }

@@ -36,7 +36,7 @@ public final class NodeConnection implements AutoCloseable {
 
     private static final Logger LOG = LoggerFactory.getLogger(NodeConnection.class);
     /** "SMQ" and the protocol version. */
-    private static final int PROTOCOL_HEADER = 0x534d5101;
+    private static final int PROTOCOL_HEADER = 0x534d5102;
 
     private static final int MAX_FRAME_BYTES = 64 << 20;
     private static final int MAX_PREALLOCATED_BYTES = 5 << 20;
@@ -97,13 +97,13 @@ public final class NodeConnection implements AutoCloseable {
 
     /** Sends a request and returns its response. Any failure closes the connection. */
     public byte[] call(NodeRequest type, byte[] payload) throws IOException {
-        return call(type, payload.length, stream -> stream.write(payload), () -> {});
+        return call(type, payload, () -> {});
     }
 
-    /** Like {@link #call(NodeRequest, byte[])}, for a payload that writes exactly {@code length} bytes. */
-    public byte[] call(NodeRequest type, int length, NodePayload.Writer payload, Progress progress) throws IOException {
+    /** Like {@link #call(NodeRequest, byte[])}, and reports each keep-alive. */
+    public byte[] call(NodeRequest type, byte[] payload, Progress progress) throws IOException {
         try {
-            writeFrame(type.ordinal(), length, payload);
+            writeFrame(type.ordinal(), payload);
             int response;
             while ((response = in.readUnsignedByte()) == KEEP_ALIVE) {
                 readPayload();
@@ -147,7 +147,7 @@ public final class NodeConnection implements AutoCloseable {
             // Closing with unread input would reset the connection before the caller has the response.
             in.readByte();
             readPayload();
-            respond(FAILURE, ("the address belongs to node " + node).getBytes(UTF_8));
+            writeFrame(FAILURE, ("the address belongs to node " + node).getBytes(UTF_8));
             throw new ProtocolException("the caller expects another node");
         }
     }
@@ -157,7 +157,7 @@ public final class NodeConnection implements AutoCloseable {
         for (int type; (type = in.read()) >= 0; remainingTicks.set(IDLE_TICKS)) {
             byte[] request = readPayload();
             if (type >= TYPES.length) {
-                respond(FAILURE, ("unsupported request type " + type).getBytes(UTF_8));
+                writeFrame(FAILURE, ("unsupported request type " + type).getBytes(UTF_8));
             } else {
                 handle(handler, TYPES[type], request);
             }
@@ -179,23 +179,19 @@ public final class NodeConnection implements AutoCloseable {
         } finally {
             setHandling(false);
         }
-        respond(outcome, response);
+        writeFrame(outcome, response);
     }
 
     private synchronized void setHandling(boolean handling) {
         this.handling = handling;
     }
 
-    private void respond(int outcome, byte[] response) throws IOException {
-        writeFrame(outcome, response.length, stream -> stream.write(response));
-    }
-
-    private void writeFrame(int type, int length, NodePayload.Writer payload) throws IOException {
-        checkLength(length);
-        remainingTicks.set(timeoutTicks + length / BYTES_PER_TICK);
+    private void writeFrame(int type, byte[] payload) throws IOException {
+        checkLength(payload.length);
+        remainingTicks.set(timeoutTicks + payload.length / BYTES_PER_TICK);
         out.writeByte(type);
-        out.writeInt(length);
-        payload.writeTo(out);
+        out.writeInt(payload.length);
+        out.write(payload);
         out.flush();
     }
 
@@ -229,7 +225,7 @@ public final class NodeConnection implements AutoCloseable {
     synchronized void keepAlive() {
         try {
             if (handling) {
-                respond(KEEP_ALIVE, new byte[0]);
+                writeFrame(KEEP_ALIVE, new byte[0]);
                 remainingTicks.set(NO_TIMEOUT);
             }
         } catch (IOException e) {

@@ -3,11 +3,12 @@ package io.sluicemq.cluster.net;
 import io.sluicemq.base.LogEvent;
 import io.sluicemq.base.LogRateLimiter;
 import java.io.IOException;
-import java.net.InetAddress;
+import java.net.BindException;
 import java.net.InetSocketAddress;
 import java.net.ServerSocket;
 import java.net.Socket;
 import java.nio.channels.SocketChannel;
+import java.security.GeneralSecurityException;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
@@ -20,7 +21,9 @@ import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
+import javax.net.ssl.KeyManager;
 import javax.net.ssl.SSLContext;
+import javax.net.ssl.TrustManager;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -29,7 +32,7 @@ import org.slf4j.LoggerFactory;
 public final class NodeNetwork implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(NodeNetwork.class);
     /** Counts only connections that have completed the handshake. */
-    private static final int MAX_CONNECTIONS_PER_PORT = 256;
+    public static final int MAX_CONNECTIONS_PER_PORT = 256;
 
     private final String node;
     private final Duration timeout;
@@ -43,11 +46,14 @@ public final class NodeNetwork implements AutoCloseable {
 
     private final LogRateLimiter connectionLog = new LogRateLimiter(TimeUnit.SECONDS.toNanos(10));
     private final LogRateLimiter requestLog = new LogRateLimiter(TimeUnit.SECONDS.toNanos(10));
-    private volatile Map<String, Route> routes = Map.of();
+    private volatile Settings settings = new Settings(Map.of(), null, null);
     private volatile @Nullable SSLContext tls;
 
     /** The address of a node. */
     public record Route(String host, int consensusPort, int transferPort) {}
+
+    /** The addresses of the nodes, and this node's certificate and trusted authority, which are null without TLS. */
+    public record Settings(Map<String, Route> routes, @Nullable KeyManager keys, @Nullable TrustManager trust) {}
 
     /** Creates a network whose requests fail if the peer is silent for the timeout. */
     public NodeNetwork(String node, Duration timeout) {
@@ -66,15 +72,37 @@ public final class NodeNetwork implements AutoCloseable {
     }
 
     /** Sets the addresses and certificates for new connections, and closes connections to changed addresses. */
-    public void configure(Map<String, Route> newRoutes, @Nullable SSLContext newTls) {
-        Map<String, Route> old = routes;
-        routes = Map.copyOf(newRoutes);
-        tls = newTls;
+    public void configure(Settings changed) {
+        Map<String, Route> old = settings.routes();
+        tls = changed.keys() == null ? null : context(changed);
+        settings = changed;
         connections.forEach((connection, peer) -> {
-            if (!Objects.equals(old.get(peer), newRoutes.get(peer))) {
+            if (!Objects.equals(old.get(peer), changed.routes().get(peer))) {
                 connection.close();
             }
         });
+    }
+
+    private static SSLContext context(Settings settings) {
+        try {
+            SSLContext context = SSLContext.getInstance("TLSv1.3");
+            context.init(new KeyManager[] {settings.keys()}, new TrustManager[] {settings.trust()}, null);
+            return context;
+        } catch (GeneralSecurityException e) {
+            throw new IllegalArgumentException("invalid cluster TLS settings: " + e.getMessage(), e);
+        }
+    }
+
+    public Settings settings() {
+        return settings;
+    }
+
+    /** Describes a failure to bind either port. */
+    public static BindException cannotListen(InetSocketAddress address, Throwable cause) {
+        var failure = new BindException("cannot listen on cluster port " + address.getHostString() + ":"
+                + address.getPort() + ": " + cause.getMessage());
+        failure.initCause(cause);
+        return failure;
     }
 
     /** Binds a port and returns its number. Each connection gets a thread and a handler. */
@@ -84,23 +112,21 @@ public final class NodeNetwork implements AutoCloseable {
         try {
             listener.bind(new InetSocketAddress(host, port), MAX_CONNECTIONS_PER_PORT);
         } catch (IOException e) {
-            throw new IOException("cannot listen on cluster port " + host + ":" + port + ": " + e.getMessage(), e);
+            throw cannotListen(new InetSocketAddress(host, port), e);
         }
         acceptors.add(Thread.ofPlatform().daemon().name("cluster-acceptor").start(() -> accept(listener, handlers)));
         return listener.getLocalPort();
     }
 
     private void accept(ServerSocket listener, Supplier<NodeHandler> handlers) {
-        var pending = new PendingHandshakes();
+        var pending = new PendingHandshakes<>(NodeConnection::close);
         var permits = new Semaphore(MAX_CONNECTIONS_PER_PORT);
         try {
             while (!listener.isClosed()) {
                 try {
                     Socket socket = listener.accept();
                     NodeConnection connection = register(socket, "");
-                    if (pending.add(connection, socket.getInetAddress()) instanceof InetAddress source) {
-                        warn("too many unauthenticated connections, most from " + source.getHostAddress(), null);
-                    }
+                    pending.add(connection, socket.getInetAddress());
                     Thread.ofPlatform()
                             .daemon()
                             .name("cluster-peer")
@@ -119,7 +145,10 @@ public final class NodeNetwork implements AutoCloseable {
     }
 
     private void serve(
-            NodeConnection connection, Supplier<NodeHandler> handlers, PendingHandshakes pending, Semaphore permits) {
+            NodeConnection connection,
+            Supplier<NodeHandler> handlers,
+            PendingHandshakes<NodeConnection> pending,
+            Semaphore permits) {
         try (connection) {
             try {
                 connection.accept(node, tls);
@@ -155,26 +184,21 @@ public final class NodeNetwork implements AutoCloseable {
         LogEvent.CLUSTER_PORT_FAILED.log(LOG, limiter, System.nanoTime(), "Cluster port: {}", problem, cause);
     }
 
-    /** Connects to the port of the peer that serves the given type of request. */
-    public NodeConnection connect(String peer, NodeRequest type) throws IOException {
-        Route route = routes.get(peer);
+    /** Connects to the transfer port of the peer. */
+    public NodeConnection connect(String peer) throws IOException {
+        Route route = settings.routes().get(peer);
         if (route == null) {
             throw new IOException("node " + peer + " is not in cluster.nodes on node " + node);
         }
-        int port =
-                switch (type) {
-                    case APPEND_ENTRIES, REQUEST_VOTE, START_ELECTION, CATCH_UP, LAST_ENTRY -> route.consensusPort();
-                    default -> route.transferPort();
-                };
         // Ratis stops its threads by interrupting them, which only the socket of a channel notices.
         NodeConnection connection = register(SocketChannel.open().socket(), peer);
-        connection.connect(peer, route.host(), port, tls);
+        connection.connect(peer, route.host(), route.transferPort(), tls);
         return connection;
     }
 
     /** Sends one request on a new connection, at most once. */
     public byte[] call(String peer, NodeRequest type, byte[] payload) throws IOException {
-        try (NodeConnection connection = connect(peer, type)) {
+        try (NodeConnection connection = connect(peer)) {
             return connection.call(type, payload);
         }
     }

@@ -2,9 +2,6 @@ package io.sluicemq.cluster.net;
 
 /** The requests between nodes. The ordinal is the wire code, so new constants go last. */
 public enum NodeRequest {
-    APPEND_ENTRIES,
-    REQUEST_VOTE,
-    START_ELECTION,
     /** Tells a follower which entry it must have applied to continue from the leader's log. */
     CATCH_UP,
     STATUS,
@@ -16,6 +13,6 @@ public enum NodeRequest {
     APPLICATION,
     /** Returns the term and index at which the consensus log ends. */
     LAST_ENTRY,
-    /** Exchanges the generations that two members know. Precedes each vote request on its connection. */
+    /** Exchanges the generations that two members know. Precedes each vote request. */
     GENERATIONS
 }

@@ -11,24 +11,25 @@ import io.sluicemq.cluster.storage.RollbackDetector;
 import io.sluicemq.cluster.storage.StoredMembership;
 import io.sluicemq.store.replica.Replica;
 import java.io.Closeable;
+import java.io.DataInputStream;
 import java.io.IOException;
 import java.io.InterruptedIOException;
-import java.net.ProtocolException;
+import java.net.BindException;
+import java.net.InetSocketAddress;
 import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
-import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.Consumer;
 import org.apache.ratis.conf.Parameters;
 import org.apache.ratis.proto.RaftProtos.AppendEntriesReplyProto;
+import org.apache.ratis.proto.RaftProtos.AppendEntriesReplyProto.AppendResult;
 import org.apache.ratis.proto.RaftProtos.AppendEntriesRequestProto;
-import org.apache.ratis.proto.RaftProtos.InstallSnapshotRequestProto;
+import org.apache.ratis.proto.RaftProtos.CommitInfoProto;
 import org.apache.ratis.proto.RaftProtos.RaftRpcRequestProto;
 import org.apache.ratis.proto.RaftProtos.RequestVoteRequestProto;
-import org.apache.ratis.proto.RaftProtos.StartLeaderElectionRequestProto;
 import org.apache.ratis.proto.RaftProtos.TermIndexProto;
 import org.apache.ratis.protocol.ClientId;
 import org.apache.ratis.protocol.Message;
@@ -43,19 +44,29 @@ import org.apache.ratis.protocol.SetConfigurationRequest;
 import org.apache.ratis.protocol.TransferLeadershipRequest;
 import org.apache.ratis.rpc.CallId;
 import org.apache.ratis.server.RaftServer;
-import org.apache.ratis.server.protocol.RaftServerAsynchronousProtocol;
 import org.apache.ratis.server.protocol.TermIndex;
+import org.apache.ratis.server.raftlog.RaftLog;
 import org.apache.ratis.server.storage.RaftStorage;
 import org.apache.ratis.server.storage.RaftStorageMetadata;
 import org.apache.ratis.thirdparty.com.google.protobuf.ByteString;
-import org.apache.ratis.thirdparty.com.google.protobuf.CodedInputStream;
 import org.apache.ratis.thirdparty.com.google.protobuf.UnsafeByteOperations;
+import org.apache.ratis.util.ProtoUtils;
 import org.jspecify.annotations.Nullable;
 
 /** A running Ratis server with one group. Thread-safe. */
 public final class RaftMember implements Closeable {
-    private static final Duration APPEND_TIMEOUT = Duration.ofMinutes(1);
-    private static final Duration CLOSE_TIMEOUT = Duration.ofSeconds(5);
+    /** How long a follower may lack committed entries before it counts as catching up. */
+    private static final long MAX_LAG_NANOS = TimeUnit.SECONDS.toNanos(2);
+
+    /**
+     * @param address the consensus port
+     * @param backOff the factor by which the upper bound of the election timeout is raised
+     */
+    public record Options(InetSocketAddress address, Duration electionTimeout, int backOff) {
+        Duration requestTimeout() {
+            return electionTimeout.multipliedBy(backOff).plusSeconds(2);
+        }
+    }
 
     private final RaftPeerId id;
     private final RaftGroupId group;
@@ -65,15 +76,15 @@ public final class RaftMember implements Closeable {
     private final RollbackDetector rollback;
     private final HighWaterMark highWater;
     private final ReplicaStateMachine stateMachine;
-    private final RaftTransport transport;
+    private final ConsensusInterceptor interceptor = new ConsensusInterceptor(this);
+    private final GrpcEndpoint endpoint;
     private final RaftServer server;
     private final RaftServer.Division division;
-    private final ElectionBackOff backOff;
     private final ClientId client = ClientId.randomId();
-    private final ReentrantLock appendLock = new ReentrantLock();
     private volatile long lastAppendNanos = System.nanoTime();
     private volatile boolean logUnreadable;
-    private volatile boolean closed;
+    private volatile boolean caughtUp;
+    private volatile long caughtUpNanos;
 
     /** Verifies the directory and creates a server that is not started. */
     public RaftMember(
@@ -81,7 +92,7 @@ public final class RaftMember implements Closeable {
             RaftDirectory directory,
             Replica replica,
             NodeNetwork network,
-            Duration electionTimeout,
+            Options options,
             RaftEvents events)
             throws IOException {
         directory.recover(replica.marker());
@@ -94,19 +105,19 @@ public final class RaftMember implements Closeable {
         this.rollback = directory.openRollbackDetector(identity.memberId());
         this.highWater = directory.openHighWaterMark();
         this.stateMachine = new ReplicaStateMachine(replica, directory, membership, highWater, events);
-        this.transport = new RaftTransport(network, this);
+        var port = new ConsensusPort(options.address(), options.requestTimeout(), interceptor);
+        this.endpoint = new GrpcEndpoint(network, this, port);
         var parameters = new Parameters();
-        parameters.put(NodeRpcType.TRANSPORT, transport, RaftTransport.class);
+        parameters.put(endpoint.getRpcType().name(), endpoint, GrpcEndpoint.class);
         this.server = RaftServer.newBuilder()
                 .setServerId(id)
                 .setGroup(RaftGroup.valueOf(group, peers(membership.index() < 0 ? membership.memberIds() : List.of())))
                 .setOption(RaftStorage.StartupOption.RECOVER)
-                .setProperties(RatisSettings.create(directory.root(), electionTimeout))
+                .setProperties(RatisSettings.create(directory.root(), options))
                 .setParameters(parameters)
                 .setStateMachine(stateMachine)
                 .build();
         this.division = server.getDivision(group);
-        this.backOff = new ElectionBackOff(division);
     }
 
     private static List<RaftPeer> peers(List<String> memberIds) {
@@ -119,43 +130,58 @@ public final class RaftMember implements Closeable {
             server.start();
         } catch (IOException | RuntimeException e) {
             close();
-            throw new IOException("cannot load the consensus log: " + NodePayload.describe(e), e);
+            throw e instanceof BindException inUse
+                    ? inUse
+                    : new IOException("cannot load the consensus log: " + NodePayload.describe(e), e);
         }
     }
 
-    /** Serves a request that arrived on the consensus port. */
+    /** Serves the requests with which members complement Ratis. */
     public byte[] handle(NodeRequest type, byte[] payload) throws IOException {
-        // Aliasing avoids a copy of each entry.
-        CodedInputStream in = UnsafeByteOperations.unsafeWrap(payload).newCodedInput();
-        in.enableAliasing(true);
-        byte[] reply =
-                switch (type) {
-                    case APPEND_ENTRIES -> append(AppendEntriesRequestProto.parseFrom(in)).toByteArray();
-                    case REQUEST_VOTE -> {
-                        var request = RequestVoteRequestProto.parseFrom(in);
-                        checkAddressee(request.getServerRequest());
-                        checkCandidate(request);
-                        yield server.requestVote(request).toByteArray();
-                    }
-                    case START_ELECTION -> {
-                        var request = StartLeaderElectionRequestProto.parseFrom(in);
-                        checkAddressee(request.getServerRequest());
-                        yield server.startLeaderElection(request).toByteArray();
-                    }
-                    case LAST_ENTRY -> lastEntry(RaftRpcRequestProto.parseFrom(in)).toProto().toByteArray();
-                    case GENERATIONS -> {
-                        mergeGenerations(MemberGenerations.decode(payload));
-                        yield generations().encode();
-                    }
-                    case CATCH_UP -> catchUp(InstallSnapshotRequestProto.parseFrom(in));
-                    default -> throw new ProtocolException(type + " is not served on the consensus port");
-                };
+        if (type == NodeRequest.GENERATIONS) {
+            mergeGenerations(MemberGenerations.decode(payload));
+            return generations().encode();
+        }
+        DataInputStream in = NodePayload.decode(payload);
+        RaftRpcRequestProto header = RaftRpcRequestProto.parseDelimitedFrom(in);
+        checkAddressee(header);
+        if (type == NodeRequest.LAST_ENTRY) {
+            TermIndex last = division.getRaftLog().getLastEntryTermIndex();
+            return (last != null ? last : stateMachine.getLastAppliedTermIndex()).toProto().toByteArray();
+        }
+        long applied = replica.applied().index();
+        if (applied < in.readLong()) {
+            events.onSnapshotNeeded(MemberIdentity.nodeOf(header.getRequestorId().toStringUtf8()));
+        }
+        return NodePayload.encode(out -> out.writeLong(applied));
+    }
+
+    private byte[] call(String member, NodeRequest type, NodePayload.Writer arguments) throws IOException {
+        var header = RaftRpcRequestProto.newBuilder()
+                .setRequestorId(id.toByteString())
+                .setReplyId(ByteString.copyFromUtf8(member))
+                .setRaftGroupId(ProtoUtils.toRaftGroupIdProtoBuilder(group));
+        return network.call(MemberIdentity.nodeOf(member), type, NodePayload.encode(out -> {
+            header.build().writeDelimitedTo(out);
+            arguments.writeTo(out);
+        }));
+    }
+
+    /** Tells a follower which entry it must have applied to continue from this log, and returns its applied index. */
+    long requestCatchUp(String member, long required) throws IOException {
+        return NodePayload.decode(call(member, NodeRequest.CATCH_UP, out -> out.writeLong(required))).readLong();
+    }
+
+    /** The candidate or the voter may learn here that it was rolled back. */
+    void beforeVoteRequest(String voter, RequestVoteRequestProto request) throws IOException {
+        byte[] known = network.call(MemberIdentity.nodeOf(voter), NodeRequest.GENERATIONS, generations().encode());
+        mergeGenerations(MemberGenerations.decode(known));
+        checkCandidate(request);
         recordVote();
-        return reply;
     }
 
     /** Ratis checks only the group, so a new member would also answer for the member that it replaced. */
-    private void checkAddressee(RaftRpcRequestProto header) throws IOException {
+    void checkAddressee(RaftRpcRequestProto header) throws IOException {
         if (!header.getReplyId().equals(id.toByteString())
                 || !header.getRaftGroupId().getId().equals(group.toByteString())) {
             throw new IOException("the request is not for member " + id + " of cluster " + group.getUuid());
@@ -169,21 +195,13 @@ public final class RaftMember implements Closeable {
     void checkCandidate(RequestVoteRequestProto request) throws IOException {
         for (String member : membership().memberIds()) {
             if (isRestored() && !member.equals(id.toString())) {
-                var header = request.getServerRequest().toBuilder().setReplyId(ByteString.copyFromUtf8(member)).build();
-                byte[] reply =
-                        network.call(MemberIdentity.nodeOf(member), NodeRequest.LAST_ENTRY, header.toByteArray());
+                byte[] reply = call(member, NodeRequest.LAST_ENTRY, _ -> {});
                 TermIndex last = TermIndex.valueOf(TermIndexProto.parseFrom(reply));
                 if (last.compareTo(TermIndex.valueOf(request.getCandidateLastEntry())) > 0) {
                     throw new IOException("member " + member + " has a later entry than the candidate");
                 }
             }
         }
-    }
-
-    private TermIndex lastEntry(RaftRpcRequestProto header) throws IOException {
-        checkAddressee(header);
-        TermIndex last = division.getRaftLog().getLastEntryTermIndex();
-        return last != null ? last : stateMachine.getLastAppliedTermIndex();
     }
 
     /** See {@link RollbackDetector#isRestored}. */
@@ -201,44 +219,56 @@ public final class RaftMember implements Closeable {
         rollback.merge(received, membership().memberIds());
     }
 
-    private AppendEntriesReplyProto append(AppendEntriesRequestProto request) throws IOException {
-        checkAddressee(request.getServerRequest());
-        appendLock.lock();
-        try {
-            if (closed) {
-                throw new IOException("replication has stopped on this node");
-            }
-            // The division handles the request on this thread; the server would hand it to a pool.
-            AppendEntriesReplyProto reply =
-                    await(((RaftServerAsynchronousProtocol) division).appendEntriesAsync(request), APPEND_TIMEOUT);
-            lastAppendNanos = System.nanoTime();
-            if (reply.getResult() == AppendEntriesReplyProto.AppendResult.SUCCESS) {
-                long index = NodeLogAppender.lastIndex(request);
-                // Ratis accepts an entry that it already has without waiting for its sync.
-                if (index > division.getRaftLog().getFlushIndex()) {
-                    throw new IOException("entry " + index + " is not synced yet");
-                }
-                highWater.advance(index);
-                // A leader's entries of its own term follow all that were committed in earlier terms.
-                if (index >= request.getLeaderCommit()
-                        && request.getPreviousLog().getTerm() == request.getLeaderTerm()) {
-                    rollback.onCaughtUp();
-                }
-            }
-            return reply;
-        } finally {
-            appendLock.unlock();
-        }
+    boolean overlapsLog(AppendEntriesRequestProto request) {
+        return request.getEntriesCount() > 0 && request.getEntries(0).getIndex() < division.getRaftLog().getNextIndex();
     }
 
-    private byte[] catchUp(InstallSnapshotRequestProto request) throws IOException {
-        RaftRpcRequestProto header = request.getServerRequest();
-        checkAddressee(header);
-        long applied = replica.applied().index();
-        if (applied < request.getNotification().getFirstAvailableTermIndex().getIndex()) {
-            events.onSnapshotNeeded(MemberIdentity.nodeOf(header.getRequestorId().toStringUtf8()));
+    /**
+     * Records what a reply acknowledges, and corrects it to the synced part of the log that matches the leader's (Raft
+     * §5.3). Ratis acknowledges an entry that it already has without waiting for its sync. It acknowledges nothing
+     * for a heartbeat, so an entry whose reply was lost would not commit until the next one.
+     */
+    AppendEntriesReplyProto acknowledge(AppendEntriesRequestProto request, AppendEntriesReplyProto reply)
+            throws IOException {
+        long now = System.nanoTime();
+        lastAppendNanos = now;
+        boolean namesEntry = request.getEntriesCount() > 0 || request.hasPreviousLog();
+        if (!namesEntry || reply.getResult() == AppendResult.NOT_LEADER) {
+            return reply;
         }
-        return NodePayload.encode(out -> out.writeLong(applied));
+        TermIndex last = request.getEntriesCount() > 0
+                ? TermIndex.valueOf(request.getEntriesList().getLast())
+                : TermIndex.valueOf(request.getPreviousLog());
+        long synced = RaftLog.INVALID_LOG_INDEX;
+        // A later leader truncates only after it has raised the term, and lowers the mark under this monitor.
+        synchronized (highWater) {
+            if (reply.getResult() == AppendResult.SUCCESS && request.getLeaderTerm() == term()) {
+                synced = Math.min(last.getIndex(), division.getRaftLog().getFlushIndex());
+                highWater.advance(synced);
+            }
+        }
+        // The request's own commit index is capped at its last entry.
+        long committed = request.getCommitInfosList().stream()
+                .mapToLong(CommitInfoProto::getCommitIndex)
+                .reduce(request.getLeaderCommit(), Math::max);
+        if (synced < committed) {
+            caughtUp = caughtUp && now - caughtUpNanos < MAX_LAG_NANOS;
+        } else if (last.getTerm() == request.getLeaderTerm() && synced == last.getIndex()) {
+            // A leader's entries of its own term follow all that were committed in earlier terms.
+            onCaughtUp();
+        }
+        return reply.toBuilder().setMatchIndex(synced).build();
+    }
+
+    private void onCaughtUp() throws IOException {
+        rollback.onCaughtUp();
+        caughtUpNanos = System.nanoTime();
+        caughtUp = true;
+    }
+
+    /** Returns whether this member has had all committed entries since it started, and is not falling behind. */
+    public boolean isCaughtUp() {
+        return caughtUp;
     }
 
     void recordVote() throws IOException {
@@ -304,7 +334,7 @@ public final class RaftMember implements Closeable {
         }
     }
 
-    private static <T> T await(Future<T> future, Duration timeout) throws IOException {
+    static <T> T await(Future<T> future, Duration timeout) throws IOException {
         try {
             return future.get(timeout.toMillis(), TimeUnit.MILLISECONDS);
         } catch (ExecutionException | TimeoutException e) {
@@ -324,14 +354,19 @@ public final class RaftMember implements Closeable {
     public void maintain() throws IOException {
         highWater.sync();
         if (isReadyLeader()) {
-            rollback.onCaughtUp();
+            onCaughtUp();
         }
         rollback.maintain(replica.applied().index());
     }
 
-    /** Adapts the election timeout to failed elections. Called periodically, by one thread. Does not block. */
-    public void adaptElectionTimeout() {
-        backOff.update(term(), leader() != null);
+    /** Applies the network's settings, and replaces dead connections. Called periodically. Does no disk I/O. */
+    public synchronized void maintainConnections() {
+        try {
+            endpoint.reload();
+            endpoint.reconnectSilentFollowers();
+        } catch (IOException e) {
+            events.onFailure(e);
+        }
     }
 
     /** Returns false once Ratis has shut itself down or cannot read its log. */
@@ -355,6 +390,11 @@ public final class RaftMember implements Closeable {
         return leader == null || !isHealthy() ? null : MemberIdentity.nodeOf(leader.toString());
     }
 
+    /** Returns the bound consensus port. */
+    int port() {
+        return endpoint.getInetSocketAddress().getPort();
+    }
+
     public Replica replica() {
         return replica;
     }
@@ -375,7 +415,7 @@ public final class RaftMember implements Closeable {
     public long syncedIndex(String memberId) {
         return memberId.equals(id.toString())
                 ? division.getRaftLog().getFlushIndex()
-                : transport.matchIndex(MemberIdentity.nodeOf(memberId));
+                : endpoint.matchIndex(MemberIdentity.nodeOf(memberId));
     }
 
     public Duration sinceLastAppend() {
@@ -384,22 +424,10 @@ public final class RaftMember implements Closeable {
 
     @Override
     public void close() throws IOException {
-        closed = true;
         try (highWater;
                 rollback) {
-            awaitLastAppend();
+            interceptor.stop();
             server.close();
-        }
-    }
-
-    /** Ratis logs an error if its log is closed during an append. An append to a failed log may never finish. */
-    private void awaitLastAppend() {
-        try {
-            if (appendLock.tryLock(CLOSE_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS)) {
-                appendLock.unlock();
-            }
-        } catch (InterruptedException e) {
-            Thread.currentThread().interrupt();
         }
     }
 }

@@ -1,4 +1,4 @@
-/** Embeds Apache Ratis: its settings, its state machine and the transport of its messages. */
+/** Embeds Apache Ratis: its settings, its state machine and the adapters around its gRPC transport. */
 @NullMarked
 package io.sluicemq.cluster.raft;
 

@@ -27,7 +27,7 @@ class NodeNetworkTest {
     void listen() throws IOException {
         port = network.listen("127.0.0.1", 0, () -> (_, payload) -> new byte[] {payload[0]});
         var route = new NodeNetwork.Route("127.0.0.1", port, port);
-        network.configure(Map.of("a", route, "b", route), null);
+        network.configure(new NodeNetwork.Settings(Map.of("a", route, "b", route), null, null));
     }
 
     @AfterEach
@@ -40,7 +40,7 @@ class NodeNetworkTest {
 
     @Test
     void shouldServeMembersWhileUnauthenticatedPeersHoldConnections() throws IOException {
-        NodeConnection established = network.connect("a", NodeRequest.STATUS);
+        NodeConnection established = network.connect("a");
         established.call(NodeRequest.STATUS, new byte[] {1});
         for (int i = 0; i < 300; i++) {
             idle.add(new Socket("127.0.0.1", port));
@@ -53,7 +53,7 @@ class NodeNetworkTest {
 
     @Test
     void shouldEvictTheHandshakesOfTheHostThatHasMost() throws IOException {
-        var pending = new PendingHandshakes();
+        var pending = new PendingHandshakes<>(NodeConnection::close);
         var member = new NodeConnection(new Socket(), Duration.ZERO);
         pending.add(member, InetAddress.ofLiteral("192.0.2.1"));
         for (int i = 0; i < 2 * PendingHandshakes.CAPACITY; i++) {

@@ -1,10 +1,8 @@
 package io.sluicemq.cluster.raft;
 
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.sluicemq.cluster.net.NodeNetwork;
-import io.sluicemq.cluster.net.NodeRequest;
 import io.sluicemq.cluster.storage.MemberFiles;
 import io.sluicemq.cluster.storage.MemberIdentity;
 import io.sluicemq.cluster.storage.RaftDirectory;
@@ -15,6 +13,7 @@ import io.sluicemq.store.replica.LogPosition;
 import io.sluicemq.store.replica.Replica;
 import io.sluicemq.store.replica.ReplicaListener;
 import java.io.IOException;
+import java.net.InetSocketAddress;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
@@ -24,11 +23,6 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.FutureTask;
 import java.util.function.Consumer;
-import org.apache.ratis.proto.RaftProtos.AppendEntriesRequestProto;
-import org.apache.ratis.proto.RaftProtos.RaftRpcRequestProto;
-import org.apache.ratis.protocol.RaftGroupId;
-import org.apache.ratis.thirdparty.com.google.protobuf.ByteString;
-import org.apache.ratis.util.ProtoUtils;
 import org.awaitility.Awaitility;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
@@ -54,7 +48,8 @@ class RaftMemberIT implements RaftEvents, ReplicaListener, ConsensusLog {
         files.createReplica(Map.of());
         directory.format(StoredMembership.ofFounder(identity.memberId()));
         replica = files.openReplica(this);
-        member = new RaftMember(identity, directory, replica, network, Duration.ofMillis(500), this);
+        var options = new RaftMember.Options(new InetSocketAddress("127.0.0.1", 0), Duration.ofMillis(500), 1);
+        member = new RaftMember(identity, directory, replica, network, options, this);
         member.start();
         Awaitility.await().atMost(Duration.ofSeconds(30)).until(member::isReadyLeader);
         epoch = replica.beginEpoch(this).join();
@@ -98,18 +93,6 @@ class RaftMemberIT implements RaftEvents, ReplicaListener, ConsensusLog {
         member.propose(new byte[5 << 20], failure::complete);
 
         assertThat(failure.join()).hasMessageContaining("exceeds");
-    }
-
-    @Test
-    void shouldNotPassAnAppendToAClosedLog() throws IOException {
-        var header = RaftRpcRequestProto.newBuilder()
-                .setReplyId(ByteString.copyFromUtf8(identity.memberId()))
-                .setRaftGroupId(ProtoUtils.toRaftGroupIdProtoBuilder(RaftGroupId.valueOf(identity.clusterId())));
-        byte[] request = AppendEntriesRequestProto.newBuilder().setServerRequest(header).build().toByteArray();
-        member.close();
-
-        assertThatThrownBy(() -> member.handle(NodeRequest.APPEND_ENTRIES, request))
-                .hasMessage("replication has stopped on this node");
     }
 
     private byte[] createEntry(String document) {

@@ -13,7 +13,7 @@ public interface ConsensusLog {
      */
     void propose(byte[] entry, Consumer<Throwable> onFailure);
 
-    /** The least disk space that the journal may use on any reachable member. Must not block. */
+    /** The disk space that the journal may use on the leader and on a majority. Must not block. */
     long usableBytes();
 
     /** See {@link io.sluicemq.store.disk.Disk#recordVersion}. Must not block. */

@@ -145,6 +145,7 @@ public final class ClusterHttpRoutes {
                 .put("state", member.state().label())
                 .put("lag_entries", member.lagEntries())
                 .put("usable_bytes", member.usableBytes())
+                .put("low_on_disk", member.lowOnDisk())
                 .put("version", member.version())
                 .put("max_record_version", member.maxRecordVersion()));
         return ApiResponse.of(json);

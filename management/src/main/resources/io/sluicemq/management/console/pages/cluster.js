@@ -41,7 +41,7 @@ export const cluster = {
                     {name: 'State', cell: stateChip},
                     {name: 'Member', cell: each => each.voter ? 'yes' : 'no'},
                     {name: 'Lag (entries)', number: true, cell: each => f.count(each.lag_entries)},
-                    {name: 'Free disk', number: true, cell: each => each.usable_bytes < 0 ? '' : f.bytes(each.usable_bytes)},
+                    {name: 'Free disk', number: true, cell: each => each.usable_bytes < 0 ? '' : f.bytes(each.usable_bytes) + (each.low_on_disk ? ' (low)' : '')},
                     {name: 'Version', cell: each => each.version},
                 ],
             })),

@@ -98,7 +98,8 @@ public final class ClusterCommand extends CommandGroup {
             long free = member.path("usable_bytes").asLong();
             table.add(List.of(text(member, "name"), text(member, "address"), text(member, "state"),
                     member.path("voter").asBoolean() ? "yes" : "no", text(member, "lag_entries"),
-                    free < 0 ? "-" : UnitFormat.bytes(free), text(member, "version"),
+                    free < 0 ? "-" : UnitFormat.bytes(free) + (member.path("low_on_disk").asBoolean() ? " (low)" : ""),
+                    text(member, "version"),
                     member.path("max_record_version").asInt() < 0 ? "-" : text(member, "max_record_version")));
         }
         lines.add("");

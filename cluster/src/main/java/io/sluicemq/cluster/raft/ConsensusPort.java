@@ -1,0 +1,115 @@
+package io.sluicemq.cluster.raft;
+
+import io.sluicemq.cluster.net.NodeNetwork;
+import io.sluicemq.cluster.net.PendingHandshakes;
+import java.io.IOException;
+import java.net.InetSocketAddress;
+import java.net.SocketAddress;
+import java.time.Duration;
+import java.util.EnumSet;
+import java.util.HashMap;
+import java.util.Map;
+import java.util.concurrent.TimeUnit;
+import org.apache.ratis.grpc.server.GrpcServices;
+import org.apache.ratis.thirdparty.com.google.common.base.Throwables;
+import org.apache.ratis.thirdparty.io.grpc.Attributes;
+import org.apache.ratis.thirdparty.io.grpc.Grpc;
+import org.apache.ratis.thirdparty.io.grpc.ServerInterceptor;
+import org.apache.ratis.thirdparty.io.grpc.ServerTransportFilter;
+import org.apache.ratis.thirdparty.io.grpc.netty.NettyServerBuilder;
+import org.apache.ratis.thirdparty.io.netty.channel.Channel;
+import org.apache.ratis.thirdparty.io.netty.channel.ChannelHandlerContext;
+import org.apache.ratis.thirdparty.io.netty.channel.ChannelInboundHandlerAdapter;
+import org.apache.ratis.thirdparty.io.netty.channel.EventLoopGroup;
+import org.apache.ratis.thirdparty.io.netty.channel.ServerChannel;
+import org.apache.ratis.thirdparty.io.netty.channel.nio.NioEventLoopGroup;
+import org.apache.ratis.thirdparty.io.netty.channel.socket.nio.NioServerSocketChannel;
+import org.apache.ratis.thirdparty.io.netty.util.concurrent.DefaultThreadFactory;
+import org.apache.ratis.util.ExitUtils;
+
+/** Configures the gRPC server, which by itself accepts any number of connections and calls. */
+final class ConsensusPort extends ServerTransportFilter implements GrpcServices.Customizer, AutoCloseable {
+    private static final int MAX_CALLS_PER_CONNECTION = 16;
+
+    static {
+        // The shaded Netty would otherwise extract native libraries, and size its threads and memory by the cores.
+        String prefix = "org.apache.ratis.thirdparty.io.netty.";
+        Map.of("transport.noNative", "true", "eventLoopThreads", "1", "allocator.numDirectArenas", "1")
+                .forEach((key, value) -> System.getProperties().putIfAbsent(prefix + key, value));
+        // Ratis exits the JVM if it cannot bind. Turning that off also replaces the handler of uncaught exceptions.
+        Thread.UncaughtExceptionHandler handler = Thread.getDefaultUncaughtExceptionHandler();
+        ExitUtils.disableSystemExit();
+        Thread.setDefaultUncaughtExceptionHandler(handler);
+    }
+
+    private final InetSocketAddress address;
+    private final Duration timeout;
+    private final ServerInterceptor interceptor;
+    private final PendingHandshakes<Channel> pending = new PendingHandshakes<>(Channel::close);
+    /** Confined to the one thread of {@link #loop}. */
+    private final Map<SocketAddress, Channel> connections = new HashMap<>();
+
+    private final EventLoopGroup loop;
+
+    ConsensusPort(InetSocketAddress address, Duration timeout, ServerInterceptor interceptor) {
+        this.address = address;
+        this.timeout = timeout;
+        this.interceptor = interceptor;
+        this.loop = new NioEventLoopGroup(1, new DefaultThreadFactory("cluster-consensus", true));
+    }
+
+    @Override
+    public NettyServerBuilder customize(NettyServerBuilder builder, EnumSet<GrpcServices.Type> types) {
+        return builder.channelFactory(this::newListener)
+                .bossEventLoopGroup(loop)
+                .workerEventLoopGroup(loop)
+                .handshakeTimeout(timeout.toMillis(), TimeUnit.MILLISECONDS)
+                .keepAliveTime(1, TimeUnit.MINUTES)
+                .maxConcurrentCallsPerConnection(MAX_CALLS_PER_CONNECTION)
+                .addTransportFilter(this)
+                .intercept(interceptor);
+    }
+
+    private ServerChannel newListener() {
+        var listener = new NioServerSocketChannel();
+        listener.pipeline().addLast(new ChannelInboundHandlerAdapter() {
+            @Override
+            public void channelRead(ChannelHandlerContext context, Object accepted) {
+                context.fireChannelRead(accepted);
+                onAccepted((Channel) accepted);
+            }
+        });
+        return listener;
+    }
+
+    private void onAccepted(Channel connection) {
+        if (connections.size() > NodeNetwork.MAX_CONNECTIONS_PER_PORT + PendingHandshakes.CAPACITY
+                || !(connection.remoteAddress() instanceof InetSocketAddress source)) {
+            connection.close();
+            return;
+        }
+        connections.put(source, connection);
+        pending.add(connection, source.getAddress());
+        connection.closeFuture().addListener(_ -> {
+            connections.remove(source, connection);
+            pending.remove(connection);
+        });
+    }
+
+    @Override
+    public Attributes transportReady(Attributes attributes) {
+        if (connections.get(attributes.get(Grpc.TRANSPORT_ATTR_REMOTE_ADDR)) instanceof Channel connection) {
+            pending.remove(connection);
+        }
+        return attributes;
+    }
+
+    IOException cannotListen(Exception cause) {
+        return NodeNetwork.cannotListen(address, Throwables.getRootCause(cause));
+    }
+
+    @Override
+    public void close() {
+        loop.shutdownGracefully(0, 0, TimeUnit.SECONDS);
+    }
+}

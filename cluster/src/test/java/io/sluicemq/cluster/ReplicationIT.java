@@ -1,0 +1,193 @@
+package io.sluicemq.cluster;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.sluicemq.api.admin.ClusterStatus;
+import io.sluicemq.api.admin.ClusterStatus.NodeState;
+import io.sluicemq.cluster.raft.StalledLog;
+import io.sluicemq.store.JournalFiles;
+import io.sluicemq.store.disk.DiskFile;
+import io.sluicemq.testkit.TcpProxy;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicLong;
+import org.apache.ratis.util.CodeInjectionForTesting;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/** Members that are slow, behind, low on disk space, or behind a connection that has died. */
+@Tag("full")
+class ReplicationIT {
+    private static final long MIB = 1 << 20;
+    private static final String VOTE_RECEIVED = "RaftServerImpl.requestVote";
+
+    private LocalNodes nodes;
+    private LocalNodes.Node a;
+    private LocalNodes.Node b;
+    private LocalNodes.Node c;
+
+    @BeforeEach
+    void configure(@TempDir Path root) {
+        nodes = new LocalNodes(root, "a", "b", "c");
+        a = nodes.get("a");
+        b = nodes.get("b");
+        c = nodes.get("c");
+    }
+
+    @AfterEach
+    void stop() {
+        nodes.close();
+        CodeInjectionForTesting.remove(VOTE_RECEIVED);
+    }
+
+    private void formCluster() throws IOException {
+        for (LocalNodes.Node node : List.of(c, b, a)) {
+            node.start();
+        }
+        a.cluster.init();
+        a.cluster.transfer("a");
+        LocalNodes.await("a leads", a::leads);
+        awaitFailuresTolerated(1);
+    }
+
+    private void awaitFailuresTolerated(int count) {
+        LocalNodes.await(count + " failures tolerated", () -> a.cluster.status().failuresTolerated() == count);
+    }
+
+    private CompletableFuture<Void> write() {
+        return CompletableFuture.runAsync(() -> {
+            try (DiskFile file = a.epoch.disk().create(JournalFiles.temporaryName(1))) {
+                file.write(ByteBuffer.allocate(100), 0);
+            } catch (IOException e) {
+                throw new AssertionError(e);
+            }
+        }, Thread.ofPlatform()::start);
+    }
+
+    @Test
+    void shouldNotRelyOnAFollowerThatCatchesUpAndShouldKeepLeadingWhileItDoes() throws IOException {
+        formCluster();
+        b.crash();
+        a.put("missed");
+        var epoch = a.epoch;
+        try (var log = new StalledLog(b.identity().memberId())) {
+            b.start();
+            LocalNodes.await("b follows a", () -> "a".equals(b.cluster.status().leader()));
+
+            assertThat(b.cluster.status().state()).isEqualTo(NodeState.CATCHING_UP);
+            assertThat(a.cluster.stopObjection("c").orElseThrow()).contains("b is catching up");
+            assertThat(a.cluster.status().failuresTolerated()).isZero();
+
+            c.crash();
+            CompletableFuture<Void> written = write();
+            LocalNodes.await("a slow commit", () -> a.cluster.status().commitWaitMillis() > 6000);
+            assertThat(a.cluster.status().blockedReason().orElseThrow()).contains("not yet synced by b, c");
+            log.release();
+            written.join();
+        }
+        assertThat(epoch.ended()).isNotDone();
+        b.awaitState(NodeState.FOLLOWER);
+        assertThat(a.cluster.stopObjection("c")).isEmpty();
+    }
+
+    @Test
+    void shouldContinueWithTheMajorityThatHasDiskSpace() throws IOException {
+        formCluster();
+        b.freeDiskBytes = 199 * MIB;
+        awaitFailuresTolerated(0);
+
+        assertThat(a.epoch.disk().usableBytes()).isGreaterThan(1024 * MIB);
+        assertThat(a.cluster.status().blockedReason().orElse("")).doesNotContain("disk");
+        assertThat(a.cluster.status().members())
+                .filteredOn(ClusterStatus.Member::lowOnDisk)
+                .extracting(ClusterStatus.Member::name)
+                .containsExactly("b");
+        assertThat(a.cluster.stopObjection("c").orElseThrow()).contains("b has only 199 MiB");
+        assertThat(a.cluster.stopObjection("b")).isEmpty();
+
+        c.freeDiskBytes = 200 * MIB;
+        LocalNodes.await("the reason", () -> a.cluster.status().blockedReason().orElse("")
+                .endsWith("disk space: b has only 199 MiB, c has only 200 MiB"));
+        assertThat(a.epoch.disk().usableBytes()).isZero();
+
+        c.freeDiskBytes = 2048 * MIB;
+        b.freeDiskBytes = 100 * MIB;
+        b.awaitReason("out of disk space");
+        a.put("without b");
+        b.freeDiskBytes = 2048 * MIB;
+        b.awaitDocument("without b");
+        awaitFailuresTolerated(1);
+
+        a.freeDiskBytes = 199 * MIB;
+        LocalNodes.await("a handover", () -> b.leads() || c.leads());
+    }
+
+    @Test
+    void shouldReplaceAConnectionThatHasDiedSilently() throws IOException {
+        try (var proxy = TcpProxy.to(b.address.port())) {
+            b.publicPort = proxy.port();
+            nodes.electionTimeout = Duration.ofSeconds(2);
+            formCluster();
+            proxy.stall(true, true);
+            a.put("later");
+
+            b.awaitDocument("later");
+            assertThat(proxy.withheldWrites()).isPositive();
+        }
+    }
+
+    @Test
+    void shouldResendToAFollowerThatWasRestoredWhileTheLeaderIsIdle() throws IOException {
+        formCluster();
+        Path older = b.backUp();
+        b.start();
+        a.put("forgotten");
+        b.awaitDocument("forgotten");
+        b.restore(older);
+        b.start();
+
+        b.awaitDocument("forgotten");
+    }
+
+    @Test
+    void shouldKeepItsEpochWhenAddressesAreReloaded() throws IOException {
+        formCluster();
+        var epoch = a.epoch;
+        c.crash();
+        try (var proxy = TcpProxy.to(b.address.port())) {
+            b.publicPort = proxy.port();
+            a.cluster.reload(a.options());
+            a.put("through the proxy");
+            proxy.partition(true, false);
+
+            LocalNodes.await("traffic on the new address", () -> proxy.withheldWrites() > 0);
+            assertThat(a.epoch).isSameAs(epoch);
+        }
+    }
+
+    @Test
+    void shouldElectALeaderAlthoughAVoteTakesLongerThanTheTimeout() throws IOException {
+        formCluster();
+        List.of(c, b, a).forEach(LocalNodes.Node::crash);
+        var highestTerm = new AtomicLong();
+        // A pre-vote, which needs no sync, carries a term that is already known.
+        CodeInjectionForTesting.put(VOTE_RECEIVED, (_, _, arguments) -> {
+            long term = (Long) arguments[0];
+            long syncMillis = highestTerm.getAndAccumulate(term, Math::max) < term ? 500 : 0;
+            return new CompletableFuture<Boolean>().completeOnTimeout(true, syncMillis, TimeUnit.MILLISECONDS).join();
+        });
+        nodes.electionTimeout = Duration.ofMillis(300);
+        a.start();
+        b.start();
+
+        nodes.leader();
+    }
+}
