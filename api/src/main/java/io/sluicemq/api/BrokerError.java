@@ -6,6 +6,7 @@ public sealed interface BrokerError {
     /** The type of resource that an error refers to. */
     enum Kind {
         VIRTUAL_HOST("vhost"),
+        ADDRESS("address"),
         EXCHANGE("exchange"),
         QUEUE("queue");
 

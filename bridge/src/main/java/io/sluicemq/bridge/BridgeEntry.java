@@ -2,7 +2,7 @@ package io.sluicemq.bridge;
 
 import io.sluicemq.api.bridge.BridgeConfig;
 import io.sluicemq.api.bridge.BridgePolicy;
-import io.sluicemq.protocol.common.address.PublishDestination;
+import io.sluicemq.api.topology.PublishDestination;
 import java.time.Duration;
 import org.apache.qpid.protonj2.types.Symbol;
 import org.jspecify.annotations.Nullable;

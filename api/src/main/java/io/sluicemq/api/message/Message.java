@@ -30,6 +30,7 @@ public sealed class Message {
     /** About 1,100 years, so that sums of times cannot overflow. */
     private static final long MAX_DELAY_MILLIS = 1L << 45;
 
+    private static final AddressScope[] SCOPES = AddressScope.values();
     private static final int MAX_GROUP_LENGTH = 64;
 
     private static final int MAX_OTHER_KEY_CHARACTERS = 128 * 1024;
@@ -49,6 +50,10 @@ public sealed class Message {
     private final List<DeadLetterEvent> deaths;
     private List<String> hiddenKeys = List.of();
     private List<String> path = List.of();
+
+    /** The ordinal of an {@link AddressScope}, which fits in the padding of this object. */
+    private byte scope;
+
     /** Counts the queues that hold the message; null unless it was routed to several. */
     private @Nullable RefCount refCount;
     private @Nullable MessageCapacityCharge charge;
@@ -239,6 +244,21 @@ public sealed class Message {
 
     public String routingKey() {
         return routingKey;
+    }
+
+    /** Returns the name of the queue, topic or exchange that the message was sent to. */
+    public String address() {
+        return exchange.isEmpty() || exchange.equals("amq.topic") ? routingKey : exchange;
+    }
+
+    public Message scope(AddressScope value) {
+        scope = (byte) value.ordinal();
+        return this;
+    }
+
+    /** Returns the scope for routing. It is not stored, and copies of the message do not have it. */
+    public AddressScope scope() {
+        return SCOPES[scope];
     }
 
     public Message hiddenKeys(List<String> keys) {

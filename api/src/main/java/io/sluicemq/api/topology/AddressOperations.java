@@ -46,13 +46,31 @@ public interface AddressOperations {
     /** Returns the queues that receive a topic's messages, regardless of their selectors. */
     List<QueueSpec> subscribers(String topic);
 
+    /** Returns whether an address is declared or has queues. */
+    boolean addressExists(String name);
+
+    /** Returns an address's anycast queues. The first is the one from which a consumer of the address receives. */
+    List<QueueSpec> anycastQueues(String address);
+
+    /** Returns a producer's route, without creating or authorizing anything. */
+    Route route(Destination destination);
+
     /**
-     * Parses {@code address::queue}. Returns null for any other name, and if a destination has the literal name.
+     * Returns a producer's route after checking its permission. The callback runs immediately if the destination
+     * exists.
      *
-     * @param topic whether the client uses the name as a topic
+     * @param autoCreate whether a missing queue may be created
      */
-    @Nullable
-    QualifiedQueueName qualifiedName(String name, boolean topic);
+    void openRoute(Destination destination, boolean autoCreate, Callback<Route> callback);
+
+    /** Checks that the user can publish to an exchange that the client named as such. */
+    void openRoute(PublishDestination exchange, Callback<Route> callback);
+
+    /**
+     * Finds the queue from which a consumer receives. The result is null if the destination is a {@link #topic}, to
+     * which the consumer must subscribe.
+     */
+    void openSource(Destination destination, boolean autoCreate, Callback<@Nullable String> callback);
 
     /** Creates a queue that only this session can consume from and that ends with it, and returns the name. */
     void createTemporaryQueue(Callback<String> callback);
@@ -72,13 +90,6 @@ public interface AddressOperations {
 
     /** Creates a durable queue unless it exists. Fails with {@link BrokerError.NotFound} for a reserved name. */
     void autoCreateQueue(String name, Callback<@Nullable Void> callback);
-
-    /**
-     * Checks that a queue subscribes to a topic; fails with {@link BrokerError.NotFound} otherwise.
-     *
-     * @param autoCreate whether to create a missing queue as a durable subscription
-     */
-    void findTopicQueue(String topic, String queue, boolean autoCreate, Callback<@Nullable Void> callback);
 
     /**
      * Creates or resumes a named subscription and returns its queue. A subscription with a different

@@ -16,6 +16,12 @@ public interface TopologyOperations {
     /** The prefix of the names that the broker gives to temporary topics. The prefix itself grants nothing. */
     String TEMPORARY_TOPIC_PREFIX = "temporary-topic-";
 
+    /** Stores an address or adds routing types to it. An exchange with its name stands for the multicast type. */
+    void declareAddress(AddressSpec spec, Callback<@Nullable Void> callback);
+
+    /** Removes a declaration, if there is one. Fails with {@link BrokerError.InUse} if the address has queues. */
+    void deleteAddress(String name, Callback<@Nullable Void> callback);
+
     /** Declares an exchange, or checks that the existing one is equivalent. */
     void declareExchange(ExchangeSpec spec, Callback<@Nullable Void> callback);
 
@@ -146,12 +152,24 @@ public interface TopologyOperations {
         /** Argument that holds the queue type, {@code classic} or {@code quorum}. */
         public static final String TYPE = "x-queue-type";
 
-        /** Boolean argument that marks one of several anycast queues of a Core address. */
+        /** Boolean argument that makes a queue an anycast queue of its {@link #address}. */
         public static final String ANYCAST = "core.anycast";
 
         /** Returns the queue type. */
         public String type() {
             return Objects.toString(arguments.get(TYPE), "classic");
+        }
+
+        /** Returns the address that the queue belongs to: its {@link #SUBSCRIPTION_TOPIC}, or else its own name. */
+        public String address() {
+            return arguments.get(SUBSCRIPTION_TOPIC) instanceof CharSequence topic ? topic.toString() : name;
+        }
+
+        public RoutingType routingType() {
+            return arguments.get(SUBSCRIPTION_TOPIC) instanceof CharSequence
+                    && !Boolean.TRUE.equals(arguments.get(ANYCAST))
+                    ? RoutingType.MULTICAST
+                    : RoutingType.ANYCAST;
         }
 
         /** Returns a copy with one more argument. */

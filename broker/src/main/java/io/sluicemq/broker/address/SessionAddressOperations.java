@@ -4,13 +4,16 @@ import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.Callback;
 import io.sluicemq.api.session.BrokerSession;
 import io.sluicemq.api.topology.AddressOperations;
-import io.sluicemq.api.topology.QualifiedQueueName;
+import io.sluicemq.api.topology.Destination;
+import io.sluicemq.api.topology.PublishDestination;
+import io.sluicemq.api.topology.Route;
 import io.sluicemq.api.topology.SubscriptionInfo;
 import io.sluicemq.api.topology.TopologyOperations;
 import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.eventloop.CrossLoopCallback;
 import io.sluicemq.broker.eventloop.QueueProxy;
+import io.sluicemq.broker.routing.Address;
 import io.sluicemq.broker.routing.Exchange;
 import io.sluicemq.broker.routing.ExchangeType;
 import io.sluicemq.broker.vhost.QueueOwner;
@@ -31,12 +34,11 @@ import org.jspecify.annotations.Nullable;
 public final class SessionAddressOperations implements AddressOperations {
 
     /** Queues with this prefix are never auto-created. */
-    private static final String RESERVED_PREFIX = "amq.";
-
-    private static final String SEPARATOR = "::";
+    static final String RESERVED_PREFIX = "amq.";
 
     private final BrokerSession session;
     private final QueueOwner owner;
+    private final AddressResolver resolver;
     private final VirtualHost host;
     /** Returns the targets of an exchange and a routing key. */
     private final BiFunction<String, String, QueueProxy[]> router;
@@ -49,6 +51,7 @@ public final class SessionAddressOperations implements AddressOperations {
         this.session = session;
         this.owner = owner;
         this.host = host;
+        this.resolver = new AddressResolver(session, this, host);
     }
 
     @Override
@@ -73,14 +76,35 @@ public final class SessionAddressOperations implements AddressOperations {
     }
 
     @Override
-    public @Nullable QualifiedQueueName qualifiedName(String name, boolean topic) {
-        int at = name.indexOf(SEPARATOR);
-        if (at <= 0 || name.endsWith(SEPARATOR) || queueExists(name) || host.table().exchange(name) != null) {
-            return null;
-        }
-        String address = name.substring(0, at);
-        String queue = name.substring(at + SEPARATOR.length());
-        return new QualifiedQueueName(address, queue, topic || !address.equals(queue));
+    public boolean addressExists(String name) {
+        return host.table().address(name) != null;
+    }
+
+    @Override
+    public List<QueueSpec> anycastQueues(String name) {
+        return host.table().address(name) instanceof Address<QueueProxy> address
+                ? address.anycastQueues().stream().map(QueueProxy::spec).toList()
+                : List.of();
+    }
+
+    @Override
+    public Route route(Destination destination) {
+        return resolver.route(destination);
+    }
+
+    @Override
+    public void openRoute(Destination destination, boolean autoCreate, Callback<Route> callback) {
+        resolver.openRoute(destination, autoCreate, callback);
+    }
+
+    @Override
+    public void openRoute(PublishDestination exchange, Callback<Route> callback) {
+        resolver.openExchange(exchange, callback);
+    }
+
+    @Override
+    public void openSource(Destination destination, boolean autoCreate, Callback<@Nullable String> callback) {
+        resolver.openSource(destination, autoCreate, callback);
     }
 
     @Override
@@ -138,7 +162,7 @@ public final class SessionAddressOperations implements AddressOperations {
         autoCreate(name, WITH_PRIORITIES, callback);
     }
 
-    private void autoCreate(String name, Map<String, @Nullable Object> given, Callback<@Nullable Void> callback) {
+    void autoCreate(String name, Map<String, @Nullable Object> given, Callback<@Nullable Void> callback) {
         if (name.startsWith(RESERVED_PREFIX)) {
             callback.onFailure(host.noQueue(name));
             return;
@@ -163,8 +187,8 @@ public final class SessionAddressOperations implements AddressOperations {
         }
     }
 
-    @Override
-    public void findTopicQueue(String topic, String queue, boolean autoCreate, Callback<@Nullable Void> callback) {
+    /** Checks that a queue subscribes to a topic, creating it as a durable subscription if that is allowed. */
+    void findTopicQueue(String topic, String queue, boolean autoCreate, Callback<@Nullable Void> callback) {
         TopicRoute route = topic(topic);
         QueueProxy found = host.table().queue(queue);
         if (found == null && autoCreate) {

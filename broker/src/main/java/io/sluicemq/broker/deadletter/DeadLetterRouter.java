@@ -12,9 +12,9 @@ import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.admission.RoutingView;
 import io.sluicemq.broker.eventloop.LoopContext;
 import io.sluicemq.broker.eventloop.QueueProxy;
+import io.sluicemq.broker.eventloop.RoutingResult;
 import io.sluicemq.broker.queue.Queue;
 import io.sluicemq.broker.queue.options.QueueOptions;
-import io.sluicemq.broker.routing.BindingFilter;
 import io.sluicemq.broker.routing.Exchange;
 import io.sluicemq.broker.routing.MatchingLimitException;
 import io.sluicemq.broker.routing.MessageRouter;
@@ -119,7 +119,7 @@ final class DeadLetterRouter {
         String routingKey = options.deadLetterRoutingKey(reason);
         boolean deferred = DeferralQueue.isName(queue.name());
         Message deadLetter = deferred
-                ? message.forwarded(message.path(), message.deaths())
+                ? message.forwarded(message.path(), message.deaths()).scope(DeferralQueue.scopeOf(queue.name()))
                 : message.deadLettered(
                         requireNonNull(options.deadLetterExchange(reason)),
                         routingKey == null ? message.routingKey() : routingKey,
@@ -193,16 +193,14 @@ final class DeadLetterRouter {
 
     private List<QueueProxy> takeTargets(Message deadLetter, DeadLetterEvent.Reason reason, boolean atLeastOnce) {
         List<QueueProxy> targets = new ArrayList<>();
-        for (int i = 0; i < routes.size(); i++) {
-            Queue target = routes.get(i).queue();
-            if (DeferralQueue.isName(target.name()) || atLeastOnce && target.isRemoved()
-                    || !target.options().accepts(deadLetter, null, routes.size())
-                    || !BindingFilter.anyAccepts(routes.filters().get(routes.get(i)), deadLetter, routes.size())) {
+        for (QueueProxy each : RoutingResult.of(routes).forMessage(deadLetter, null).targets()) {
+            Queue target = each.queue();
+            if (DeferralQueue.isName(target.name()) || atLeastOnce && target.isRemoved()) {
                 continue;
             }
             if (reason == DeadLetterEvent.Reason.REJECTED
                     || !DeadLetterHistory.isCycle(target.name(), deadLetter.deaths())) {
-                targets.add(routes.get(i));
+                targets.add(each);
             } else if (!atLeastOnce) {
                 context.counters.increment(Counter.DROPPED_IN_CYCLES);
             }

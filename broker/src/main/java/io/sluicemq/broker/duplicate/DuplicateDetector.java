@@ -5,6 +5,7 @@ import static java.util.Objects.requireNonNull;
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.Completion;
 import io.sluicemq.api.admin.Counter;
+import io.sluicemq.api.message.AddressScope;
 import io.sluicemq.api.message.DuplicateId;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.base.LoopOwned;
@@ -38,7 +39,10 @@ public final class DuplicateDetector {
     /** Restricts the ID of a message that has just been routed to at least one queue to its address. */
     public void scope(Message message, RoutingResult route) {
         // A queue that is deleted and declared again starts without IDs.
-        long queueId = message.exchange().isEmpty() ? incarnation(route.targets()[0]) : 0;
+        QueueProxy first = route.targets()[0];
+        boolean toQueue = message.exchange().isEmpty() && message.scope() == AddressScope.NONE
+                && first.queue().name().equals(message.routingKey());
+        long queueId = toQueue ? incarnation(first) : 0;
         String address = virtualHost + '\0' + message.exchange() + '\0' + message.routingKey() + '\0' + queueId;
         if (!message.extraKeys().isEmpty() || !message.hiddenKeys().isEmpty()) {
             // A message with other keys can reach queues that the earlier one did not.

@@ -8,6 +8,7 @@ import io.sluicemq.api.message.ConnectionIdentity;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.producer.Producer;
 import io.sluicemq.api.topology.Ownership;
+import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
 import io.sluicemq.base.Loop;
 import io.sluicemq.broker.journal.BrokerJournal;
 import io.sluicemq.broker.journal.StreamCompletion;
@@ -15,6 +16,7 @@ import io.sluicemq.broker.queue.Queue;
 import io.sluicemq.broker.queue.checkpoint.RecoveredMessages;
 import io.sluicemq.broker.queue.entry.PromisedMessage;
 import io.sluicemq.broker.queue.entry.QueueConsumer;
+import io.sluicemq.broker.routing.DeclaredQueue;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
@@ -23,7 +25,13 @@ import org.jspecify.annotations.Nullable;
  *
  * @param declaredBy the user whose queue quota is charged, or null if unknown
  */
-public record QueueProxy(Queue queue, LoopContext home, @Nullable String declaredBy, Ownership ownership) {
+public record QueueProxy(Queue queue, LoopContext home, @Nullable String declaredBy, Ownership ownership)
+        implements DeclaredQueue {
+
+    @Override
+    public QueueSpec spec() {
+        return queue.spec();
+    }
 
     /**
      * Enqueues a message. The caller must already have added an obligation to {@code completion}, if there is one.

@@ -4,11 +4,13 @@ import io.sluicemq.api.message.Message;
 import io.sluicemq.api.message.MessageFilter;
 import io.sluicemq.api.producer.PublishResult;
 import io.sluicemq.broker.queue.Queue;
+import io.sluicemq.broker.routing.Address;
 import io.sluicemq.broker.routing.BindingFilter;
 import io.sluicemq.broker.routing.TargetQueueSet;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The queues that a message is routed to. Immutable.
@@ -17,14 +19,24 @@ import java.util.Map;
  * @param isSelective whether any target filters messages; see {@link #forMessage}
  * @param isDelayed see {@link TargetQueueSet#isDelayed}
  * @param filters see {@link TargetQueueSet#filters}
+ * @param anycast null unless {@link #forMessage} must choose among some of the targets
  */
 public record RoutingResult(QueueProxy[] targets, long[] journaledIds, boolean isSelective, boolean isDelayed,
-        Map<QueueProxy, List<BindingFilter>> filters) implements PublishResult {
+        Map<QueueProxy, List<BindingFilter>> filters, @Nullable Anycast anycast) implements PublishResult {
+
+    /** @param from the index of the first target that is reached only as an anycast queue of the addresses */
+    public record Anycast(List<Address<QueueProxy>> addresses, int from) {}
 
     public static final RoutingResult EMPTY =
-            new RoutingResult(new QueueProxy[0], new long[0], false, false, Map.of());
+            new RoutingResult(new QueueProxy[0], new long[0], false, false, Map.of(), null);
 
+    /** Adds the candidates for anycast to {@code found}, which the caller must clear afterwards. */
     public static RoutingResult of(TargetQueueSet<QueueProxy> found) {
+        List<Address<QueueProxy>> addresses = found.anycast();
+        Anycast anycast = addresses.isEmpty() ? null : new Anycast(addresses, found.size());
+        for (int i = 0; i < addresses.size(); i++) {
+            addresses.get(i).anycastQueues().forEach(found::add);
+        }
         int size = found.size();
         if (size == 0) {
             return EMPTY;
@@ -33,17 +45,17 @@ public record RoutingResult(QueueProxy[] targets, long[] journaledIds, boolean i
         for (int i = 0; i < size; i++) {
             targets[i] = found.get(i);
         }
-        return filtered(targets, found.isDelayed(), found.filters());
+        return filtered(targets, found.isDelayed(), found.filters(), anycast);
     }
 
     public static RoutingResult of(QueueProxy... targets) {
-        return filtered(targets, false, Map.of());
+        return filtered(targets, false, Map.of(), null);
     }
 
-    private static RoutingResult filtered(
-            QueueProxy[] targets, boolean delayed, Map<QueueProxy, List<BindingFilter>> filters) {
+    private static RoutingResult filtered(QueueProxy[] targets, boolean delayed,
+            Map<QueueProxy, List<BindingFilter>> filters, @Nullable Anycast anycast) {
         int journaled = 0;
-        boolean selective = !filters.isEmpty();
+        boolean selective = !filters.isEmpty() || anycast != null;
         for (QueueProxy target : targets) {
             selective |= target.queue().options().isSelective();
             journaled += target.queue().isJournaled() ? 1 : 0;
@@ -55,15 +67,16 @@ public record RoutingResult(QueueProxy[] targets, long[] journaledIds, boolean i
                 ids[next++] = target.queue().id();
             }
         }
-        return new RoutingResult(targets, ids, selective, delayed, filters);
+        return new RoutingResult(targets, ids, selective, delayed, filters, anycast);
     }
 
     /** Estimates the work of {@link #forMessage}, in units of {@link MessageFilter#cost}. */
     public long filterCost(Message message) {
         long cost = 0;
+        long maxFilterCost = anycast == null ? MessageFilter.INLINE_COST : MessageFilter.MAX_COST / targets.length;
         for (QueueProxy target : targets) {
             MessageFilter filter = target.queue().options().filter();
-            cost += filter == null ? 0 : Math.min(filter.cost(message), MessageFilter.INLINE_COST);
+            cost += filter == null ? 0 : Math.min(filter.cost(message), maxFilterCost);
             for (BindingFilter each : filters.getOrDefault(target, List.of())) {
                 cost += each.cost(message);
             }
@@ -71,17 +84,40 @@ public record RoutingResult(QueueProxy[] targets, long[] journaledIds, boolean i
         return cost;
     }
 
-    /** Applies the targets' selectors and no-local filters; {@code publisher} is the producer's client ID. */
-    public RoutingResult forMessage(Message message, String publisher) {
+    /**
+     * Applies the targets' selectors and no-local filters, and chooses the anycast queues.
+     *
+     * @param publisher the producer's client ID; null for a dead letter
+     */
+    public RoutingResult forMessage(Message message, @Nullable String publisher) {
         int count = 0;
         QueueProxy[] matching = new QueueProxy[targets.length];
-        for (QueueProxy target : targets) {
+        for (int i = 0, end = anycast == null ? targets.length : anycast.from; i < end; i++) {
+            QueueProxy target = targets[i];
             if (target.queue().options().accepts(message, publisher, targets.length)
                     && BindingFilter.anyAccepts(filters.get(target), message, targets.length)) {
                 matching[count++] = target;
             }
         }
+        if (anycast != null) {
+            for (Address<QueueProxy> address : anycast.addresses) {
+                QueueProxy chosen = address.nextAnycastQueue(queue -> accepts(queue, message));
+                if (chosen != null && !Arrays.asList(matching).contains(chosen)) {
+                    matching[count++] = chosen;
+                }
+            }
+        }
         return count == targets.length ? this : count == 0 ? EMPTY : of(Arrays.copyOf(matching, count));
+    }
+
+    /**
+     * Evaluates an anycast queue's filter even if it is expensive. A queue that rejected the message later would lose
+     * it for the other queues.
+     */
+    private boolean accepts(QueueProxy queue, Message message) {
+        MessageFilter filter = queue.queue().options().filter();
+        return filter == null || filter.cost(message) > MessageFilter.MAX_COST / targets.length
+                || filter.matches(message);
     }
 
     /** Returns the number of binding filters that this route retains. */

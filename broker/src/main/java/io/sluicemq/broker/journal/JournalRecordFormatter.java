@@ -111,6 +111,8 @@ public final class JournalRecordFormatter {
             case TopologyRecord.QueueDeleted queue -> "queue " + queue.id() + " deleted";
             case TopologyRecord.ExchangeDeclared exchange -> exchange.type() + " exchange '" + exchange.name()
                     + "' in vhost '" + exchange.host() + "' declared" + arguments(exchange.arguments());
+            case TopologyRecord.AddressDeclared address -> "address '" + address.name() + "' in vhost '"
+                    + address.host() + (address.anycast() || address.multicast() ? "' declared" : "' deleted");
             case TopologyRecord.ExchangeDeleted exchange -> "exchange '" + exchange.name() + "' in vhost '"
                     + exchange.host() + "' deleted";
             case TopologyRecord.Bound bound -> binding(bound, "bound");

@@ -18,6 +18,7 @@ import org.jspecify.annotations.Nullable;
  *  4 ExchangeDeleted   host(text) name(text)
  *  5 Bound             flags(u8; 1 toExchange) host(text) source(text) destination(text) routingKey(text) arguments
  *  6 Unbound           the same
+ *  7 AddressDeclared   types(u8; 1 anycast, 2 multicast; 0 deletes the declaration) host(text) name(text)
  *
  *  ownership  0 not recorded, 16 ordinary, 32 internal, 48 queue of an address, 64 subscription of declaredBy
  *  text       bytes(varint) UTF-8
@@ -90,6 +91,9 @@ public sealed interface TopologyRecord {
     /** The opposite of {@link Bound}. */
     record Unbound(Bound binding) implements TopologyRecord {}
 
+    /** Sets the declared routing types of an address. Without any, the address is no longer declared. */
+    record AddressDeclared(String host, String name, boolean anycast, boolean multicast) implements TopologyRecord {}
+
     /** @throws IllegalArgumentException if an argument has an unsupported type or is nested deeper than 64 */
     default byte[] encode() {
         ArgumentCodec.Output out = new ArgumentCodec.Output();
@@ -113,6 +117,9 @@ public sealed interface TopologyRecord {
             case ExchangeDeleted exchange -> out.octet(4).text(exchange.host).text(exchange.name);
             case Bound bound -> writeBinding(out.octet(5), bound);
             case Unbound unbound -> writeBinding(out.octet(6), unbound.binding);
+            case AddressDeclared address ->
+                out.octet(7).octet(flags(address.anycast, address.multicast, false)).text(address.host)
+                        .text(address.name);
         }
         return out.toByteArray();
     }
@@ -148,6 +155,11 @@ public sealed interface TopologyRecord {
             }
             case 5 -> readBinding(in);
             case 6 -> new Unbound(readBinding(in));
+            case 7 -> {
+                int types = readFlags(in, 3);
+                String host = NumberCodec.readText(in);
+                yield new AddressDeclared(host, NumberCodec.readText(in), (types & 1) != 0, (types & 2) != 0);
+            }
             default -> throw new MalformedRecordException("unknown topology record kind " + (kind & 0xFF));
         };
         if (in.hasRemaining()) {

@@ -18,10 +18,19 @@ public final class RecoveredVirtualHost {
     /** @param queueId the queue that had the destination's name when the binding was made, or 0 */
     private record RecoveredBinding(Bound record, long queueId) {}
 
+    private final Map<String, TopologyRecord.AddressDeclared> addresses = new LinkedHashMap<>();
     private final Map<String, ExchangeDeclared> exchanges = new LinkedHashMap<>();
     private final Map<String, RecoveredQueue> queues = new LinkedHashMap<>();
     private final Map<Long, RecoveredQueue> tombstones = new LinkedHashMap<>();
     private final Map<BindingKey, RecoveredBinding> bindings = new LinkedHashMap<>();
+
+    void declared(TopologyRecord.AddressDeclared address) {
+        addresses.compute(address.name(), (_, _) -> address.anycast() || address.multicast() ? address : null);
+    }
+
+    public Collection<TopologyRecord.AddressDeclared> addresses() {
+        return addresses.values();
+    }
 
     void declared(ExchangeDeclared exchange) {
         exchanges.putIfAbsent(exchange.name(), exchange);

@@ -18,6 +18,7 @@ final class CascadingTopologyRemoval<Q> {
     private HashMap<String, HashSet<Binding>> toQueues;
     private HashMap<String, HashSet<Binding>> toExchanges;
     private Object queuesStamp;
+    private AddressIndex<Q> addresses;
 
     /** A work list instead of recursion, because exchange chains may be long. */
     private final Deque<String> toDelete = new ArrayDeque<>();
@@ -31,6 +32,7 @@ final class CascadingTopologyRemoval<Q> {
         this.toQueues = table.toQueues;
         this.toExchanges = table.toExchanges;
         this.queuesStamp = table.queuesStamp;
+        this.addresses = table.addresses;
     }
 
     RoutingTableUpdateResult<Q> removeBinding(Binding binding) {
@@ -45,6 +47,7 @@ final class CascadingTopologyRemoval<Q> {
         for (Binding binding : bindings) {
             removeFrom(binding);
         }
+        addresses = addresses.withQueue(queues.get(name).get(), false);
         queues = queues.remove(name);
         queuesStamp = new Object();
         return cascade();
@@ -60,7 +63,7 @@ final class CascadingTopologyRemoval<Q> {
             exchanges.get(name).forEach(this::delete);
         }
         return new RoutingTableUpdateResult.Applied<>(
-                new RoutingTable<>(exchanges, queues, toQueues, toExchanges, queuesStamp),
+                new RoutingTable<>(exchanges, queues, toQueues, toExchanges, queuesStamp, addresses),
                 List.copyOf(deletedExchanges),
                 List.copyOf(removedBindings));
     }
@@ -99,6 +102,7 @@ final class CascadingTopologyRemoval<Q> {
         Q queue = binding.kind() == Binding.Kind.QUEUE ? queues.get(binding.destination()).get() : null;
         Exchange<Q> rest = source.without(binding, queue);
         exchanges = exchanges.put(rest.name(), rest);
+        addresses = addresses.withBinding(binding, queue, false);
         removedBindings.add(binding);
         if (rest.bindingCount() == 0 && rest.spec().autoDelete()) {
             toDelete.add(rest.name());

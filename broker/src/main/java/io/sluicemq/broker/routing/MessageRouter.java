@@ -3,6 +3,7 @@ package io.sluicemq.broker.routing;
 import static io.sluicemq.api.topology.AddressOperations.TOPIC_EXCHANGE;
 import static java.util.Objects.requireNonNull;
 
+import io.sluicemq.api.message.AddressScope;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.message.MessageFilter;
 import io.sluicemq.broker.routing.Divert.Side;
@@ -53,6 +54,9 @@ public final class MessageRouter<Q> implements MessageHeaderSupplier {
         diverted = false;
         filtered = false;
         try {
+            if (routed.scope() != AddressScope.NONE) {
+                routeScope(table, rules.diverts(), routed.address(), routed.scope());
+            }
             List<String> otherKeys = otherKeys(routed);
             if (rules.diverts().isEmpty()) {
                 table.route(exchange, routed.routingKey(), otherKeys, this, targets);
@@ -63,6 +67,17 @@ public final class MessageRouter<Q> implements MessageHeaderSupplier {
             message = null;
             decoded = null;
             path.clear();
+        }
+    }
+
+    /** Precedes the exchange, so that the default exchange leaves the choice of the anycast queue to the address. */
+    private void routeScope(RoutingTable<Q> table, List<Divert> diverts, String name, AddressScope scope) {
+        if (scope.includesAnycast() && !divert(table, diverts, name, Side.QUEUE)
+                && table.address(name) instanceof Address<Q> address) {
+            targets.addAnycast(address);
+        }
+        if (scope.includesMulticast() && !divert(table, diverts, name, Side.TOPIC)) {
+            table.subscriptionsOf(name).forEach(targets::add);
         }
     }
 
@@ -118,6 +133,9 @@ public final class MessageRouter<Q> implements MessageHeaderSupplier {
         String address = target.name().replace(Divert.PLACEHOLDER, source);
         for (Side side : List.of(Side.QUEUE, Side.TOPIC)) {
             if (target.side().includes(side) && !divert(table, diverts, address, side)) {
+                if (side == Side.QUEUE && table.hasAnycastMembers(address)) {
+                    targets.addAnycast(requireNonNull(table.address(address)));
+                }
                 Exchange<Q> named = side == Side.TOPIC ? table.exchange(address) : null;
                 Exchange<Q> exchange = named != null
                         ? named
@@ -126,7 +144,7 @@ public final class MessageRouter<Q> implements MessageHeaderSupplier {
                 table.route(exchange, named != null ? requireNonNull(message).routingKey() : address, this, targets);
             }
         }
-        return target.side() != Side.QUEUE || table.queue(address) != null;
+        return target.side() != Side.QUEUE || table.hasDefaultRoute(address);
     }
 
     private boolean selects(@Nullable MessageFilter filter) {

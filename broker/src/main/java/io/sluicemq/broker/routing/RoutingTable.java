@@ -2,17 +2,22 @@ package io.sluicemq.broker.routing;
 
 import static java.util.Objects.requireNonNull;
 
+import io.sluicemq.api.bridge.BridgeQueueSpec;
+import io.sluicemq.api.topology.AddressOperations;
+import io.sluicemq.api.topology.RoutingType;
+import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
 import io.vavr.collection.HashMap;
 import io.vavr.collection.HashSet;
 import java.util.List;
 import java.util.Objects;
 import java.util.Set;
+import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * An immutable snapshot of a virtual host's exchanges, queues and bindings. A single writer derives each table from the
- * previous one by structural sharing, and any event loop may route with any table. Invalid client requests return an
- * {@link RoutingTableUpdateResult} instead of throwing.
+ * An immutable snapshot of a virtual host's addresses, exchanges, queues and bindings. A single writer derives each
+ * table from the previous one by structural sharing, and any event loop may route with any table. Invalid client
+ * requests return a {@link RoutingTableUpdateResult} instead of throwing.
  *
  * <p>Cached routes are valid for the same {@link #version}; across tables, compare the {@link #routeStamp}. Both are
  * plain tokens, so that a cache does not keep an old table in memory.
@@ -44,6 +49,8 @@ public final class RoutingTable<Q> {
     final HashMap<String, HashSet<Binding>> toExchanges;
     /** Replaced whenever {@link #queues} is. */
     final Object queuesStamp;
+    final AddressIndex<Q> addresses;
+
     private final Object version = new Object();
 
     RoutingTable(
@@ -51,7 +58,9 @@ public final class RoutingTable<Q> {
             HashMap<String, Q> queues,
             HashMap<String, HashSet<Binding>> toQueues,
             HashMap<String, HashSet<Binding>> toExchanges,
-            Object queuesStamp) {
+            Object queuesStamp,
+            AddressIndex<Q> addresses) {
+        this.addresses = addresses;
         this.exchanges = exchanges;
         this.queues = queues;
         this.toQueues = toQueues;
@@ -65,7 +74,8 @@ public final class RoutingTable<Q> {
         for (ExchangeSpec spec : PREDECLARED) {
             exchanges = exchanges.put(spec.name(), Exchange.of(spec));
         }
-        return new RoutingTable<>(exchanges, HashMap.empty(), HashMap.empty(), HashMap.empty(), new Object());
+        return new RoutingTable<>(
+                exchanges, HashMap.empty(), HashMap.empty(), HashMap.empty(), new Object(), AddressIndex.empty());
     }
 
     /** Returns a token that identifies this table. */
@@ -86,6 +96,72 @@ public final class RoutingTable<Q> {
     /** Returns the named queue, or null. */
     public @Nullable Q queue(String name) {
         return queues.getOrElse(name, null);
+    }
+
+    /** Returns the named address, or null if it is not declared and has no queues. */
+    public @Nullable Address<Q> address(String name) {
+        return addresses.get(name, queue(name));
+    }
+
+    /** Returns an unordered copy, without the addresses that consist only of the queue with their name. */
+    public List<Address<Q>> addresses() {
+        return addresses.byName().keySet().toJavaStream().map(name -> requireNonNull(address(name))).toList();
+    }
+
+    /** Returns whether an address has anycast queues with other names than its own. */
+    public boolean hasAnycastMembers(String address) {
+        return addresses.hasAnycastMembers(address);
+    }
+
+    /** Returns whether the default exchange has a route for the key. */
+    public boolean hasDefaultRoute(String key) {
+        return queues.containsKey(key) || hasAnycastMembers(key);
+    }
+
+    /** Sets the declared types of an address. Without any, the address exists only while it has queues. */
+    public RoutingTable<Q> withAddress(String name, Set<RoutingType> types) {
+        return new RoutingTable<>(
+                exchanges, queues, toQueues, toExchanges, queuesStamp, addresses.withTypes(name, types));
+    }
+
+    /** Returns how a new queue would change the routing of another address, or null if it would not. */
+    public @Nullable String clashOf(QueueSpec queue) {
+        String name = queue.name();
+        int separator = name.indexOf("::");
+        if (separator > 0 && AddressIndex.specOf(queue(name.substring(separator + 2))) instanceof QueueSpec other
+                && other.address().equals(name.substring(0, separator))) {
+            return "it is the fully qualified name of the queue '" + other.name() + "'";
+        }
+        if (AddressIndex.isAnycastMember(queue)
+                && AddressIndex.specOf(queue(queue.address())) instanceof QueueSpec other
+                && !other.address().equals(queue.address())) {
+            return "'" + queue.address() + "' is a queue of the address '" + other.address() + "'";
+        }
+        boolean joins = queue.address().equals(name)
+                && (queue.routingType() == RoutingType.MULTICAST || queue.arguments().containsKey(QueueSpec.ANYCAST));
+        if (!joins && hasAnycastMembers(name)) {
+            return "the address '" + name + "' has other anycast queues";
+        }
+        boolean ordinary = !joins && queue.address().equals(name)
+                && !queue.arguments().containsKey(QueueSpec.AUTO_CREATED);
+        return ordinary && address(name) instanceof Address<Q> address
+                && address.declaredTypes().equals(Set.of(RoutingType.MULTICAST))
+                        ? "the address '" + name + "' is declared as multicast only"
+                        : null;
+    }
+
+    /** Returns the queues that subscribe to a topic, also with a wildcard, or are bound to exactly its name. */
+    public List<Q> subscriptionsOf(String topic) {
+        TargetQueueSet<Q> found = new TargetQueueSet<>();
+        requireNonNull(exchange(AddressOperations.TOPIC_EXCHANGE))
+                .match(topic, List.of(), MessageHeaderSupplier.NONE, found);
+        return IntStream.range(0, found.size())
+                .mapToObj(found::get)
+                .filter(queue -> AddressIndex.isSubscription(queue)
+                        || AddressIndex.specOf(queue) instanceof QueueSpec spec
+                        && BridgeQueueSpec.linkOf(spec) == null
+                        && hasBinding(AddressOperations.TOPIC_EXCHANGE, spec.name(), topic))
+                .toList();
     }
 
     /** Returns an unordered copy. */
@@ -195,15 +271,19 @@ public final class RoutingTable<Q> {
     }
 
     private void routeByName(String routingKey, List<String> extraKeys, TargetQueueSet<Q> out) {
-        Q queue = queue(routingKey);
-        if (queue != null) {
-            out.add(queue);
-        }
+        routeByName(routingKey, out);
         for (int i = 0; i < extraKeys.size(); i++) {
-            Q extra = queue(extraKeys.get(i));
-            if (extra != null) {
-                out.add(extra);
-            }
+            routeByName(extraKeys.get(i), out);
+        }
+    }
+
+    /** Routes to the queue with the name or, if there is none, to the anycast queues of the address. */
+    private void routeByName(String name, TargetQueueSet<Q> out) {
+        Q queue = queue(name);
+        if (queue == null && hasAnycastMembers(name)) {
+            out.addAnycast(requireNonNull(address(name)));
+        } else if (queue != null && !out.hasAnycast(name)) {
+            out.add(queue);
         }
     }
 
@@ -224,7 +304,7 @@ public final class RoutingTable<Q> {
         return exchange.spec().alternate() != null || Objects.equals(exchange.alternate(), alternate)
                 ? this
                 : new RoutingTable<>(exchanges.put(name, exchange.withAlternate(alternate)), queues, toQueues,
-                        toExchanges, queuesStamp);
+                        toExchanges, queuesStamp, addresses);
     }
 
     /** Declares an exchange. Idempotent; rejects the default exchange and conflicting redeclarations. */
@@ -236,9 +316,14 @@ public final class RoutingTable<Q> {
             return new RoutingTableUpdateResult.Rejected<>(invalid);
         }
         Exchange<Q> existing = exchange(spec.name());
+        if (existing == null && address(spec.name()) instanceof Address<Q> address
+                && address.supports(RoutingType.MULTICAST)) {
+            return new RoutingTableUpdateResult.Rejected<>(new RoutingTableUpdateError.AddressClash(spec.name()));
+        }
         if (existing == null) {
             return new RoutingTableUpdateResult.Applied<>(new RoutingTable<>(
-                    exchanges.put(spec.name(), Exchange.of(spec)), queues, toQueues, toExchanges, queuesStamp));
+                    exchanges.put(spec.name(), Exchange.of(spec)), queues, toQueues, toExchanges, queuesStamp,
+                    addresses));
         }
         RoutingTableUpdateError difference = existing.spec().differenceTo(spec);
         return difference == null
@@ -276,8 +361,9 @@ public final class RoutingTable<Q> {
                     ? new RoutingTableUpdateResult.Unchanged<>(this)
                     : new RoutingTableUpdateResult.Rejected<>(new RoutingTableUpdateError.QueueNameTaken(name));
         }
-        return new RoutingTableUpdateResult.Applied<>(
-                new RoutingTable<>(exchanges, queues.put(name, queue), toQueues, toExchanges, new Object()));
+        return new RoutingTableUpdateResult.Applied<>(new RoutingTable<>(
+                exchanges, queues.put(name, queue), toQueues, toExchanges, new Object(),
+                addresses.withQueue(queue, true)));
     }
 
     /** Removes a queue in time proportional to its bindings, cascading to auto-delete exchanges. Idempotent. */
@@ -312,7 +398,7 @@ public final class RoutingTable<Q> {
         if (error != null) {
             return new RoutingTableUpdateResult.Rejected<>(error);
         }
-        if (source.has(binding)) {
+        if (source.has(binding) || AddressIndex.isObsolete(binding, queue)) {
             return new RoutingTableUpdateResult.Unchanged<>(this);
         }
         return new RoutingTableUpdateResult.Applied<>(new RoutingTable<>(
@@ -320,14 +406,16 @@ public final class RoutingTable<Q> {
                 queues,
                 toQueue ? withTo(toQueues, binding) : toQueues,
                 toQueue ? toExchanges : withTo(toExchanges, binding),
-                queuesStamp));
+                queuesStamp,
+                addresses.withBinding(binding, queue, true)));
     }
 
     /** Replaces the {@link BindingFilter} of an existing binding to a queue. */
     public RoutingTable<Q> withFilterOf(Binding binding) {
         Q queue = queue(binding.destination());
         Exchange<Q> source = requireNonNull(exchange(binding.source())).without(binding, queue).with(binding, queue);
-        return new RoutingTable<>(exchanges.put(binding.source(), source), queues, toQueues, toExchanges, queuesStamp);
+        return new RoutingTable<>(
+                exchanges.put(binding.source(), source), queues, toQueues, toExchanges, queuesStamp, addresses);
     }
 
     private static HashMap<String, HashSet<Binding>> withTo(

@@ -33,6 +33,9 @@ public sealed interface RoutingTableUpdateError {
     record InvalidArgument(String argument, @Nullable Object value, String expected)
             implements RoutingTableUpdateError {}
 
+    /** A new exchange would take the messages of the multicast address with its name. */
+    record AddressClash(String name) implements RoutingTableUpdateError {}
+
     /** Another queue has this name. */
     record QueueNameTaken(String name) implements RoutingTableUpdateError {}
 }

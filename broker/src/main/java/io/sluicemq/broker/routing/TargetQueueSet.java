@@ -3,6 +3,7 @@ package io.sluicemq.broker.routing;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.IdentityHashMap;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
@@ -21,6 +22,7 @@ public final class TargetQueueSet<Q> {
     private boolean delayed;
     private final DistinctList<Q> queues = new DistinctList<>();
     private Map<Q, List<BindingFilter>> filters = Map.of();
+    private Map<String, Address<Q>> anycast = Map.of();
 
     // Scratch state, empty between routing calls.
 
@@ -93,6 +95,7 @@ public final class TargetQueueSet<Q> {
         queues.clear();
         visited.clear();
         filters = Map.of();
+        anycast = Map.of();
         if (candidates != null) {
             candidates.clear();
         }
@@ -106,6 +109,23 @@ public final class TargetQueueSet<Q> {
      */
     public Map<Q, List<BindingFilter>> filters() {
         return filters;
+    }
+
+    /** Returns the addresses that add one of their anycast queues to each message. This set omits those queues. */
+    public List<Address<Q>> anycast() {
+        return anycast.isEmpty() ? List.of() : List.copyOf(anycast.values());
+    }
+
+    void addAnycast(Address<Q> address) {
+        charge(STEP_COST * address.anycastQueues().size());
+        if (anycast.isEmpty()) {
+            anycast = new LinkedHashMap<>();
+        }
+        anycast.put(address.name(), address);
+    }
+
+    boolean hasAnycast(String address) {
+        return !anycast.isEmpty() && anycast.containsKey(address);
     }
 
     TargetQueueSet<FilteredTarget<Q>> candidates() {

@@ -97,6 +97,11 @@ final class Authorizer {
     }
 
     @Nullable
+    BrokerError configureAddress(String name) {
+        return permissions().allows(Permission.CONFIGURE, name) ? null : deny(Permission.CONFIGURE, Kind.ADDRESS, name);
+    }
+
+    @Nullable
     BrokerError deleteExchange(String name) {
         return permissions().allows(Permission.CONFIGURE, name) || ownsTopic(name)
                 ? null
@@ -277,6 +282,9 @@ final class Authorizer {
 
     /** @param table the table that will route the message, or null to allow only what the permissions grant */
     boolean mayPublish(Message message, @Nullable RoutingTable<QueueProxy> table) {
+        if (message.scope().includesAnycast() && !mayPublish(DEFAULT_EXCHANGE, message.address(), table)) {
+            return false;
+        }
         if (!mayPublish(message.exchange(), message.routingKey(), table)) {
             return false;
         }

@@ -1,6 +1,7 @@
 package io.sluicemq.broker.session;
 
 import io.sluicemq.api.auth.VirtualHostPermissions;
+import io.sluicemq.api.message.AddressScope;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.producer.PublishRefusal;
 import io.sluicemq.api.producer.PublishResult;
@@ -29,6 +30,7 @@ final class RouteCache {
     private static final class Entry {
         String exchange = "";
         String routingKey = "";
+        AddressScope scope = AddressScope.NONE;
         @Nullable
         Object version;
         @Nullable
@@ -62,7 +64,7 @@ final class RouteCache {
         Entry cached = entry != null
                 && entry.rules == rules
                 && entry.routingKey.equals(message.routingKey())
-                && entry.exchange.equals(message.exchange()) ? entry : null;
+                && entry.exchange.equals(message.exchange()) && entry.scope == message.scope() ? entry : null;
         VirtualHostPermissions allowedBy = authorizer == null ? null : authorizer.permissions();
         if (authorizer != null && (cached == null || cached.allowedBy != allowedBy)) {
             if (!authorizer.mayPublish(message, null)) {
@@ -86,6 +88,9 @@ final class RouteCache {
             return PublishRefusal.INTERNAL_EXCHANGE;
         }
         Object stamp = plain ? table.routeStamp(exchange) : null;
+        if (stamp != null && message.scope() != AddressScope.NONE) {
+            stamp = table.version(); // the route also depends on the address
+        }
         if (cached != null && stamp != null && cached.stamp == stamp) {
             cached.version = table.version();
             return cached.route;
@@ -105,6 +110,7 @@ final class RouteCache {
                 && route.size() <= MAX_TARGETS && route.filterCount() <= MAX_TARGETS) {
             entry.exchange = message.exchange();
             entry.routingKey = message.routingKey();
+            entry.scope = message.scope();
             entry.version = table.version();
             entry.stamp = router.isDiverted() ? null : stamp;
             entry.rules = rules;

@@ -6,6 +6,7 @@ import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.Callback;
 import io.sluicemq.api.auth.Permission;
 import io.sluicemq.api.bridge.BridgeQueueSpec;
+import io.sluicemq.api.topology.AddressSpec;
 import io.sluicemq.api.topology.Ownership;
 import io.sluicemq.api.topology.TopologyOperations;
 import io.sluicemq.base.LoopOwned;
@@ -40,6 +41,22 @@ public final class SessionTopology implements TopologyOperations {
         this.host = session.host();
         this.context = session.context();
         this.authorizer = authorizer;
+    }
+
+    @Override
+    public void declareAddress(AddressSpec address, Callback<@Nullable Void> callback) {
+        if (!rejectIf(authorizer.configureAddress(address.name()), callback)) {
+            CrossLoopCallback<@Nullable Void> response = session.crossLoop(callback);
+            host.change(context.loop, topology -> topology.addresses().declare(session, address, response));
+        }
+    }
+
+    @Override
+    public void deleteAddress(String name, Callback<@Nullable Void> callback) {
+        if (!rejectIf(authorizer.configureAddress(name), callback)) {
+            CrossLoopCallback<@Nullable Void> response = session.crossLoop(callback);
+            host.change(context.loop, topology -> topology.addresses().delete(name, response));
+        }
     }
 
     @Override

@@ -2,6 +2,7 @@ package io.sluicemq.broker.settings;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import io.sluicemq.api.message.AddressScope;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.topology.AddressOperations;
 import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
@@ -38,9 +39,30 @@ public final class DeferralQueue {
             case AddressOperations.TOPIC_EXCHANGE -> "topic." + message.routingKey();
             default -> "exchange." + message.exchange();
         };
-        return PREFIX + (address.length() > MAX_ADDRESS_CHARACTERS
+        return prefixOf(message.scope())
+                + (address.length() > MAX_ADDRESS_CHARACTERS
                 ? UUID.nameUUIDFromBytes(address.getBytes(UTF_8))
                 : address);
+    }
+
+    /** A message's record does not have its scope, so the name of the queue keeps it. */
+    private static String prefixOf(AddressScope scope) {
+        return switch (scope) {
+            case NONE -> PREFIX;
+            case ANYCAST -> PREFIX + "anycast.";
+            case MULTICAST -> PREFIX + "multicast.";
+            case BOTH -> PREFIX + "both.";
+        };
+    }
+
+    /** Returns the scope of the messages in the queue. */
+    public static AddressScope scopeOf(String queue) {
+        for (AddressScope scope : AddressScope.values()) {
+            if (scope != AddressScope.NONE && queue.startsWith(prefixOf(scope))) {
+                return scope;
+            }
+        }
+        return AddressScope.NONE;
     }
 
     public static QueueSpec spec(String name) {

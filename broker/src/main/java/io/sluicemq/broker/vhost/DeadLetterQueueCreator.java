@@ -41,7 +41,7 @@ final class DeadLetterQueueCreator {
     }
 
     void create(@Nullable String name) {
-        if (name == null || host.isDeleted() || host.table().queue(name) != null) {
+        if (name == null || host.isDeleted() || host.table().hasDefaultRoute(name)) {
             return;
         }
         QueueSpec spec = spec(name);

@@ -24,6 +24,11 @@ final class TopologyErrors {
                         "expected a string, got '" + alternate + "'");
     }
 
+    /** Returns the error for a new resource that would change the routing of an address. */
+    static BrokerError clash(Kind kind, String name, String host, String reason) {
+        return new BrokerError.InvalidArgument(kind, name, host, "name", reason);
+    }
+
     static BrokerError of(RoutingTableUpdateError reason, Kind kind, String name, String host) {
         return switch (reason) {
             case RoutingTableUpdateError.NoSuchExchange missing ->
@@ -56,6 +61,8 @@ final class TopologyErrors {
                         host,
                         invalid.argument(),
                         "expected " + invalid.expected() + ", got '" + invalid.value() + "'");
+            case RoutingTableUpdateError.AddressClash address ->
+                clash(kind, name, host, "'" + address.name() + "' is a multicast address");
             case RoutingTableUpdateError.QueueNameTaken taken ->
                 throw new IllegalStateException("queue '" + taken.name() + "' was declared twice");
         };

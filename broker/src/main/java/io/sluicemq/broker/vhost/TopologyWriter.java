@@ -8,6 +8,7 @@ import io.sluicemq.api.Callback;
 import io.sluicemq.api.admin.Counter;
 import io.sluicemq.api.auth.UserPrincipal;
 import io.sluicemq.api.topology.Ownership;
+import io.sluicemq.api.topology.RoutingType;
 import io.sluicemq.api.topology.TopologyOperations.BindingSpec;
 import io.sluicemq.api.topology.TopologyOperations.ExchangeSpec;
 import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
@@ -59,6 +60,7 @@ public final class TopologyWriter {
     private final SnapshotRef<RoutingTable<QueueProxy>> published;
     private final Supplier<String> names;
     final TopologyBudget budget;
+    private final AddressWriter addresses;
     private int nextLoop;
 
     TopologyWriter(
@@ -74,11 +76,16 @@ public final class TopologyWriter {
         this.published = published;
         this.names = names;
         this.budget = budget;
+        this.addresses = new AddressWriter(host, home, published);
         this.nextLoop = home.loop.index();
     }
 
+    public AddressWriter addresses() {
+        return addresses;
+    }
+
     /** Charges a new definition to topology memory, or fails the response and returns false. */
-    private boolean charge(QueueOwner session, long bytes, String name, CrossLoopCallback<?> response) {
+    boolean charge(QueueOwner session, long bytes, String name, CrossLoopCallback<?> response) {
         if (host.isDeleted()) {
             response.failed(home.loop, host.notFound());
             return false;
@@ -340,6 +347,11 @@ public final class TopologyWriter {
     public void declareQueue(
             QueueOwner session, QueueSpec spec, Ownership ownership, QueueOptions options,
             @Nullable InitialBinding bound, CrossLoopCallback<QueueStatus> response) {
+        if (bound != null && spec.routingType() == RoutingType.ANYCAST && !spec.address().equals(spec.name())) {
+            // A binding would make it a multicast queue too.
+            declareQueue(session, spec, ownership, options, null, response);
+            return;
+        }
         if (bound != null && published.get().exchange(bound.exchange) == null) {
             response.failed(home.loop, host.noExchange(bound.exchange));
             return;
@@ -354,6 +366,10 @@ public final class TopologyWriter {
         if (existing == null) {
             QueueSpec named = new QueueSpec(
                     name, spec.durable(), spec.exclusive(), spec.autoDelete(), spec.arguments());
+            if (published.get().clashOf(named) instanceof String clash) {
+                response.failed(home.loop, TopologyErrors.clash(Kind.QUEUE, name, host.name(), clash));
+                return;
+            }
             host.createDeadLetterQueues(named);
             create(session, named, ownership, options, bound, response);
             return;
@@ -509,7 +525,7 @@ public final class TopologyWriter {
     public List<TopologyRecord> durableRecords() {
         home.loop.assertCurrent();
         RoutingTable<QueueProxy> table = published.get();
-        List<TopologyRecord> records = new ArrayList<>();
+        List<TopologyRecord> records = new ArrayList<>(addresses.durableRecords());
         RoutingTable<QueueProxy> defaults = RoutingTable.withDefaults();
         for (Exchange<QueueProxy> exchange : table.exchanges()) {
             if (exchange.spec().durable() && defaults.exchange(exchange.name()) == null) {
@@ -547,7 +563,7 @@ public final class TopologyWriter {
                 budget.restore(HeapSizeEstimator.ofExchange(spec));
             }
         }
-        table = host.withPolicies(table);
+        table = addresses.restore(host.withPolicies(table), recovered);
         List<QueueProxy> restored = new ArrayList<>();
         for (RecoveredQueue each : recovered.queues()) {
             QueueProxy proxy = recreate(each);

@@ -406,7 +406,7 @@ public final class VirtualHost implements RoutingView {
     }
 
     private boolean lacksDeadLetterQueues() {
-        return settings.get().deadLetterQueues().stream().anyMatch(queue -> table.get().queue(queue) == null);
+        return settings.get().deadLetterQueues().stream().anyMatch(queue -> !table.get().hasDefaultRoute(queue));
     }
 
     void createAllDeadLetterQueues() {

@@ -51,6 +51,7 @@ public final class VirtualHostDeletion {
                 .thenCompose(_ -> forEach(this::bindings, each -> topology.publishRemoval(host.table().unbind(each))))
                 .thenCompose(_ -> forEach(() -> host.table().exchanges(),
                         each -> topology.publishRemoval(host.table().deleteExchange(each.name(), false))))
+                .thenCompose(_ -> forEach(() -> host.table().addresses(), topology.addresses()::remove))
                 .thenCompose(
                         _ -> forEach(host.streamMarks()::records, mark -> host.streamMarks().forget(mark.stream())))
                 .thenCompose(_ -> forEach(() -> contexts,

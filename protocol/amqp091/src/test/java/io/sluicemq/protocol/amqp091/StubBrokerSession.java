@@ -22,6 +22,7 @@ import io.sluicemq.api.session.ConnectionMemory;
 import io.sluicemq.api.session.SessionListener;
 import io.sluicemq.api.session.XaSession;
 import io.sluicemq.api.topology.AddressOperations;
+import io.sluicemq.api.topology.AddressSpec;
 import io.sluicemq.api.topology.TopologyOperations;
 import io.sluicemq.base.Loop;
 import io.sluicemq.testkit.ManualLoop;
@@ -176,6 +177,16 @@ final class StubBrokerSession
     @Override
     public void onChannelsChanged(int difference) {
         channels += difference;
+    }
+
+    @Override
+    public void declareAddress(AddressSpec spec, Callback<Void> callback) {
+        throw new UnsupportedOperationException();
+    }
+
+    @Override
+    public void deleteAddress(String name, Callback<Void> callback) {
+        throw new UnsupportedOperationException();
     }
 
     @Override

@@ -4,6 +4,7 @@ import static java.util.Objects.requireNonNull;
 
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.message.Message;
+import io.sluicemq.api.topology.PublishDestination;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.protocol.amqp10.Amqp10TransactionRegistry.Transaction;
 import io.sluicemq.protocol.amqp10.codec.Amqp10Exception;
@@ -11,7 +12,6 @@ import io.sluicemq.protocol.amqp10.message.Amqp10MessageParser;
 import io.sluicemq.protocol.amqp10.message.MalformedMessageException;
 import io.sluicemq.protocol.amqp10.peer.PeerReceiver;
 import io.sluicemq.protocol.amqp10.terminus.LinkEndCause;
-import io.sluicemq.protocol.common.address.PublishDestination;
 import java.util.Objects;
 import java.util.function.Consumer;
 import org.apache.qpid.protonj2.types.Symbol;

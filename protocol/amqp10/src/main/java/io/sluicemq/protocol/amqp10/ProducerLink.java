@@ -9,6 +9,7 @@ import io.sluicemq.api.producer.PublishRefusal;
 import io.sluicemq.api.producer.PublishResult;
 import io.sluicemq.api.session.BrokerSession;
 import io.sluicemq.api.session.ConnectionDetails;
+import io.sluicemq.api.topology.PublishDestination;
 import io.sluicemq.base.LogEvent;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.protocol.amqp10.Amqp10TransactionRegistry.Transaction;
@@ -24,7 +25,6 @@ import io.sluicemq.protocol.amqp10.terminus.LinkRetention;
 import io.sluicemq.protocol.amqp10.terminus.OutcomeNegotiator;
 import io.sluicemq.protocol.amqp10.terminus.ResolvedTarget;
 import io.sluicemq.protocol.amqp10.terminus.TerminusCallback;
-import io.sluicemq.protocol.common.address.PublishDestination;
 import io.sluicemq.protocol.common.connection.ConnectionReport;
 import java.nio.ByteBuffer;
 import java.util.Map;
@@ -501,7 +501,8 @@ sealed class ProducerLink extends TerminusLink permits PeerProducerLink {
         }
         BrokerSession client = connection().session();
         Message message =
-                incoming.toMessage(to.exchange(), key, client, connection().loop().currentTimeMillis());
+                incoming.toMessage(to.exchange(), key, client, connection().loop().currentTimeMillis())
+                .scope(to.scope());
         credit.estimate(message.sizeBytes());
         // Reserved memory is bounded already, and its message must be able to finish arriving.
         if (credit.isBlockedByAlarm() && connection().largeMessages().mayPauseReading()) {

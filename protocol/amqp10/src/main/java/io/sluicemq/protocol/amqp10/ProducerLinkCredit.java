@@ -6,8 +6,8 @@ import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.producer.Producer;
 import io.sluicemq.api.producer.ProducerCredits;
 import io.sluicemq.api.session.WaitReason;
+import io.sluicemq.api.topology.PublishDestination;
 import io.sluicemq.base.LoopOwned;
-import io.sluicemq.protocol.common.address.PublishDestination;
 import io.sluicemq.protocol.common.producer.ProducerWindow;
 
 /**

@@ -1,22 +1,22 @@
 package io.sluicemq.protocol.artemis;
 
 import io.sluicemq.api.BrokerError;
-import io.sluicemq.api.Callback;
 import io.sluicemq.api.consumer.ConsumerOperations;
 import io.sluicemq.api.session.BrokerSession;
 import io.sluicemq.api.topology.AddressOperations;
+import io.sluicemq.api.topology.Destination;
+import io.sluicemq.api.topology.PublishDestination;
+import io.sluicemq.api.topology.RoutingType;
 import io.sluicemq.api.topology.TopologyOperations;
 import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.protocol.artemis.message.CoreDialect;
 import io.sluicemq.protocol.artemis.message.CoreHeader;
 import io.sluicemq.protocol.artemis.message.IncomingCoreMessage;
-import io.sluicemq.protocol.common.address.AddressResolver;
 import io.sluicemq.protocol.common.address.JmsDestination;
-import io.sluicemq.protocol.common.address.PublishDestination;
+import io.sluicemq.protocol.common.address.JmsDestinations;
 import io.sluicemq.protocol.common.address.SubscriptionIdentity;
 import java.util.List;
-import java.util.Objects;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
@@ -41,7 +41,7 @@ final class CoreNames {
     /** Precedes the UUID in a temporary queue's ID. The broker's own names never have a colon. */
     static final String CLIENT_CHOSEN = "core:";
 
-    final AddressResolver resolver;
+    final JmsDestinations resolver;
 
     private final BrokerSession session;
     private final AddressOperations addresses;
@@ -54,7 +54,7 @@ final class CoreNames {
         this.session = session;
         this.addresses = session.addresses();
         this.dialect = dialect;
-        this.resolver = new AddressResolver(session, autoCreateQueues);
+        this.resolver = new JmsDestinations(session, autoCreateQueues);
         this.usesPrefixes = dialect == CoreDialect.HORNETQ;
     }
 
@@ -117,10 +117,6 @@ final class CoreNames {
         return isGenerated(name) ? addresses.temporaryQueueName(CLIENT_CHOSEN + name) : name;
     }
 
-    static boolean isGenerated(String name) {
-        return name.length() == GENERATED_LENGTH && GENERATED.matcher(name).matches();
-    }
-
     /** Returns the broker's name of a queue. A temporary queue never hides an ordinary one. */
     private String queueName(String name) {
         if (name.length() != GENERATED_LENGTH || addresses.queueExists(name)) {
@@ -150,7 +146,8 @@ final class CoreNames {
     }
 
     private boolean belongsTo(QueueSpec queue, String address) {
-        return queue.name().equals(queueName(address)) || subscribers(address).contains(queue);
+        return queue.name().equals(queueName(address)) || queue.address().equals(address)
+                || subscribers(address).contains(queue);
     }
 
     /** Parses {@code [nonDurable.][clientId.]name}, in whose parts a backslash escapes the next character. */
@@ -189,9 +186,13 @@ final class CoreNames {
         return PublishDestination.fits(topic) ? addresses.subscribers(topicName(topic)) : List.of();
     }
 
-    List<QueueSpec> anycastQueues(String address) {
-        return subscribers(address).stream().filter(queue -> queue.arguments().containsKey(CoreQueueRequest.ANYCAST))
-                .toList();
+    /** Like {@link #findQueue}, but a JMS queue may be an address whose anycast queue has another name. */
+    @Nullable
+    QueueSpec findSource(String coreName) {
+        QueueSpec queue = findQueue(coreName);
+        return queue != null || !jms
+                ? queue
+                : addresses.anycastQueues(withoutPrefix(coreName)).stream().findFirst().orElse(null);
     }
 
     /** Adds {@link CoreHeader#REPLY_NAME} where it is needed. */
@@ -210,47 +211,34 @@ final class CoreNames {
 
     // ---- producers
 
-    /**
-     * Returns a message's destination, or null if it needs {@link #resolve}.
-     *
-     * @param prefixed the result of {@link #parseAddress}
-     * @param turn selects among several anycast queues
-     */
-    @Nullable
-    PublishDestination route(String address, @Nullable JmsDestination prefixed, byte routingType, long turn) {
-        String name = prefixed == null ? address : prefixed.name();
-        boolean multicast = prefixed == null ? routingType == CoreHeader.MULTICAST : prefixed.topic();
-        boolean anycast = prefixed == null ? routingType == CoreHeader.ANYCAST : !prefixed.topic();
-        if (!multicast
-                && addresses.queueSpec(queueName(name)) instanceof QueueSpec queue
-                && (anycast || !queue.arguments().containsKey(QueueSpec.SUBSCRIPTION_TOPIC))) {
-            return PublishDestination.queue(queue.name());
-        }
-        if (name.contains(SEPARATOR)) {
-            return findQueue(name) instanceof QueueSpec queue ? PublishDestination.queue(queue.name()) : null;
-        }
-        if (name.isEmpty() || !PublishDestination.fits(name) || isManagementAddress(name)) {
-            return null;
-        }
-        if (!multicast && !name.startsWith(TopologyOperations.TEMPORARY_TOPIC_PREFIX)) {
-            List<QueueSpec> queues = anycastQueues(name);
-            if (!queues.isEmpty()) {
-                return PublishDestination.queue(queues.get(Math.floorMod(turn, queues.size())).name());
-            } else if (anycast || isReplyAddress(name)) {
-                return null;
-            }
-        }
-        AddressOperations.TopicRoute topic = addresses.topic(topicName(name));
-        return prefixed != null && prefixed.temporary() && topic.routingKey() != null
-                ? null
-                : new PublishDestination(topic.exchange(), topic.routingKey(),
-                        PublishDestination.UnroutableOutcome.ACCEPTED);
+    /** Returns whether the broker's name for an address depends on the temporary destinations that exist. */
+    static boolean isGenerated(String name) {
+        return name.length() == GENERATED_LENGTH && GENERATED.matcher(name).matches();
     }
 
-    /** Creates a missing queue or reports why there is none. A deleted temporary queue is not created again. */
-    void resolve(String address, Callback<PublishDestination> callback) {
-        JmsDestination bare = new JmsDestination(address, false, GENERATED.matcher(address).matches());
-        resolver.resolve(Objects.requireNonNullElse(CoreDialect.HORNETQ.parse(address), bare), callback);
+    /**
+     * Translates a message's address and routing type to the broker's terms.
+     *
+     * @param prefixed the result of {@link #parseAddress}
+     */
+    Destination destinationOf(String address, @Nullable JmsDestination prefixed, byte routingType) {
+        String name = prefixed == null ? address : prefixed.name();
+        RoutingType type = prefixed == null
+                ? CoreHeader.toRoutingType(routingType)
+                : prefixed.topic() ? RoutingType.MULTICAST : RoutingType.ANYCAST;
+        if (name.contains(SEPARATOR) && findQueue(name) instanceof QueueSpec queue) {
+            return Destination.exact(queue.name(), RoutingType.ANYCAST);
+        } else if (type != RoutingType.MULTICAST && !queueName(name).equals(name)) {
+            return Destination.exact(queueName(name), RoutingType.ANYCAST);
+        } else if (type != RoutingType.ANYCAST && !topicName(name).equals(name)) {
+            return Destination.exact(topicName(name), RoutingType.MULTICAST);
+        } else if (prefixed != null && prefixed.temporary()) {
+            return resolver.toDestination(prefixed);
+        }
+        // A deleted temporary queue is not created again.
+        return type == RoutingType.ANYCAST && isGenerated(name) && !addresses.addressExists(name)
+                ? Destination.exact(name, type)
+                : new Destination(name, type, Destination.Lookup.DEFAULT_MULTICAST);
     }
 
     BrokerError notFound(String queue) {

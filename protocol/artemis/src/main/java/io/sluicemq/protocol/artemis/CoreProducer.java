@@ -1,19 +1,22 @@
 package io.sluicemq.protocol.artemis;
 
 import io.sluicemq.api.BrokerError;
+import io.sluicemq.api.Callback;
 import io.sluicemq.api.Completion;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.producer.BlockedReason;
 import io.sluicemq.api.producer.Producer;
 import io.sluicemq.api.producer.ProducerCredits;
 import io.sluicemq.api.producer.PublishResult;
+import io.sluicemq.api.topology.Destination;
+import io.sluicemq.api.topology.PublishDestination;
+import io.sluicemq.api.topology.Route;
 import io.sluicemq.base.LogEvent;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.protocol.artemis.codec.PacketType;
 import io.sluicemq.protocol.artemis.message.CoreHeader;
 import io.sluicemq.protocol.common.ClientError;
 import io.sluicemq.protocol.common.address.JmsDestination;
-import io.sluicemq.protocol.common.address.PublishDestination;
 import io.sluicemq.protocol.common.connection.ConnectionReport;
 import io.sluicemq.protocol.common.connection.ParkingProducer;
 import java.util.Objects;
@@ -29,10 +32,12 @@ final class CoreProducer extends ParkingProducer {
     private final CoreConnection connection;
     private final String address;
     private final @Nullable JmsDestination prefixed;
+    private final boolean generated;
+    private final boolean management;
     private final CapacityProbe probe;
 
     private byte routingType = CoreHeader.UNSPECIFIED;
-    private long sentMessages;
+    private @Nullable Route route;
     private int lastMessageBytes = 1;
     private int owedBytes;
     private boolean closing;
@@ -46,6 +51,8 @@ final class CoreProducer extends ParkingProducer {
         this.connection = session.connection;
         this.address = address;
         this.prefixed = connection.names().parseAddress(address);
+        this.generated = CoreNames.isGenerated(CoreNames.withoutPrefix(address));
+        this.management = CoreNames.isManagementAddress(address);
         this.probe = new CapacityProbe();
     }
 
@@ -53,15 +60,26 @@ final class CoreProducer extends ParkingProducer {
         return address;
     }
 
-    /** Returns the destination of the next message, or null if it needs {@link CoreNames#resolve}. */
+    /** Returns the destination of the next message, or null if the caller must {@link #openRoute} first. */
     @Nullable
     PublishDestination route(byte type) {
-        routingType = type;
-        return connection.names().route(address, prefixed, type, sentMessages);
+        if (route == null || type != routingType || generated || !route.isValid()) {
+            routingType = type;
+            route = connection.session().addresses().route(destination());
+        }
+        return route.isValid() && !management ? route.current() : null;
+    }
+
+    /** Creates the missing queue of the latest {@link #route}, or reports why there is none. */
+    void openRoute(Callback<Route> callback) {
+        connection.session().addresses().openRoute(destination(), connection.settings().autoCreateQueues(), callback);
+    }
+
+    private Destination destination() {
+        return connection.names().destinationOf(address, prefixed, routingType);
     }
 
     PublishResult send(Message message, @Nullable Completion completion) {
-        sentMessages++;
         lastMessageBytes = message.sizeBytes();
         PublishResult result =
                 publish(message, completion, session.transaction.includesSends() ? session.transaction : null);

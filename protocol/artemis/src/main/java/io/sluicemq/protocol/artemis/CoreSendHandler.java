@@ -4,6 +4,7 @@ import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.Completion;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.producer.PublishRefusal;
+import io.sluicemq.api.topology.PublishDestination;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.protocol.artemis.codec.MalformedPacketException;
@@ -11,7 +12,6 @@ import io.sluicemq.protocol.artemis.codec.PacketReader;
 import io.sluicemq.protocol.artemis.message.CoreHeader;
 import io.sluicemq.protocol.artemis.message.IncomingCoreMessage;
 import io.sluicemq.protocol.common.ClientError;
-import io.sluicemq.protocol.common.address.PublishDestination;
 import io.sluicemq.protocol.common.producer.BodyAssembler;
 import io.sluicemq.protocol.common.producer.LargeMessageReservation;
 import java.util.Collection;
@@ -273,8 +273,8 @@ final class CoreSendHandler implements BodyAssembler.Listener {
             } else if (CoreNames.isManagementAddress(producer.address())) {
                 reject(CoreError.unsupported("Core management messages"));
             } else {
-                connection.names().resolve(producer.address(), session.commands.request(
-                        destination -> publish(message, destination), error -> reject(CoreError.of(error))));
+                producer.openRoute(session.commands.request(
+                        route -> publish(message, route.current()), error -> reject(CoreError.of(error))));
             }
         }
 
@@ -283,6 +283,7 @@ final class CoreSendHandler implements BodyAssembler.Listener {
                     connection.names().qualifyReplyTo(incoming.withoutOtherUsers(connection.user())).toMessage(
                             to.exchange(), Objects.requireNonNullElse(to.routingKey(), ""), connection.session(),
                             loop().currentTimeMillis());
+            message.scope(to.scope());
             // Tracking a send costs a task from the queue's event loop.
             boolean tracked = call != CoreSession.NO_RESPONSE || message.durable() || session.confirmations.isEnabled();
             if (producer.send(message, tracked ? this : null) instanceof PublishRefusal refusal) {

@@ -5,6 +5,9 @@ import io.sluicemq.api.Callback;
 import io.sluicemq.api.message.MessageFilter;
 import io.sluicemq.api.session.BrokerSession;
 import io.sluicemq.api.topology.AddressOperations;
+import io.sluicemq.api.topology.AddressSpec;
+import io.sluicemq.api.topology.PublishDestination;
+import io.sluicemq.api.topology.RoutingType;
 import io.sluicemq.api.topology.SubscriptionInfo;
 import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
 import io.sluicemq.base.LoopOwned;
@@ -15,7 +18,7 @@ import io.sluicemq.protocol.artemis.message.CoreDialect;
 import io.sluicemq.protocol.artemis.message.CoreHeader;
 import io.sluicemq.protocol.common.address.JmsDestination;
 import io.sluicemq.protocol.common.address.JmsSourceResolver;
-import io.sluicemq.protocol.common.address.PublishDestination;
+import java.util.EnumSet;
 import java.util.HashMap;
 import java.util.LinkedHashSet;
 import java.util.Map;
@@ -25,7 +28,7 @@ import java.util.function.Consumer;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
-/** Serves a session's queries and its changes to queues. Addresses are not stored: every topic exists implicitly. */
+/** Serves a session's queries and its changes to addresses and queues. */
 @LoopOwned
 final class CoreTopology {
     /** The client version from which an address query returns the supported routing types. */
@@ -85,13 +88,13 @@ final class CoreTopology {
     /** Finds a consumer's queue and continues, or fails the call. */
     void openQueue(String name, long call, Consumer<QueueSpec> next) {
         Runnable find = () -> {
-            if (names.findQueue(name) instanceof QueueSpec queue) {
+            if (names.findSource(name) instanceof QueueSpec queue) {
                 next.accept(queue);
             } else {
                 session.fail(call, CoreError.of(names.notFound(name)));
             }
         };
-        if (isCreatedOnUse(name) && names.findQueue(name) == null) {
+        if (isCreatedOnUse(name) && names.findSource(name) == null) {
             if (isWildcard(name)) {
                 session.fail(call, WILDCARD_QUEUE);
                 return;
@@ -112,11 +115,17 @@ final class CoreTopology {
                 : null;
     }
 
+    /** Like {@link #visibleQueue}, for {@link CoreNames#findSource}. */
+    private @Nullable QueueSpec visibleSource(String name) {
+        return names.findQueue(name) != null ? visibleQueue(name) : names.findSource(name) instanceof QueueSpec queue
+                && broker.topology().checkAddressAccess(queue.address()) == null ? queue : null;
+    }
+
     void queryQueue(String name) {
-        if (visibleQueue(name) instanceof QueueSpec queue) {
+        if (visibleSource(name) instanceof QueueSpec queue) {
             broker.topology().findQueue(queue.name(), session.commands.request(
                     status -> sendQueueInfo(name, queue, status.consumers(), status.readyMessages()),
-                    error -> sendQueueInfo(name, error instanceof BrokerError.Locked ? queue : null, 0, 0)));
+                    error -> sendQueueInfo(name, error instanceof BrokerError.NotFound ? null : queue, 0, 0)));
         } else {
             String bare = CoreNames.withoutPrefix(name);
             boolean usable = isCreatedOnUse(name) || names.isReplyAddress(bare);
@@ -147,7 +156,8 @@ final class CoreTopology {
                                 : names.addressOf(new JmsDestination(topic, true, false)))
                         .nullableSimpleString(name);
         if (artemis) {
-            boolean anycast = topic == null || topic.equals(name) || arguments.containsKey(CoreQueueRequest.ANYCAST);
+            boolean anycast = topic == null || topic.equals(name) && names.isJms()
+                    || arguments.containsKey(CoreQueueRequest.ANYCAST);
             out.bool(autoCreates).bool(arguments.containsKey(QueueSpec.AUTO_CREATED)).bool(false);
             out.int8(anycast ? CoreHeader.ANYCAST : CoreHeader.MULTICAST);
             out.int32(arguments.containsKey(CoreQueueRequest.SINGLE_CONSUMER) ? 1 : UNLIMITED_CONSUMERS);
@@ -163,7 +173,7 @@ final class CoreTopology {
         String name = CoreNames.withoutPrefix(address);
         Set<String> queues = new LinkedHashSet<>();
         // The clients expect a temporary topic to have one queue besides its subscriptions.
-        boolean isQueue = visibleQueue(address) != null;
+        boolean isQueue = visibleSource(address) != null;
         if (!isQueue && !CoreNames.isGenerated(name)
                 && broker.topology().checkAddressAccess(CoreNames.addressPart(name)) instanceof BrokerError refusal) {
             session.fail(CALL, CoreError.of(refusal));
@@ -172,6 +182,11 @@ final class CoreTopology {
         if (isQueue || !names.topicName(name).equals(name)) {
             queues.add(CoreNames.queuePart(address));
         }
+        if (prefixed == null) {
+            broker.addresses().anycastQueues(name).stream()
+                    .filter(queue -> broker.topology().mayInspectQueue(queue.name()))
+                    .forEach(queue -> queues.add(queue.name()));
+        }
         if (prefixed == null || prefixed.topic()) {
             names.subscribers(name).stream()
                     .filter(queue -> broker.topology().mayInspectQueue(queue.name()))
@@ -179,6 +194,7 @@ final class CoreTopology {
         }
         boolean exists = !queues.isEmpty()
                 || (prefixed != null && prefixed.topic() && !prefixed.temporary())
+                || broker.addresses().addressExists(name)
                 || isCreatedOnUse(address)
                 || names.isReplyAddress(name)
                 || names.resolver.exchangeExists(name);
@@ -201,10 +217,21 @@ final class CoreTopology {
 
     // ---- changes
 
+    /** An address that the client creates automatically needs no declaration: it exists while it has queues. */
     void createAddress(PacketReader in) {
-        in.name();
-        in.skip(in.int32()); // the routing types
-        session.respond(session.creationCall(in.bool()));
+        String name = CoreNames.addressPart(CoreNames.withoutPrefix(in.name()));
+        Set<RoutingType> types = EnumSet.noneOf(RoutingType.class);
+        for (int remaining = in.int32(); remaining > 0; remaining--) {
+            if (CoreHeader.toRoutingType(in.int8()) instanceof RoutingType type) {
+                types.add(type);
+            }
+        }
+        long call = session.creationCall(in.bool());
+        if (in.bool() || types.isEmpty()) {
+            session.respond(call);
+        } else {
+            broker.topology().declareAddress(new AddressSpec(name, types), this.<@Nullable Void>respond(call));
+        }
     }
 
     void createQueue(CoreQueueRequest request) {
@@ -224,7 +251,9 @@ final class CoreTopology {
                 // It would hide the topic of that name from Core clients, and take its messages.
                 session.fail(call, new CoreError(CoreError.ILLEGAL_STATE, "a temporary topic must be named by a UUID"));
             }
-        } else if (!request.shared && visibleQueue(name) != null) {
+        } else if (!request.shared && (request.autoCreated && request.address.equals(request.name)
+                ? visibleSource(name)
+                : visibleQueue(name)) != null) {
             if (request.requiresResponse) {
                 session.fail(call, new CoreError(CoreError.QUEUE_EXISTS, "queue '" + name + "' already exists"));
             }
@@ -243,7 +272,8 @@ final class CoreTopology {
         Map<String, @Nullable Object> arguments = argumentsOf(request, new SubscriptionInfo(
                 standalone ? null : topic, null, selector == null ? null : selector.text(), null,
                 shared && !standalone));
-        if (anycast && !standalone) {
+        // A queue with the name of its address joins it only on request; see RoutingTable.clashOf.
+        if (anycast && (!standalone || !request.autoCreated && broker.addresses().addressExists(address))) {
             arguments.put(CoreQueueRequest.ANYCAST, true);
         }
         boolean durable = request.durable && !request.temporary;

@@ -10,11 +10,12 @@ import io.sluicemq.api.Completion;
 import io.sluicemq.api.consumer.Delivery;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.session.BrokerSession;
+import io.sluicemq.api.topology.PublishDestination;
+import io.sluicemq.api.topology.Route;
 import io.sluicemq.broker.settings.AddressFullPolicy;
 import io.sluicemq.broker.settings.AddressRule;
 import io.sluicemq.broker.settings.AddressSettings;
 import io.sluicemq.protocol.common.address.JmsDestination;
-import io.sluicemq.protocol.common.address.PublishDestination;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -67,7 +68,8 @@ class DeferredPublishTest {
     void shouldConfirmWithoutExceedingTheLimit(boolean topic, boolean transacted) {
         JmsDestination destination = new JmsDestination("a", topic, false);
         String queue = client.source(destination, null).queue();
-        PublishDestination to = client.result(callback -> client.addresses().resolve(destination, callback));
+        PublishDestination to = client.<Route>result(callback -> client.addresses().resolve(destination, callback))
+                .current();
         client.run(() -> client.session().producers().deferBlockedPublishes(DELAY));
         send(to, 1, transacted);
         send(to, 2, transacted);
@@ -97,7 +99,8 @@ class DeferredPublishTest {
     void shouldNotOvertakeABlockedPublishWhenAnotherProducerIsDeferred() {
         JmsDestination destination = new JmsDestination("a", false, false);
         String queue = client.source(destination, null).queue();
-        PublishDestination to = client.result(callback -> client.addresses().resolve(destination, callback));
+        PublishDestination to = client.<Route>result(callback -> client.addresses().resolve(destination, callback))
+                .current();
         client.run(() -> client.session().producers().deferBlockedPublishes(DELAY));
         send(to, 1, true);
         send(to, 2, true);
@@ -118,7 +121,8 @@ class DeferredPublishTest {
     void shouldConfirmWithinTheCallTimeoutWhenTheDeferralQueueIsFull(boolean transacted) {
         JmsDestination destination = new JmsDestination("a", false, false);
         String queue = client.source(destination, null).queue();
-        PublishDestination to = client.result(callback -> client.addresses().resolve(destination, callback));
+        PublishDestination to = client.<Route>result(callback -> client.addresses().resolve(destination, callback))
+                .current();
         client.run(() -> client.session().producers().deferBlockedPublishes(DELAY));
         List<Integer> sizes = Stream.concat(Stream.of(1), IntStream.range(0, 40).mapToObj(i -> 500_000 + i)).toList();
         for (int size : sizes) {
@@ -139,7 +143,8 @@ class DeferredPublishTest {
     void shouldDeferAMessageThatIsLargerThanTheDeferralQueueButBlockAProducerThatDoesNotWait() {
         JmsDestination destination = new JmsDestination("a", false, false);
         client.source(destination, null);
-        PublishDestination to = client.result(callback -> client.addresses().resolve(destination, callback));
+        PublishDestination to = client.<Route>result(callback -> client.addresses().resolve(destination, callback))
+                .current();
         client.run(() -> client.session().producers().deferBlockedPublishes(DELAY));
         send(to, 1, false);
         send(to, 16 << 20, false);

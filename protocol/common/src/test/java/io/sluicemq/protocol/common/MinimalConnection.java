@@ -15,15 +15,16 @@ import io.sluicemq.api.message.Message;
 import io.sluicemq.api.message.MessageFormat;
 import io.sluicemq.api.session.Broker;
 import io.sluicemq.api.session.BrokerSession;
+import io.sluicemq.api.topology.PublishDestination;
+import io.sluicemq.api.topology.Route;
 import io.sluicemq.api.topology.TopologyOperations.QueueStatus;
 import io.sluicemq.base.Loop;
 import io.sluicemq.broker.config.BrokerConfig;
 import io.sluicemq.broker.engine.BrokerEngine;
 import io.sluicemq.broker.settings.AddressSettings;
-import io.sluicemq.protocol.common.address.AddressResolver;
 import io.sluicemq.protocol.common.address.JmsDestination;
+import io.sluicemq.protocol.common.address.JmsDestinations;
 import io.sluicemq.protocol.common.address.JmsSourceResolver;
-import io.sluicemq.protocol.common.address.PublishDestination;
 import io.sluicemq.protocol.common.address.SubscriptionIdentity;
 import io.sluicemq.protocol.common.connection.LoginSequence;
 import io.sluicemq.protocol.common.connection.ProtocolChannel;
@@ -107,8 +108,8 @@ final class MinimalConnection extends ProtocolConnection implements MessageForma
         return views.resultNow().getFirst();
     }
 
-    AddressResolver addresses() {
-        return new AddressResolver(session(), true);
+    JmsDestinations addresses() {
+        return new JmsDestinations(session(), true);
     }
 
     JmsSourceResolver.Source source(JmsDestination destination, SubscriptionIdentity subscription) {
@@ -118,7 +119,7 @@ final class MinimalConnection extends ProtocolConnection implements MessageForma
 
     /** Publishes a body that starts with {@code number}. */
     void publish(JmsDestination destination, int number, int bytes) {
-        PublishDestination to = result(callback -> addresses().resolve(destination, callback));
+        PublishDestination to = this.<Route>result(callback -> addresses().resolve(destination, callback)).current();
         byte[] body = ByteBuffer.allocate(bytes).putInt(number).array();
         Message message = new Message(
                 this, to.exchange(), to.keyOf(null), List.of(), new byte[0], body, false, 4, Message.NO_TTL, null);

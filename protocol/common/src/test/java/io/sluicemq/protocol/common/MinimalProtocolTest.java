@@ -7,9 +7,9 @@ import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.auth.UserPrincipal;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.session.WaitReason;
+import io.sluicemq.api.topology.Route;
 import io.sluicemq.api.transport.Protocol;
 import io.sluicemq.protocol.common.address.JmsDestination;
-import io.sluicemq.protocol.common.address.PublishDestination;
 import io.sluicemq.protocol.common.address.SubscriptionIdentity;
 import io.sluicemq.protocol.common.producer.BodyAssembler;
 import java.io.IOException;
@@ -106,7 +106,7 @@ class MinimalProtocolTest {
     void shouldFindTemporaryDestinationsByTheClientsAndTheBrokersName() {
         for (boolean topic : List.of(false, true)) {
             JmsDestination own = new JmsDestination("ID:host-1:1", topic, true);
-            assertThat(client.<PublishDestination>failure(callback -> client.addresses().resolve(own, callback)))
+            assertThat(client.<Route>failure(callback -> client.addresses().resolve(own, callback)))
                     .isInstanceOf(BrokerError.NotFound.class);
             String name = client.result(callback -> client.addresses().createTemporary(own, callback));
             JmsDestination known = topic ? own : new JmsDestination(name, false, true);

@@ -2,12 +2,13 @@ package io.sluicemq.protocol.openwire;
 
 import io.sluicemq.api.session.BrokerSession;
 import io.sluicemq.api.topology.AddressOperations;
+import io.sluicemq.api.topology.PublishDestination;
+import io.sluicemq.api.topology.Route;
 import io.sluicemq.api.topology.SubscriptionInfo;
 import io.sluicemq.api.topology.TopologyOperations;
 import io.sluicemq.base.LoopOwned;
-import io.sluicemq.protocol.common.address.AddressResolver;
 import io.sluicemq.protocol.common.address.JmsDestination;
-import io.sluicemq.protocol.common.address.PublishDestination;
+import io.sluicemq.protocol.common.address.JmsDestinations;
 import io.sluicemq.protocol.common.address.SubscriptionIdentity;
 import io.sluicemq.protocol.openwire.codec.OpenWireHeader;
 import java.util.HashSet;
@@ -21,17 +22,17 @@ final class OpenWireDestinations {
     private final OpenWireConnection connection;
     private final BrokerSession session;
     private final AddressOperations addresses;
-    private final AddressResolver resolver;
+    private final JmsDestinations resolver;
     private final Set<String> owned = new HashSet<>();
 
     OpenWireDestinations(OpenWireConnection connection) {
         this.connection = connection;
         this.session = connection.session();
         this.addresses = session.addresses();
-        this.resolver = new AddressResolver(session, connection.settings().autoCreateQueues());
+        this.resolver = new JmsDestinations(session, connection.settings().autoCreateQueues());
     }
 
-    AddressResolver resolver() {
+    JmsDestinations resolver() {
         return resolver;
     }
 
@@ -94,7 +95,7 @@ final class OpenWireDestinations {
     }
 
     /** Authorizes, and if necessary creates, each part of a producer's destination. */
-    void resolve(JmsDestination destination, CommandSteps steps, Consumer<PublishDestination> found) {
+    void resolve(JmsDestination destination, CommandSteps steps, Consumer<Route> found) {
         for (JmsDestination part : parts(destination, steps)) {
             if (DestinationSyntax.isWildcard(part.name())) {
                 steps.fail(OpenWireError.unsupported("sending to a wildcard destination"));

@@ -2,15 +2,17 @@ package io.sluicemq.protocol.openwire;
 
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.Completion;
+import io.sluicemq.api.message.AddressScope;
 import io.sluicemq.api.message.DuplicateId;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.producer.PublishRefusal;
 import io.sluicemq.api.producer.PublishResult;
 import io.sluicemq.api.session.WaitReason;
+import io.sluicemq.api.topology.PublishDestination;
+import io.sluicemq.api.topology.Route;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.protocol.common.ClientError;
 import io.sluicemq.protocol.common.address.JmsDestination;
-import io.sluicemq.protocol.common.address.PublishDestination;
 import io.sluicemq.protocol.common.connection.ParkedPublishLimiter;
 import io.sluicemq.protocol.common.connection.ParkingProducer;
 import io.sluicemq.protocol.common.jms.JmsRules;
@@ -41,6 +43,11 @@ final class OpenWireProducer extends ParkingProducer {
     /** Longer composite names are resolved for each message, to bound the memory of an idle producer. */
     private static final int MAX_CACHED_NAME_BYTES = 260;
 
+    private static final Comparator<PublishDestination> TARGET_ORDER = Comparator
+            .comparing(PublishDestination::exchange)
+            .thenComparing(PublishDestination::scope)
+            .thenComparing(OpenWireProducer::keyOf);
+
     private static final String DELAY = "AMQ_SCHEDULED_DELAY";
     private static final List<String> REPETITIONS = List.of("AMQ_SCHEDULED_REPEAT", "AMQ_SCHEDULED_CRON");
 
@@ -52,6 +59,7 @@ final class OpenWireProducer extends ParkingProducer {
 
     // The latest destination, and what it resolved to.
     private byte[] destination = {};
+    private List<Route> routes = List.of();
     private List<PublishDestination> route = List.of();
 
     private long owedBytes;
@@ -118,11 +126,10 @@ final class OpenWireProducer extends ParkingProducer {
         }
     }
 
-    /** A queue that was deleted is created again, or fails the send. */
+    /** A destination that has changed is resolved again, which creates a deleted queue or fails the send. */
     private boolean isRouteCurrent() {
-        for (int i = 0; i < route.size(); i++) {
-            PublishDestination target = route.get(i);
-            if (target.exchange().isEmpty() && !connection.session().addresses().queueExists(keyOf(target))) {
+        for (int i = 0; i < routes.size(); i++) {
+            if (!routes.get(i).isValid() || !routes.get(i).current().equals(route.get(i))) {
                 return false;
             }
         }
@@ -130,7 +137,7 @@ final class OpenWireProducer extends ParkingProducer {
     }
 
     private void resolve(CommandEnvelope request, SendMessage send, JmsDestination changed, long delayMillis) {
-        List<PublishDestination> targets = new ArrayList<>(1);
+        List<Route> found = new ArrayList<>(1);
         connection.inbound().addPartialBytes(request.sizeBytes());
         CommandSteps steps = dispatcher.await(error -> {
             connection.inbound().addPartialBytes(-request.sizeBytes());
@@ -138,16 +145,18 @@ final class OpenWireProducer extends ParkingProducer {
                 refuse(request, send, error);
             } else if (dispatcher.isOpen()) {
                 // Queues come first, and in an order that does not depend on which had to be created.
-                targets.sort(Comparator.comparing(PublishDestination::exchange).thenComparing(OpenWireProducer::keyOf));
+                found.sort(Comparator.comparing(Route::current, TARGET_ORDER));
+                List<PublishDestination> targets = found.stream().map(Route::current).toList();
                 byte[] encoded = new OpenWireWriter().destination(changed).toBytes();
                 if (encoded.length <= MAX_CACHED_NAME_BYTES) {
                     destination = encoded;
+                    routes = found;
                     route = targets;
                 }
                 admit(request, send, targets, delayMillis);
             }
         });
-        dispatcher.destinations().resolve(changed, steps, targets::add);
+        dispatcher.destinations().resolve(changed, steps, found::add);
         steps.finish();
     }
 
@@ -195,7 +204,11 @@ final class OpenWireProducer extends ParkingProducer {
     }
 
     private static List<String> otherQueues(List<PublishDestination> targets) {
-        return targets.stream().filter(each -> each.exchange().isEmpty()).skip(1).map(OpenWireProducer::keyOf).toList();
+        return targets.stream()
+                .filter(each -> each.exchange().isEmpty() && each.scope() == AddressScope.NONE)
+                .skip(1)
+                .map(OpenWireProducer::keyOf)
+                .toList();
     }
 
     private Message toMessage(
@@ -212,7 +225,7 @@ final class OpenWireProducer extends ParkingProducer {
                 header.priority(),
                 header.ttlMillis(now),
                 connection.session());
-        return message.group(header.group()).notBefore(JmsRules.deliverAfter(delayMillis, now));
+        return message.scope(target.scope()).group(header.group()).notBefore(JmsRules.deliverAfter(delayMillis, now));
     }
 
     private void publishOne(Message message, @Nullable TransactionKey transaction, @Nullable Completion completion) {

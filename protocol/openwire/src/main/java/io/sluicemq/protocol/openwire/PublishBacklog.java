@@ -1,7 +1,7 @@
 package io.sluicemq.protocol.openwire;
 
+import io.sluicemq.api.topology.PublishDestination;
 import io.sluicemq.base.LoopOwned;
-import io.sluicemq.protocol.common.address.PublishDestination;
 import io.sluicemq.protocol.common.connection.CommandQueue;
 import io.sluicemq.protocol.openwire.codec.OpenWireCommand.TransactionKey;
 import java.util.HashMap;

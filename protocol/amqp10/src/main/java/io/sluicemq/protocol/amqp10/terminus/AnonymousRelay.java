@@ -1,12 +1,10 @@
 package io.sluicemq.protocol.amqp10.terminus;
 
-import static java.util.Objects.requireNonNull;
-
 import io.sluicemq.api.consumer.ConsumerOperations.ReplyAddress;
 import io.sluicemq.api.session.ConnectionMemory;
-import io.sluicemq.api.topology.AddressOperations;
+import io.sluicemq.api.topology.PublishDestination;
+import io.sluicemq.api.topology.Route;
 import io.sluicemq.base.LoopOwned;
-import io.sluicemq.protocol.common.address.PublishDestination;
 import java.util.ArrayList;
 import java.util.EnumMap;
 import java.util.HashMap;
@@ -26,7 +24,7 @@ public final class AnonymousRelay implements ResolvedTarget {
 
     private final Target response;
     private final DestinationResolver destinations;
-    private final Map<String, Map<DestinationKind, PublishDestination>> cache = new LinkedHashMap<>(16, 0.75f, true);
+    private final Map<String, Map<DestinationKind, Route>> cache = new LinkedHashMap<>(16, 0.75f, true);
     private final ConnectionMemory memory;
     /** The entries that are charged to connection memory. */
     private int capacity;
@@ -51,15 +49,12 @@ public final class AnonymousRelay implements ResolvedTarget {
 
     /** Returns the cached destination without allocating, or null if the caller must use {@link #resolve}. */
     public @Nullable PublishDestination cached(String to, DestinationKind kind) {
-        Map<DestinationKind, PublishDestination> byKind = cache.get(to);
-        PublishDestination destination = byKind == null ? null : byKind.get(kind);
-        if (destination != null && !waiting.isEmpty() && waiting.containsKey(new LookupKey(to, kind))) {
+        Map<DestinationKind, Route> byKind = cache.get(to);
+        Route route = byKind == null ? null : byKind.get(kind);
+        if (route != null && !waiting.isEmpty() && waiting.containsKey(new LookupKey(to, kind))) {
             return null;
         }
-        boolean outdated = destination != null
-                && destination.exchange().equals(AddressOperations.TOPIC_EXCHANGE)
-                && destinations.resolver().exchangeExists(requireNonNull(destination.routingKey()));
-        return outdated ? null : destination;
+        return route != null && route.isValid() ? route.current() : null;
     }
 
     /**
@@ -82,14 +77,14 @@ public final class AnonymousRelay implements ResolvedTarget {
         }
         List<TerminusCallback<PublishDestination>> all = new ArrayList<>(List.of(callback));
         waiting.put(lookup, all);
-        destinations.resolve(to, kind, TerminusCallback.of(destination -> {
+        destinations.resolve(to, kind, TerminusCallback.of(route -> {
             waiting.remove(lookup);
             // Reply addresses are not cached, because only a lookup shows whether the requester is still there.
             if (!to.startsWith(ReplyAddress.PREFIX)) {
-                cache.computeIfAbsent(to, key -> new EnumMap<>(DestinationKind.class)).put(kind, destination);
+                cache.computeIfAbsent(to, key -> new EnumMap<>(DestinationKind.class)).put(kind, route);
                 trimCache();
             }
-            all.forEach(each -> each.onSuccess(destination));
+            all.forEach(each -> each.onSuccess(route.current()));
         }, error -> {
             waiting.remove(lookup);
             all.forEach(each -> each.onFailure(error));

@@ -1,7 +1,11 @@
 package io.sluicemq.protocol.amqp10.terminus;
 
+import static io.sluicemq.api.topology.RoutingType.ANYCAST;
+import static io.sluicemq.api.topology.RoutingType.MULTICAST;
+
 import io.sluicemq.api.topology.AddressOperations;
-import io.sluicemq.protocol.common.address.PublishDestination;
+import io.sluicemq.api.topology.Destination;
+import io.sluicemq.api.topology.PublishDestination;
 import java.nio.ByteBuffer;
 import java.nio.charset.CharacterCodingException;
 import java.nio.charset.StandardCharsets;
@@ -11,7 +15,7 @@ import org.jspecify.annotations.Nullable;
  * A parsed source or target address. The supported forms are:
  *
  * <pre>
- * name                                chosen by capability; otherwise a queue, an exchange, or an auto-created queue
+ * name                                an address; a capability gives its routing type
  * queue://name, topic://name          the same as with a capability
  * /queues/:queue                      RabbitMQ 4: a queue that exists
  * /exchanges/:exchange[/:key]         RabbitMQ 4: an exchange with a fixed key, empty if not given
@@ -25,13 +29,8 @@ import org.jspecify.annotations.Nullable;
  */
 sealed interface LinkAddress {
 
-    record Name(String name) implements LinkAddress {}
-
-    /** @param create whether the queue may be auto-created */
-    record Queue(String name, boolean create) implements LinkAddress {}
-
-    /** A topic: the exchange with this name or, unless {@code exchangeOnly}, a routing key of {@code amq.topic}. */
-    record Topic(String name, boolean exchangeOnly) implements LinkAddress {}
+    /** A name that the broker resolves. */
+    record Named(Destination destination) implements LinkAddress {}
 
     /**
      * @param key the routing or binding key; null to route by subject or to bind to all keys
@@ -44,9 +43,7 @@ sealed interface LinkAddress {
     static LinkAddress parse(String text, DestinationKind kind) {
         LinkAddress address = read(text, kind);
         return switch (address) {
-            case Name name -> checked(address, name.name());
-            case Queue queue -> checked(address, queue.name());
-            case Topic topic -> checked(address, topic.name());
+            case Named named -> checked(address, named.destination().name());
             case Exchange exchange -> exchange.key() != null && !PublishDestination.fits(exchange.key())
                     ? new Invalid("the routing key is longer than " + PublishDestination.MAX_KEY_BYTES + " bytes")
                     : checked(address, exchange.name());
@@ -69,17 +66,17 @@ sealed interface LinkAddress {
             return form;
         }
         if (text.startsWith("queue://")) {
-            return new Queue(text.substring(8), true);
+            return new Named(Destination.address(text.substring(8), ANYCAST));
         }
         if (text.startsWith("topic://")) {
-            return new Topic(text.substring(8), false);
+            return new Named(Destination.address(text.substring(8), MULTICAST));
         }
         return switch (kind) {
-            case ANY -> new Name(text);
-            case QUEUE -> new Queue(text, true);
-            case TEMPORARY_QUEUE -> new Queue(text, false);
-            case TOPIC -> new Topic(text, false);
-            case TEMPORARY_TOPIC -> new Topic(text, true);
+            case ANY -> new Named(Destination.address(text, null));
+            case QUEUE -> new Named(Destination.address(text, ANYCAST));
+            case TEMPORARY_QUEUE -> new Named(Destination.exact(text, ANYCAST));
+            case TOPIC -> new Named(Destination.address(text, MULTICAST));
+            case TEMPORARY_TOPIC -> new Named(Destination.exact(text, MULTICAST));
         };
     }
 
@@ -88,7 +85,9 @@ sealed interface LinkAddress {
         if (text.startsWith("/queues/")) {
             String queue = text.substring(8);
             String name = decoded(queue);
-            return queue.indexOf('/') >= 0 || name == null ? malformed(text) : new Queue(name, false);
+            return queue.indexOf('/') >= 0 || name == null
+                    ? malformed(text)
+                    : new Named(Destination.exact(name, ANYCAST));
         }
         if (text.startsWith("/exchanges/")) {
             String rest = text.substring(11);
@@ -100,10 +99,10 @@ sealed interface LinkAddress {
                     : new Exchange(name, key, true);
         }
         if (text.startsWith("/queue/")) {
-            return new Queue(text.substring(7), true);
+            return new Named(Destination.address(text.substring(7), ANYCAST));
         }
         if (text.startsWith("/amq/queue/")) {
-            return new Queue(text.substring(11), false);
+            return new Named(Destination.exact(text.substring(11), ANYCAST));
         }
         if (text.startsWith("/topic/")) {
             return new Exchange(AddressOperations.TOPIC_EXCHANGE, text.substring(7), false);

@@ -1,6 +1,7 @@
 package io.sluicemq.protocol.amqp10.terminus;
 
-import io.sluicemq.protocol.common.address.PublishDestination;
+import io.sluicemq.api.topology.PublishDestination;
+import io.sluicemq.api.topology.Route;
 import org.apache.qpid.protonj2.types.messaging.Target;
 import org.jspecify.annotations.Nullable;
 
@@ -16,6 +17,12 @@ public sealed interface ResolvedTarget permits ResolvedTarget.Fixed, AnonymousRe
     }
 
     /** A single queue, topic or exchange. {@code dynamic} is null unless it is a dynamic node of this connection. */
-    record Fixed(Target response, PublishDestination destination, TemporaryDestination.@Nullable LinkRef dynamic)
-            implements ResolvedTarget {}
+    record Fixed(Target response, Route route, TemporaryDestination.@Nullable LinkRef dynamic)
+            implements ResolvedTarget {
+
+        /** Returns where the next message goes. */
+        public PublishDestination destination() {
+            return route.current();
+        }
+    }
 }

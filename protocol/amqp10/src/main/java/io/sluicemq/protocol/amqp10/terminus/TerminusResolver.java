@@ -4,10 +4,12 @@ import static java.util.Objects.requireNonNull;
 
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.session.BrokerSession;
-import io.sluicemq.api.topology.QualifiedQueueName;
+import io.sluicemq.api.topology.Destination;
+import io.sluicemq.api.topology.PublishDestination;
+import io.sluicemq.api.topology.Route;
+import io.sluicemq.api.topology.RoutingType;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.protocol.amqp10.terminus.ResolvedSource.QueueLifetime;
-import io.sluicemq.protocol.common.address.PublishDestination;
 import java.util.Map;
 import org.apache.qpid.protonj2.types.Symbol;
 import org.apache.qpid.protonj2.types.UnsignedInteger;
@@ -57,12 +59,13 @@ public final class TerminusResolver {
                     new AnonymousRelay(responseTarget(requested, null), destinations, client.connectionMemory()));
             return;
         }
-        destinations.resolve(address, kind, callback.chain(destination -> {
+        destinations.resolve(address, kind, callback.chain(route -> {
+            PublishDestination destination = route.current();
             TemporaryDestination.LinkRef link = dynamicNodes.link(
                     nodeName(destination), new LinkKey(linkName, true), expiry(requested));
             boolean queue = destination.exchange().isEmpty();
             Symbol echoed = (queue ? kind.isQueue() : kind.isTopic()) ? kind.capability() : null;
-            callback.onSuccess(new ResolvedTarget.Fixed(responseTarget(requested, echoed), destination, link));
+            callback.onSuccess(new ResolvedTarget.Fixed(responseTarget(requested, echoed), route, link));
         }));
     }
 
@@ -77,10 +80,9 @@ public final class TerminusResolver {
             response.setDynamicNodeProperties(lifetime(node));
             response.setExpiryPolicy(expiry);
             response.setTimeout(UnsignedInteger.ZERO);
-            PublishDestination destination = node.isTopic()
-                    ? new PublishDestination(node.name(), null, PublishDestination.UnroutableOutcome.ACCEPTED)
-                    : PublishDestination.queue(node.name());
-            callback.onSuccess(new ResolvedTarget.Fixed(response, destination, node.link(creator, expiry)));
+            Route route = client.addresses().route(
+                    Destination.exact(node.name(), node.isTopic() ? RoutingType.MULTICAST : RoutingType.ANYCAST));
+            callback.onSuccess(new ResolvedTarget.Fixed(response, route, node.link(creator, expiry)));
         }));
     }
 
@@ -133,25 +135,9 @@ public final class TerminusResolver {
                     name, new LinkKey(linkName, false), node.response().getExpiryPolicy());
             callback.onSuccess(link == null ? node : withLink(node, link));
         });
-        LinkAddress parsed = LinkAddress.parse(address, DestinationKind.of(requested.getCapabilities()));
-        QualifiedQueueName qualified = destinations.qualifiedName(parsed);
-        if (qualified != null) {
-            // A topic subscriber requests the copy mode, which on a queue would mean browsing.
-            Source source =
-                    parsed instanceof LinkAddress.Topic ? requested.copy().setDistributionMode(MOVE) : requested;
-            Runnable bound =
-                    () -> queue(linkName, source, qualified.queue(), !qualified.multicast(), filters, linked);
-            destinations.resolver().ensureBound(qualified, bound, callback::onBrokerError);
-            return;
-        }
-        switch (parsed) {
+        switch (LinkAddress.parse(address, DestinationKind.of(requested.getCapabilities()))) {
             case LinkAddress.Invalid invalid -> callback.onFailure(Amqp10Error.invalid(invalid.reason()));
-            case LinkAddress.Name name when destinations.isExchangeOnly(name.name()) -> subscriptions.toExchange(
-                    linkName, requested, new LinkAddress.Exchange(name.name(), null, false), filters, linked);
-            case LinkAddress.Name name -> queue(linkName, requested, name.name(), true, filters, linked);
-            case LinkAddress.Queue queue ->
-                queue(linkName, requested, queue.name(), queue.create(), filters, linked);
-            case LinkAddress.Topic topic -> subscriptions.toTopic(linkName, requested, topic, filters, linked);
+            case LinkAddress.Named named -> namedSource(linkName, requested, named.destination(), filters, linked);
             case LinkAddress.Exchange exchange when exchange.rabbit() -> callback.onFailure(Amqp10Error.invalid(
                     "cannot consume from '" + address + "'; use /queues/:queue"));
             case LinkAddress.Exchange exchange ->
@@ -159,12 +145,19 @@ public final class TerminusResolver {
         }
     }
 
-    private void queue(
-            String linkName, Source requested, String name, boolean create,
-            SourceFilterSet filters,
+    private void namedSource(String linkName, Source requested, Destination destination, SourceFilterSet filters,
             TerminusCallback<ResolvedSource> callback) {
-        Runnable found = () -> callback.onSuccess(queueNode(linkName, requested, name, filters));
-        destinations.resolver().ensureQueue(name, create, found, callback::onBrokerError);
+        boolean autoCreate = options.autoCreateQueues();
+        client.addresses().openSource(destination, autoCreate, callback.<@Nullable String>after(queue -> {
+            if (queue == null) {
+                subscriptions.toTopic(linkName, requested, destination, filters, callback);
+            } else {
+                // A topic subscriber requests the copy mode, which on a queue would mean browsing.
+                boolean topic = destination.type() == RoutingType.MULTICAST;
+                Source source = topic ? requested.copy().setDistributionMode(MOVE) : requested;
+                callback.onSuccess(queueNode(linkName, source, queue, filters));
+            }
+        }));
     }
 
     private static ResolvedSource queueNode(
@@ -209,7 +202,8 @@ public final class TerminusResolver {
                             error -> dynamicNodes.onLinkEnded(link, LinkEndCause.CLOSED, TerminusCallback.of(
                                     _ -> callback.onFailure(error), _ -> callback.onFailure(error))));
                     subscriptions.toTopic(
-                            linkName, named, new LinkAddress.Topic(node.name(), true), filters, subscribed);
+                            linkName, named, Destination.exact(node.name(), RoutingType.MULTICAST), filters,
+                            subscribed);
                 }));
     }
 

@@ -4,12 +4,13 @@ import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.Callback;
 import io.sluicemq.api.session.BrokerSession;
 import io.sluicemq.api.topology.AddressOperations;
+import io.sluicemq.api.topology.Destination;
+import io.sluicemq.api.topology.PublishDestination;
 import io.sluicemq.api.topology.SubscriptionInfo;
 import io.sluicemq.api.topology.SubscriptionQueueName;
 import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.protocol.amqp10.terminus.ResolvedSource.QueueLifetime;
-import io.sluicemq.protocol.common.address.PublishDestination;
 import io.sluicemq.protocol.common.address.SubscriptionIdentity;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -68,10 +69,10 @@ final class TopicSubscriptionResolver {
 
     /** Subscribes to the exchange named after the topic, or otherwise to that key of {@code amq.topic}. */
     void toTopic(
-            String linkName, Source requested, LinkAddress.Topic topic, SourceFilterSet filters,
+            String linkName, Source requested, Destination topic, SourceFilterSet filters,
             TerminusCallback<ResolvedSource> callback) {
         AddressOperations.TopicRoute route = addresses.topic(topic.name());
-        if (topic.exchangeOnly() || route.routingKey() == null) {
+        if (topic.lookup() == Destination.Lookup.EXACT || route.routingKey() == null) {
             toExchange(linkName, requested, new LinkAddress.Exchange(topic.name(), null, false), filters,
                     callback);
         } else {

@@ -2,6 +2,8 @@ package io.sluicemq.protocol.amqp10.terminus;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.sluicemq.api.topology.Destination;
+import io.sluicemq.api.topology.RoutingType;
 import java.net.URLEncoder;
 import java.nio.charset.StandardCharsets;
 import net.jqwik.api.Assume;
@@ -26,7 +28,7 @@ class LinkAddressProperties {
             @ForAll @StringLength(min = 1, max = 60) String name, @ForAll @StringLength(max = 60) String key) {
         Assume.that(isText(name) && isText(key));
         assertThat(LinkAddress.parse("/queues/" + encoded(name), DestinationKind.ANY))
-                .isEqualTo(new LinkAddress.Queue(name, false));
+                .isEqualTo(new LinkAddress.Named(Destination.exact(name, RoutingType.ANYCAST)));
         assertThat(LinkAddress.parse("/exchanges/" + encoded(name) + "/" + encoded(key), DestinationKind.ANY))
                 .isEqualTo(new LinkAddress.Exchange(name, key, true));
     }
@@ -39,8 +41,8 @@ class LinkAddressProperties {
             "queue://"}) {
             LinkAddress address = LinkAddress.parse(start + rest, kind);
             assertThat(address).isNotNull();
-            if (address instanceof LinkAddress.Queue queue) {
-                assertThat(queue.name()).isNotEmpty();
+            if (address instanceof LinkAddress.Named named) {
+                assertThat(named.destination().name()).isNotEmpty();
             }
         }
     }
@@ -48,8 +50,11 @@ class LinkAddressProperties {
     @Property
     void shouldKeepPlainNameUnchanged(@ForAll @StringLength(min = 1, max = 60) String name) {
         Assume.that(!name.startsWith("/") && !name.startsWith("queue://") && !name.startsWith("topic://"));
-        assertThat(LinkAddress.parse(name, DestinationKind.ANY)).isEqualTo(new LinkAddress.Name(name));
-        assertThat(LinkAddress.parse(name, DestinationKind.QUEUE)).isEqualTo(new LinkAddress.Queue(name, true));
-        assertThat(LinkAddress.parse(name, DestinationKind.TOPIC)).isEqualTo(new LinkAddress.Topic(name, false));
+        assertThat(LinkAddress.parse(name, DestinationKind.ANY))
+                .isEqualTo(new LinkAddress.Named(Destination.address(name, null)));
+        assertThat(LinkAddress.parse(name, DestinationKind.QUEUE))
+                .isEqualTo(new LinkAddress.Named(Destination.address(name, RoutingType.ANYCAST)));
+        assertThat(LinkAddress.parse(name, DestinationKind.TOPIC))
+                .isEqualTo(new LinkAddress.Named(Destination.address(name, RoutingType.MULTICAST)));
     }
 }

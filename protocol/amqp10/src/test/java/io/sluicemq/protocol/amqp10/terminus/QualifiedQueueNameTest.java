@@ -2,7 +2,7 @@ package io.sluicemq.protocol.amqp10.terminus;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.sluicemq.protocol.common.address.PublishDestination;
+import io.sluicemq.api.topology.PublishDestination;
 import org.apache.qpid.protonj2.types.transport.AmqpError;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -24,14 +24,27 @@ class QualifiedQueueNameTest {
     @ParameterizedTest
     @ValueSource(strings = {"news", "amq.fanout"})
     void shouldSubscribeQueuesAndAddressThemIndividually(String topic) {
-        assertThat(peer.source(topic + "::a", "queue").ok().queue()).isEqualTo("a");
         assertThat(peer.source("link", TerminusTestClient.durable(topic + "::b")).ok().browses()).isFalse();
+        assertThat(peer.source(topic + "::a", "queue").ok().queue()).isEqualTo("a");
 
         peer.publish(peer.destination(topic, "topic"), null);
         peer.publish(peer.destination(topic + "::b"), null);
 
         assertThat(peer.ready("a")).isOne();
         assertThat(peer.ready("b")).isEqualTo(2);
+    }
+
+    @Test
+    void shouldCreateAnycastQueuesForAnUnknownAddress() {
+        peer.source("jobs::a", "queue").ok();
+        peer.source("jobs::b").ok();
+
+        assertThat(peer.publish(peer.destination("jobs", "topic"), null)).isZero();
+        assertThat(peer.publish(peer.destination("jobs", "queue"), null)).isOne();
+        assertThat(peer.publish(peer.destination("jobs"), null)).isOne();
+
+        assertThat(peer.ready("a")).isOne();
+        assertThat(peer.ready("b")).isOne();
     }
 
     @Test

@@ -3,9 +3,9 @@ package io.sluicemq.protocol.amqp10.terminus;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.sluicemq.api.BrokerError;
+import io.sluicemq.api.topology.PublishDestination;
 import io.sluicemq.protocol.amqp10.terminus.ResolvedSource.QueueLifetime;
 import io.sluicemq.protocol.amqp10.terminus.TerminusTestClient.BrokerFixture;
-import io.sluicemq.protocol.common.address.PublishDestination;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;

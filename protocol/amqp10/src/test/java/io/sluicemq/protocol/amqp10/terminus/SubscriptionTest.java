@@ -5,11 +5,11 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.Callback;
 import io.sluicemq.api.consumer.ConsumerHandle;
+import io.sluicemq.api.topology.PublishDestination;
 import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
 import io.sluicemq.protocol.amqp10.terminus.ResolvedSource.QueueLifetime;
 import io.sluicemq.protocol.amqp10.terminus.TerminusTestClient.BrokerFixture;
 import io.sluicemq.protocol.amqp10.terminus.TerminusTestClient.Receiver;
-import io.sluicemq.protocol.common.address.PublishDestination;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -362,13 +362,12 @@ class SubscriptionTest {
         assertThat(peer.queueExists("subscription:c:S")).isTrue();
     }
 
-    /** If an exchange later takes the topic's name, subscribers are bound to it when they reattach. */
     @Test
-    void shouldFollowATopicToItsExchange() {
+    void shouldFollowATopicWhoseExchangeWasDeleted() {
+        peer.declareExchange("t", "fanout");
         visit(peer, "S", TerminusTestClient.durable("t"));
         publish("t", 1);
-        peer.declareExchange("t", "fanout");
-        visit(peer, "S2", TerminusTestClient.durable("t"));
+        peer.<Void>reply(reply -> peer.client.topology().deleteExchange("t", false, reply));
         ResolvedSource again = peer.source("S", TerminusTestClient.durable("t")).ok();
         publish("t", 1);
         assertThat(peer.ready(again.queue())).isEqualTo(2);

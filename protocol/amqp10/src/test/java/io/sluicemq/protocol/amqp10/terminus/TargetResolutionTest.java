@@ -3,10 +3,10 @@ package io.sluicemq.protocol.amqp10.terminus;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.sluicemq.api.consumer.ConsumerOperations.ReplyAddress;
+import io.sluicemq.api.topology.PublishDestination;
+import io.sluicemq.api.topology.PublishDestination.UnroutableOutcome;
 import io.sluicemq.protocol.amqp10.terminus.TerminusTestClient.Attached;
 import io.sluicemq.protocol.amqp10.terminus.TerminusTestClient.BrokerFixture;
-import io.sluicemq.protocol.common.address.PublishDestination;
-import io.sluicemq.protocol.common.address.PublishDestination.UnroutableOutcome;
 import java.util.ArrayList;
 import java.util.List;
 import org.apache.qpid.protonj2.types.UnsignedInteger;
@@ -183,7 +183,7 @@ class TargetResolutionTest {
         PublishDestination topic = resolve(relay, "t", DestinationKind.TOPIC).ok();
         assertThat(relay.cached("t", DestinationKind.TOPIC)).isEqualTo(topic);
         peer.declareExchange("t", "fanout");
-        assertThat(relay.cached("t", DestinationKind.TOPIC)).isNull();
+        assertThat(relay.cached("t", DestinationKind.TOPIC).exchange()).isEqualTo("t");
         assertThat(resolve(relay, "t", DestinationKind.TOPIC).ok().exchange()).isEqualTo("t");
         relay.invalidate("t");
         assertThat(relay.cached("t", DestinationKind.ANY)).isNull();

@@ -3,8 +3,8 @@ package io.sluicemq.protocol.amqp10.terminus;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.sluicemq.api.producer.PublishRefusal;
+import io.sluicemq.api.topology.PublishDestination;
 import io.sluicemq.protocol.amqp10.terminus.TerminusTestClient.BrokerFixture;
-import io.sluicemq.protocol.common.address.PublishDestination;
 import java.util.Map;
 import org.apache.qpid.protonj2.types.Symbol;
 import org.apache.qpid.protonj2.types.messaging.DeleteOnClose;

@@ -4,6 +4,7 @@ import io.netty.buffer.ByteBuf;
 import io.netty.buffer.Unpooled;
 import io.sluicemq.api.auth.UserPrincipal;
 import io.sluicemq.api.message.PortableMessage;
+import io.sluicemq.api.topology.RoutingType;
 import io.sluicemq.protocol.artemis.codec.MalformedPacketException;
 import io.sluicemq.protocol.artemis.codec.PacketReader;
 import io.sluicemq.protocol.artemis.codec.PacketWriter;
@@ -161,5 +162,10 @@ public final class CoreHeader {
 
     private PacketReader propertyReader() {
         return new PacketReader(buffer, typeIndex + PROPERTIES, bytes.length - typeIndex - PROPERTIES);
+    }
+
+    /** Returns null if the code is neither {@link #ANYCAST} nor {@link #MULTICAST}. */
+    public static @Nullable RoutingType toRoutingType(byte code) {
+        return code == ANYCAST ? RoutingType.ANYCAST : code == MULTICAST ? RoutingType.MULTICAST : null;
     }
 }

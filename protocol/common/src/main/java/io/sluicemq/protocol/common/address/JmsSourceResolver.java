@@ -6,7 +6,6 @@ import io.sluicemq.api.message.MessageFilter;
 import io.sluicemq.api.session.Broker;
 import io.sluicemq.api.session.BrokerSession;
 import io.sluicemq.api.topology.AddressOperations;
-import io.sluicemq.api.topology.QualifiedQueueName;
 import io.sluicemq.api.topology.SubscriptionInfo;
 import io.sluicemq.base.LoopOwned;
 import java.util.Map;
@@ -54,33 +53,22 @@ public final class JmsSourceResolver {
     }
 
     private final BrokerSession session;
-    private final AddressResolver resolver;
+    private final JmsDestinations resolver;
 
-    public JmsSourceResolver(BrokerSession session, AddressResolver resolver) {
+    public JmsSourceResolver(BrokerSession session, JmsDestinations resolver) {
         this.session = session;
         this.resolver = resolver;
     }
 
     /** Resolves a request. A named subscription can fail as in {@link AddressOperations#openSubscription}. */
     public void open(Request request, Callback<Source> callback) {
-        JmsDestination destination = request.destination();
-        if (resolver.failIfInvalid(destination, callback)) {
-            return;
-        }
-        QualifiedQueueName qualified = resolver.qualifiedName(destination);
-        if (qualified != null) {
-            Runnable bound = () -> openQueue(qualified.queue(), !qualified.multicast(), request, callback);
-            resolver.ensureBound(qualified, bound, callback::onFailure);
-        } else if (destination.topic()) {
-            subscribe(resolver.brokerName(destination), request, callback);
-        } else {
-            openQueue(destination.name(), !destination.temporary(), request, callback);
-        }
-    }
-
-    private void openQueue(String name, boolean create, Request request, Callback<Source> callback) {
-        Source source = new Source(name, false, request.selector(), false);
-        resolver.ensureQueue(name, create, () -> callback.onSuccess(source), callback::onFailure);
+        resolver.openSource(request.destination(), Callback.<@Nullable String>of(queue -> {
+            if (queue == null) {
+                subscribe(resolver.brokerName(request.destination()), request, callback);
+            } else {
+                callback.onSuccess(new Source(queue, false, request.selector(), false));
+            }
+        }, callback::onFailure));
     }
 
     private void subscribe(String topic, Request request, Callback<Source> callback) {

@@ -1,15 +1,20 @@
-package io.sluicemq.protocol.common.address;
+package io.sluicemq.api.topology;
 
+import io.sluicemq.api.message.AddressScope;
+import io.sluicemq.api.message.Message;
 import io.sluicemq.api.value.FieldValueConverter;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The exchange and routing key that an address resolves to.
+ * The exchange and routing key that an address resolves to. As a {@link Route}, it never changes.
  *
  * @param exchange the exchange name; empty for the default exchange
  * @param routingKey the fixed routing key; null to use each message's subject
+ * @param scope the value for each message's {@link Message#scope}
  */
-public record PublishDestination(String exchange, @Nullable String routingKey, UnroutableOutcome unroutable) {
+public record PublishDestination(
+        String exchange, @Nullable String routingKey, UnroutableOutcome unroutable, AddressScope scope)
+        implements Route {
 
     /** The maximum routing key length in UTF-8 bytes, as in AMQP 0-9-1. */
     public static final int MAX_KEY_BYTES = 255;
@@ -24,8 +29,22 @@ public record PublishDestination(String exchange, @Nullable String routingKey, U
         NOT_FOUND
     }
 
+    public PublishDestination(String exchange, @Nullable String routingKey, UnroutableOutcome unroutable) {
+        this(exchange, routingKey, unroutable, AddressScope.NONE);
+    }
+
     public static PublishDestination queue(String name) {
         return new PublishDestination("", name, UnroutableOutcome.NOT_FOUND);
+    }
+
+    @Override
+    public PublishDestination current() {
+        return this;
+    }
+
+    @Override
+    public boolean isValid() {
+        return true;
     }
 
     /** Returns the routing key for a message, or null if the subject is too long. The subject may be null. */

@@ -1,0 +1,11 @@
+package io.sluicemq.api.topology;
+
+import java.util.Set;
+
+/** The declaration of an address. Its queues are declared separately and name it in their arguments. */
+public record AddressSpec(String name, Set<RoutingType> routingTypes) {
+
+    public AddressSpec {
+        routingTypes = Set.copyOf(routingTypes);
+    }
+}
