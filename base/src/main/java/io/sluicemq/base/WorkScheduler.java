@@ -12,6 +12,9 @@ import java.util.PriorityQueue;
 @LoopOwned
 public final class WorkScheduler {
 
+    /** The cost of one enqueue of a fan-out, so that a slice covers about 2,600. */
+    public static final long ENQUEUE_COST = 400;
+
     /** In bytes examined, which takes about a millisecond. */
     private static final long SLICE = 1 << 20;
 

@@ -200,11 +200,11 @@ public final class CheckpointCoordinator {
         current = journal.beginCheckpoint(journal.end());
         loopsAtBarrier = 0;
         for (LoopContext from : contexts) {
-            home.send(from.loop, () -> {
+            home.send(from.loop, () -> from.afterSlicedTasks(() -> {
                 for (LoopContext to : contexts) {
                     from.loop.send(to.loop, () -> onBarrier(to));
                 }
-            });
+            }));
         }
     }
 

@@ -109,11 +109,12 @@ public final class CompactionHandler implements CompactionListener {
     private void afterBarrier(Runnable task) {
         pendingLoops = contexts.length * contexts.length;
         for (LoopContext from : contexts) {
-            home.send(from.loop, () -> {
+            home.send(from.loop, () -> from.afterSlicedTasks(() -> {
                 for (LoopContext to : contexts) {
-                    from.loop.send(to.loop, () -> to.loop.send(home, () -> onLoopDone(task)));
+                    from.loop.send(to.loop,
+                            () -> to.afterSlicedTasks(() -> to.loop.send(home, () -> onLoopDone(task))));
                 }
-            });
+            }));
         }
     }
 

@@ -9,6 +9,7 @@ import io.sluicemq.api.message.MessageFilter;
 import io.sluicemq.base.LogEvent;
 import io.sluicemq.base.LogRateLimiter;
 import io.sluicemq.base.LoopOwned;
+import io.sluicemq.base.WorkScheduler;
 import io.sluicemq.broker.admission.RoutingView;
 import io.sluicemq.broker.eventloop.LoopContext;
 import io.sluicemq.broker.eventloop.QueueProxy;
@@ -168,7 +169,7 @@ final class DeadLetterRouter {
         try {
             if (exchange != null) {
                 router.route(table, host.rules(), exchange, message);
-                chargeWork(source, routes.work());
+                chargeWork(source, routes.work() + routes.size() * WorkScheduler.ENQUEUE_COST);
             }
             return true;
         } catch (MatchingLimitException e) {

@@ -110,7 +110,7 @@ public final class BrokerEngine implements BridgeBroker {
                 throw new IllegalArgumentException(
                         "event loop at position " + i + " has index " + loops.get(i).index());
             }
-            contexts[i] = new LoopContext(loops.get(i), contexts.length, memory, duplicateIds,
+            contexts[i] = new LoopContext(loops.get(i), loops, memory, duplicateIds,
                     recorder, recorder);
             credits[i] = new CreditRegistry();
             sessions[i] = new SessionRegistry(contexts[i], credits[i], sessions);

@@ -10,8 +10,7 @@ import java.util.List;
 import java.util.Map;
 
 /**
- * Tracks one loop's work that has not reached the journal yet: publishes parked, in order, until it has capacity, and
- * bulk discards that span several iterations. Owned by that loop.
+ * Tracks one loop's publishes that are parked, in order, until the journal has capacity. Owned by that loop.
  */
 @LoopOwned
 public final class JournalBackpressure {
@@ -26,9 +25,7 @@ public final class JournalBackpressure {
 
     private final List<Runnable> capacityListeners = new ArrayList<>();
     private final List<Runnable> afterParked = new ArrayList<>();
-    private final List<Runnable> afterDiscards = new ArrayList<>();
     private boolean stillFull;
-    private int discards;
 
     JournalBackpressure(ResourceAlarmMonitor alarms) {
         this.alarms = alarms;
@@ -104,25 +101,6 @@ public final class JournalBackpressure {
             task.run();
         } else {
             afterParked.add(task);
-        }
-    }
-
-    public void onDiscardStarted() {
-        discards++;
-    }
-
-    public void onDiscardFinished() {
-        if (--discards == 0) {
-            runAndClear(afterDiscards);
-        }
-    }
-
-    /** Runs {@code task} once all bulk discards have passed their removals to the journal. */
-    void afterDiscards(Runnable task) {
-        if (discards == 0) {
-            task.run();
-        } else {
-            afterDiscards.add(task);
         }
     }
 

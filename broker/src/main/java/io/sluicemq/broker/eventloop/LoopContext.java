@@ -19,6 +19,7 @@ import io.sluicemq.broker.queue.Queue;
 import io.sluicemq.store.JournalState;
 import java.util.HashMap;
 import java.util.LinkedHashSet;
+import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
@@ -46,19 +47,25 @@ public final class LoopContext {
     /** The same queues by id; empty if there is no journal. */
     public final Map<Long, Queue> queuesById = new HashMap<>();
 
+    final List<? extends Loop> loops;
+
+    /** The tasks that have yielded. */
+    final Set<SlicedTask> slicedTasks = new LinkedHashSet<>();
+
     private @Nullable BrokerJournal journal;
 
-    public LoopContext(Loop loop, int loops, MemoryBudget budget, DuplicateIdStore duplicateIds,
+    public LoopContext(Loop loop, List<? extends Loop> loops, MemoryBudget budget, DuplicateIdStore duplicateIds,
             BlockedProducerGate.Listener gateListener,
             ResourceAlarmMonitor.Observer alarmObserver) {
         this.gateListener = gateListener;
         this.duplicateIds = duplicateIds;
         this.loop = loop;
-        this.metrics = new LoopMetrics(loop, loops, counters);
+        this.loops = loops;
+        this.metrics = new LoopMetrics(loop, loops.size(), counters);
         this.alarms = new ResourceAlarmMonitor(loop, metrics.events, alarmObserver);
         this.memory = budget.addLoop(loop, queues, counters, alarms);
         this.journalBackpressure = new JournalBackpressure(alarms);
-        this.crossLoop = new CrossLoopBackpressure(loop, loops, journalBackpressure);
+        this.crossLoop = new CrossLoopBackpressure(loop, loops.size(), journalBackpressure);
         this.periodicTasks = new PeriodicTaskScheduler(loop, counters);
         this.matching = new WorkScheduler(loop);
     }
@@ -100,6 +107,20 @@ public final class LoopContext {
         } else {
             task.run();
         }
+    }
+
+    /** Runs {@code task} when the work that this loop has begun in slices is complete. Later work does not delay it. */
+    public void afterSlicedTasks(Runnable task) {
+        if (slicedTasks.isEmpty()) {
+            task.run();
+            return;
+        }
+        Completion all = Completion.of(loop, _ -> task.run());
+        for (SlicedTask each : slicedTasks) {
+            all.addPending();
+            each.then(() -> all.succeed(loop));
+        }
+        all.seal();
     }
 
     public void onJournalCapacity() {

@@ -88,10 +88,13 @@ public record QueueProxy(Queue queue, LoopContext home, @Nullable String declare
         });
     }
 
-    /** Commits or rolls back a prepared XA branch in a queue. Call on the queue's loop, which is {@code home}. */
-    public static void resolvePrepared(LoopContext home, Queue queue, long branch, boolean commit) {
-        queue.prepared().resolve(branch, commit, queue::enqueuePromised);
-        home.memory.holders().onEnqueued(queue);
+    /** Returns the step that commits or rolls back a prepared XA branch in a queue, whose loop is {@code home}. */
+    public static SlicedTask.Step resolvePrepared(LoopContext home, Queue queue, long branch, boolean commit) {
+        return max -> {
+            int count = queue.prepared().resolve(branch, commit, max, queue::enqueuePromised);
+            home.memory.holders().onEnqueued(queue);
+            return count;
+        };
     }
 
     /** Creates a client's consumer of this queue, without subscribing it. */
@@ -131,10 +134,15 @@ public record QueueProxy(Queue queue, LoopContext home, @Nullable String declare
     /** Runs {@code task} once the queue's changes so far are durable. Call on the queue's loop. */
     public void whenDurable(Runnable task) {
         if (queue.isJournaled()) {
-            home.journalBackpressure.afterDiscards(() -> home.whenDurable(task));
+            home.whenDurable(task);
         } else {
             task.run();
         }
+    }
+
+    /** Like {@link #whenDurable}, after a purge or deletion, whose messages may be removed in slices. */
+    public void whenDiscarded(Runnable task) {
+        home.afterSlicedTasks(() -> whenDurable(task));
     }
 
     /** Runs {@code task} on the queue's loop. */

@@ -488,7 +488,7 @@ public final class BrokerJournal implements JournalListener {
      *
      * @return the position, or {@link #NONE} if there is no capacity
      */
-    public long commit(List<CommitRecord.Publish> publishes, QueueUpdateRecord settlements) {
+    public long commit(CommitRecord.Publishes publishes, QueueUpdateRecord settlements) {
         int length = CommitRecord.length(publishes, settlements);
         long position = publishes.isEmpty() ? client.claimReserved(length) : client.claim(length);
         if (position == JournalClient.NO_CAPACITY) {
@@ -506,7 +506,7 @@ public final class BrokerJournal implements JournalListener {
     }
 
     /** Whether the commit record is within the maximum record size. */
-    public boolean fits(List<CommitRecord.Publish> publishes, QueueUpdateRecord settlements) {
+    public boolean fits(CommitRecord.Publishes publishes, QueueUpdateRecord settlements) {
         return CommitRecord.length(publishes, settlements) <= maxRecordBytes();
     }
 

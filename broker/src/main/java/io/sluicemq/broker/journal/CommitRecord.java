@@ -3,6 +3,7 @@ package io.sluicemq.broker.journal;
 import io.sluicemq.api.message.DuplicateId;
 import io.sluicemq.api.message.Message;
 import java.nio.ByteBuffer;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
@@ -55,30 +56,32 @@ public final class CommitRecord {
             long[] queueIds,
             @Nullable DuplicateId duplicateId) {}
 
-    /** Returns the payload size in bytes. */
-    public static int length(List<Publish> publishes, QueueUpdateRecord updates) {
-        long length = Integer.BYTES + (long) updates.length();
-        for (Publish publish : publishes) {
-            length += PUBLISH_BYTES + (long) Long.BYTES * publish.queueIds.length
-                    + (publish.notBeforeMillis == 0 ? 0 : Long.BYTES)
-                    + (publish.duplicateId == null ? 0 : DuplicateIdStore.ENCODED_BYTES);
-        }
-        return Math.toIntExact(length);
-    }
+    /** Encodes publishes as they are added, so that writing the record only copies bytes. */
+    public static final class Publishes {
 
-    /**
-     * Writes the payload, advancing {@code target}.
-     *
-     * @throws IllegalArgumentException if a publish exceeds {@link MessageRecord#MAX_QUEUES} or priority 255
-     */
-    public static void encode(ByteBuffer target, List<Publish> publishes, QueueUpdateRecord updates) {
-        NumberCodec.putInt(target, publishes.size());
-        for (Publish publish : publishes) {
+        private static final int MAX_BLOCK_BYTES = 64 << 10;
+
+        private final List<ByteBuffer> blocks = new ArrayList<>(1);
+        private int count;
+        private int bytes;
+
+        public static Publishes of(List<Publish> all) {
+            Publishes encoded = new Publishes();
+            all.forEach(encoded::add);
+            return encoded;
+        }
+
+        /** @throws IllegalArgumentException if it exceeds {@link MessageRecord#MAX_QUEUES} or priority 255 */
+        public void add(Publish publish) {
             int queues = publish.queueIds.length;
             if (queues > MessageRecord.MAX_QUEUES || publish.priority < 0 || publish.priority > 0xFF) {
                 throw new IllegalArgumentException(
                         "cannot encode a message with " + queues + " queues and priority " + publish.priority);
             }
+            ByteBuffer target = reserve(PUBLISH_BYTES + Long.BYTES * queues
+                    + (publish.notBeforeMillis == 0 ? 0 : Long.BYTES)
+                    + (publish.duplicateId == null ? 0 : DuplicateIdStore.ENCODED_BYTES));
+            count++;
             NumberCodec.putLong(target, publish.position);
             NumberCodec.putInt(target, publish.payloadBytes);
             int flags = (publish.notBeforeMillis == 0 ? 0 : DELAYED) | (publish.duplicateId == null ? 0 : IDENTIFIED);
@@ -97,6 +100,29 @@ public final class CommitRecord {
                 DuplicateIdStore.encode(target, publish.duplicateId);
             }
         }
+
+        private ByteBuffer reserve(int length) {
+            bytes = Math.addExact(bytes, length);
+            if (blocks.isEmpty() || blocks.getLast().remaining() < length) {
+                blocks.add(ByteBuffer.allocate(Math.max(length, Math.min(bytes, MAX_BLOCK_BYTES))));
+            }
+            return blocks.getLast();
+        }
+
+        public boolean isEmpty() {
+            return count == 0;
+        }
+    }
+
+    /** Returns the payload size in bytes. */
+    public static int length(Publishes publishes, QueueUpdateRecord updates) {
+        return Math.toIntExact(Integer.BYTES + (long) publishes.bytes + updates.length());
+    }
+
+    /** Writes the payload, advancing {@code target}. */
+    public static void encode(ByteBuffer target, Publishes publishes, QueueUpdateRecord updates) {
+        NumberCodec.putInt(target, publishes.count);
+        publishes.blocks.forEach(block -> target.put(block.array(), 0, block.position()));
         updates.writeTo(target);
     }
 

@@ -32,10 +32,19 @@ public final class PreparedMessages {
     private static final int ENTRIES_PER_RECORD = 32;
 
     /** @param recovered whether this queue, instead of a session, owns the capacity and the deliveries */
-    private record Hold(List<PreparedSend> sends, List<QueueEntry> acknowledged, boolean reserved, boolean recovered) {}
+    private record Hold(List<PreparedSend> sends, List<QueueEntry> acknowledged, boolean reserved, boolean recovered) {
+
+        int size() {
+            return Math.max(sends.size(), acknowledged.size());
+        }
+
+        Hold range(int from, int to) {
+            return new Hold(slice(sends, from, to), slice(acknowledged, from, to), reserved, recovered);
+        }
+    }
 
     private final QueueCoordinator queue;
-    /** A branch has one hold for each session that took part in it. */
+    /** A branch has at least one hold for each session that took part in it. */
     private final Map<Long, List<Hold>> byBranch = new LinkedHashMap<>();
 
     PreparedMessages(QueueCoordinator queue) {
@@ -56,18 +65,34 @@ public final class PreparedMessages {
     }
 
     /**
-     * Applies the outcome. For a commit, the sessions must have settled their deliveries first.
+     * Applies the outcome to at most {@code max} messages and returns their number. For a commit, the sessions must have
+     * settled their deliveries first.
      *
-     * @param enqueue receives the committed messages of each {@link #hold}, and whether they are reserved
+     * <p>Each call journals the outcome, which recovery applies to all messages that are then held. A checkpoint between
+     * two calls contains the rest, so a record must follow it.
+     *
+     * @param enqueue receives the committed messages, and whether they are reserved
      */
-    public void resolve(long branch, boolean commit, BiConsumer<List<CommittedMessage>, Boolean> enqueue) {
-        List<Hold> holds = requireNonNull(byBranch.remove(branch));
-        queue.expiryTimer.restart();
+    public int resolve(long branch, boolean commit, int max, BiConsumer<List<CommittedMessage>, Boolean> enqueue) {
+        List<Hold> holds = byBranch.get(branch);
+        if (holds == null) {
+            return 0;
+        }
         if (queue.durable) {
             queue.journal.recordXa(
                     new XaRecord.Resolved(branch, queue.id(), commit, queue.loop().currentTimeMillis()));
         }
-        for (Hold hold : holds) {
+        int count = 0;
+        while (count < max && !holds.isEmpty()) {
+            Hold whole = holds.removeFirst();
+            Hold hold = whole.range(0, max - count);
+            if (hold.size() < whole.size()) {
+                holds.addFirst(whole.range(hold.size(), whole.size()));
+            } else if (holds.isEmpty()) {
+                byBranch.remove(branch);
+                queue.expiryTimer.restart();
+            }
+            count += hold.size();
             if (hold.recovered) {
                 hold.acknowledged.forEach(entry -> queue.acks.settleRecovered(entry, commit));
                 queue.onRedeliveriesChanged();
@@ -78,6 +103,7 @@ public final class PreparedMessages {
                 discard(hold);
             }
         }
+        return count;
     }
 
     private void discard(Hold hold) {
@@ -93,7 +119,7 @@ public final class PreparedMessages {
     /** Counts the sends against the queue's limits again, and hides the acknowledged messages from consumers. */
     void restore(RecoveredHolds recovered) {
         recovered.byBranch().forEach((branch, hold) -> {
-            byBranch.put(branch, List.of(new Hold(hold.sends(), new ArrayList<>(), true, true)));
+            byBranch.put(branch, new ArrayList<>(List.of(new Hold(hold.sends(), new ArrayList<>(), true, true))));
             hold.sends().forEach(send -> queue.account().addUnreserved(send.metadata().sizeBytes(), 1));
             queue.overflow.restorePromise(Collections.unmodifiableList(hold.sends()));
         });
@@ -119,12 +145,14 @@ public final class PreparedMessages {
         List<Long> positions =
                 hold.acknowledged.stream().filter(QueueEntry::isJournaled).map(QueueEntry::position).toList();
         for (int from = 0; from < Math.max(sends.size(), positions.size()); from += ENTRIES_PER_RECORD) {
-            out.accept(new XaRecord.Held(branch, queue.id(), slice(sends, from), slice(positions, from)));
+            int to = from + ENTRIES_PER_RECORD;
+            out.accept(new XaRecord.Held(branch, queue.id(), slice(sends, from, to), slice(positions, from, to)));
         }
     }
 
-    private static <T> List<T> slice(List<T> all, int from) {
-        return all.subList(Math.min(from, all.size()), Math.min(from + ENTRIES_PER_RECORD, all.size()));
+    /** Returns a view of the items that the list has in a range. */
+    public static <T> List<T> slice(List<T> all, int from, int to) {
+        return all.subList(Math.min(from, all.size()), Math.min(to, all.size()));
     }
 
     void findPositions(LongPredicate candidate, LongConsumer found) {

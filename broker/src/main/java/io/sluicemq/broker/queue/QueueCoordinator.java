@@ -35,6 +35,7 @@ import io.sluicemq.broker.queue.slowconsumer.SlowConsumerDetector;
 import io.sluicemq.broker.queue.slowconsumer.SlowConsumerEvent;
 import java.util.ArrayList;
 import java.util.function.Consumer;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -229,6 +230,7 @@ final class QueueCoordinator extends QueueState {
         }
     }
 
+    /** Empties the queue at once. The messages release their memory and records in slices. */
     long purge(boolean deleted) {
         long count = scheduled.discard(deleted);
         services.counters().add(Counter.DELAYED_MESSAGES, -count);
@@ -241,17 +243,28 @@ final class QueueCoordinator extends QueueState {
         count += paged;
         RemovalReason reason = deleted ? RemovalReason.QUEUE_DELETED : RemovalReason.PURGED;
         dequeue.countRemoved(reason, count);
-        for (QueueEntry entry = ready.first(); entry != null; entry = ready.first()) {
-            pending.remove(entry);
-            dequeue.remove(entry, reason, deleted, null);
-            count++;
-        }
+        int resident = ready.resident();
+        long residentBytes = ready.residentBytes();
+        Supplier<@Nullable QueueEntry> taken = ready.takeResident();
+        services.counters().add(Counter.READY_MESSAGES, -resident);
+        groups.onPurged();
         pending.onPurged();
         expiryIndex.onPurged();
         journaled.onPurged();
         undeliverable.onPurged();
+        if (resident > 0) {
+            account().release(loop(), residentBytes, resident);
+            journal.discardInSlices(() -> {
+                QueueEntry entry = taken.get();
+                if (entry != null) {
+                    entry.markCapacityTransferred();
+                    dequeue.remove(entry, reason, deleted, null);
+                }
+                return entry != null;
+            });
+        }
         dispatcher.onPurged();
-        return count;
+        return count + resident;
     }
 
     @Override

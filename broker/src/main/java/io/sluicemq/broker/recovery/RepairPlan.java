@@ -153,8 +153,9 @@ public final class RepairPlan {
     }
 
     private void commit(List<CommitRecord.Publish> publishes, QueueUpdateRecord updates) {
-        ByteBuffer chunk = chunk(JournalRecordType.COMMIT, CommitRecord.length(publishes, updates));
-        CommitRecord.encode(chunk, publishes, updates);
+        CommitRecord.Publishes encoded = CommitRecord.Publishes.of(publishes);
+        ByteBuffer chunk = chunk(JournalRecordType.COMMIT, CommitRecord.length(encoded, updates));
+        CommitRecord.encode(chunk, encoded, updates);
         chunks.add(chunk.flip());
     }
 

@@ -7,6 +7,7 @@ import io.sluicemq.api.session.Broker.SessionSpec;
 import io.sluicemq.api.session.ConnectionMemory;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.base.SharedBudget.Share;
+import io.sluicemq.base.WorkScheduler;
 import io.sluicemq.broker.routing.HeapSizeEstimator;
 import org.jspecify.annotations.Nullable;
 
@@ -24,9 +25,6 @@ final class SessionBudget implements ConnectionMemory {
     private static final long CONNECTION_BYTES = 6144;
     private static final long CONSUMER_BYTES = 512;
     private static final long SMALL_HOLDER_BYTES = 64 * 1024;
-
-    /** One enqueue in the units of matching work, so that a slice covers about 2,600. */
-    private static final long ENQUEUE_COST = 400;
 
     private final SessionRegistry registry;
     private final SessionSpec spec;
@@ -97,7 +95,7 @@ final class SessionBudget implements ConnectionMemory {
 
     /** Charges a publish to several queues, whose work the size of a socket read does not bound. */
     void chargeFanOut(int queues) {
-        fanOutCost += queues * ENQUEUE_COST;
+        fanOutCost += queues * WorkScheduler.ENQUEUE_COST;
         if (fanOutCost > MessageFilter.INLINE_COST) {
             chargeWork(fanOutCost);
             fanOutCost = 0;

@@ -318,7 +318,7 @@ public final class SessionTopology implements TopologyOperations {
                 if (error != null) {
                     response.failed(queue.loop(), error);
                 } else {
-                    proxy.whenDurable(() -> host.respondAfterRemoval(queue.loop(), response, messages));
+                    proxy.whenDiscarded(() -> host.respondAfterRemoval(queue.loop(), response, messages));
                 }
             });
         }
@@ -337,7 +337,7 @@ public final class SessionTopology implements TopologyOperations {
                     response.failed(queue.loop(), locked);
                 } else {
                     long messages = queue.purge();
-                    proxy.whenDurable(() -> response.done(queue.loop(), messages));
+                    proxy.whenDiscarded(() -> response.done(queue.loop(), messages));
                 }
             });
         }

@@ -4,6 +4,7 @@ import io.sluicemq.api.message.DuplicateId;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.eventloop.LoopContext;
 import io.sluicemq.broker.eventloop.QueueProxy;
+import io.sluicemq.broker.eventloop.SlicedTask;
 import io.sluicemq.broker.queue.Queue;
 import io.sluicemq.broker.queue.entry.CommittedMessage;
 import java.util.LinkedHashMap;
@@ -39,9 +40,9 @@ public final class AdmittedTransaction {
         return all;
     }
 
-    /** Call once the queues have their batches. */
-    public void onHeld() {
-        publishes.forEach(publish -> publish.onEnqueued(here));
+    /** Adds the work that is due once the queues have their batches. */
+    public SlicedTask onHeld(SlicedTask task) {
+        return task.forEach(publishes, publish -> publish.onEnqueued(here));
     }
 
     long journalBytes() {
@@ -52,17 +53,17 @@ public final class AdmittedTransaction {
         return buffer.memoryBytes();
     }
 
-    /** Call before the deliveries are settled and the queues apply the outcome. */
-    public void complete(boolean commit) {
+    /** The task must finish before the deliveries are settled and the queues apply the outcome. */
+    public void complete(boolean commit, SlicedTask task) {
         buffer.onCommitted(); // the queues own the records in either case
-        buffer.releaseReplies(commit);
         if (commit) {
             request.transferCapacity(here.loop);
-            publishes.forEach(publish -> publish.onCommitted(here));
-            publishes.forEach(this::recordDuplicateId);
+            task.forEach(publishes, publish -> publish.onCommitted(here));
+            task.forEach(publishes, this::recordDuplicateId);
         } else {
             request.release(here.loop, null);
         }
+        task.then(() -> buffer.releaseReplies(commit));
     }
 
     private void recordDuplicateId(PendingPublish publish) {

@@ -67,13 +67,7 @@ final class CommitRequest extends NetAdmissionRequest implements PublishDeferrer
             Callback<@Nullable Void> callback, long sinceNanos) {
         AdmissionController admission = transaction.session.admission();
         List<PendingPublish> all = buffer.seal();
-        all.forEach(publish -> publish.divert(admission));
-        Map<QueueProxy, List<PendingPublish>> batches = new LinkedHashMap<>();
-        for (PendingPublish publish : all) {
-            for (QueueProxy target : publish.route.targets()) {
-                batches.computeIfAbsent(target, _ -> new ArrayList<>()).add(publish);
-            }
-        }
+        Map<QueueProxy, List<PendingPublish>> batches = buffer.batches(admission);
         admission.submit(
                 new CommitRequest(transaction, buffer, all, batches, acks, callback, demandByExchange(all)),
                 transaction, sinceNanos);

@@ -8,6 +8,7 @@ import io.sluicemq.broker.duplicate.TransactionIds;
 import io.sluicemq.broker.eventloop.LoopContext;
 import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.eventloop.RoutingResult;
+import io.sluicemq.broker.eventloop.SlicedTask;
 import io.sluicemq.broker.journal.BrokerJournal;
 import io.sluicemq.broker.journal.CommitRecord;
 import io.sluicemq.broker.journal.DeadLetterMark;
@@ -15,18 +16,20 @@ import io.sluicemq.broker.journal.QueueUpdateRecord;
 import io.sluicemq.broker.queue.entry.CommittedMessage;
 import io.sluicemq.broker.queue.entry.QueueEntry;
 import io.sluicemq.broker.transaction.LocalTransaction.PendingSettlement;
-import java.util.ArrayList;
 import java.util.List;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
  * An admitted commit. Message bodies are journaled first, over several iterations if necessary. One commit record
- * then covers all publishes and acknowledgements, which are applied in the same iteration. The response is sent
- * when that record is durable.
+ * then covers all publishes and acknowledgements, which are applied in slices. The response is sent when they are
+ * all applied and that record is durable.
  */
 @LoopOwned
 final class CommitTask implements Runnable {
+
+    /** A commit that has waited longer for the journal renews its timestamps, and positions that may have moved. */
+    private static final long MAX_RECORD_AGE_MILLIS = 1000;
 
     private final CommitRequest request;
     private final LocalTransaction.Owner session;
@@ -37,7 +40,15 @@ final class CommitTask implements Runnable {
     private final List<PendingSettlement> acks;
     private final Completion done;
     private final TransactionIds ids;
+    private CommitRecord.Publishes published = new CommitRecord.Publishes();
+    private QueueUpdateRecord settled = new QueueUpdateRecord();
+
+    /** When the first of these entries was created. */
+    private long recordMillis;
+
+    /** The next publish to journal and to add to {@link #published}. */
     private int next;
+
     private boolean rejected;
 
     CommitTask(CommitRequest request) {
@@ -51,22 +62,38 @@ final class CommitTask implements Runnable {
         this.done = new Completion(here.loop) {
             @Override
             protected void complete(@Nullable BrokerError rejection) {
-                request.all.forEach(publish -> publish.onEnqueued(here));
-                ids.release(true);
-                request.buffer.releaseReplies(true);
-                request.callback.onSuccess(null);
+                new SlicedTask(here).forEach(all, publish -> publish.onEnqueued(here)).then(() -> {
+                    ids.release(true);
+                    request.buffer.releaseReplies(true);
+                    request.callback.onSuccess(null);
+                }).start();
             }
         };
     }
 
     void start() {
-        for (PendingPublish each : all) {
-            if (each.duplicateId != null && !ids.claim(
-                    each.duplicateId, each.isJournaled(), each.route.targets()[0].queue().name(), this::reject)) {
-                return;
-            }
+        recordMillis = here.loop.currentTimeMillis();
+        SlicedTask task = session.transactions().commits().forEach(all, this::claim);
+        task.repeat(() -> !rejected && !here.journalBackpressure.isParking() && appendNext());
+        if (onAdmitted == null) {
+            acks.forEach(each -> task.forEach(each.deliveries(), delivery -> addToRecord(delivery, each.outcome())));
         }
-        if (all.stream().anyMatch(each -> each.route.mustPark(here.journalBackpressure, each.durable))) {
+        task.then(this::commitOrPark).start();
+    }
+
+    private void claim(PendingPublish publish) {
+        if (!rejected && publish.duplicateId != null) {
+            rejected = !ids.claim(publish.duplicateId, publish.isJournaled(),
+                    publish.route.targets()[0].queue().name(), this::reject);
+        }
+    }
+
+    private void commitOrPark() {
+        if (rejected) {
+            return;
+        }
+        if (here.journalBackpressure.isParking()
+                && all.stream().anyMatch(each -> each.route.mustPark(here.journalBackpressure, each.durable))) {
             park();
         } else if (append()) {
             finish();
@@ -77,6 +104,13 @@ final class CommitTask implements Runnable {
 
     @Override
     public void run() {
+        if (onAdmitted == null && here.loop.currentTimeMillis() - recordMillis > MAX_RECORD_AGE_MILLIS) {
+            recordMillis = here.loop.currentTimeMillis();
+            next = 0;
+            published = new CommitRecord.Publishes();
+            settled = new QueueUpdateRecord();
+            acks.forEach(each -> each.deliveries().forEach(delivery -> addToRecord(delivery, each.outcome())));
+        }
         if (append()) {
             finish();
         } else if (!rejected) {
@@ -105,7 +139,6 @@ final class CommitTask implements Runnable {
             onAdmitted.accept(new AdmittedTransaction(request));
             return;
         }
-        request.buffer.onCommitted();
         apply();
     }
 
@@ -122,30 +155,9 @@ final class CommitTask implements Runnable {
         if (journal == null) {
             return true;
         }
-        for (; next < all.size(); next++) {
-            if (!all.get(next).appendBody(journal)) {
+        while (next < all.size()) {
+            if (!appendNext()) {
                 return false;
-            }
-        }
-        if (onAdmitted != null) {
-            return true;
-        }
-        List<CommitRecord.Publish> published = new ArrayList<>();
-        for (PendingPublish publish : all) {
-            if (publish.isJournaled()) {
-                published.add(publish.toCommitEntry(here.loop.currentTimeMillis()));
-            }
-        }
-        QueueUpdateRecord settled = new QueueUpdateRecord();
-        for (PendingSettlement settlement : acks) {
-            for (Delivery delivery : settlement.deliveries()) {
-                if (isJournaledAccept(delivery, settlement.outcome())) {
-                    QueueEntry entry = (QueueEntry) delivery.origin();
-                    settled.removed(entry.queueId(), entry.position());
-                } else if (settlement.outcome() == Delivery.Outcome.REJECTED && isJournaled(delivery)) {
-                    QueueEntry entry = (QueueEntry) delivery.origin();
-                    settled.failed(entry.queueId(), entry.position(), DeadLetterMark.REJECTED.encode());
-                }
             }
         }
         if (published.isEmpty() && settled.isEmpty()) {
@@ -166,6 +178,29 @@ final class CommitTask implements Runnable {
         return true;
     }
 
+    /** Journals the next message; returns false if there is none or the journal is full. */
+    private boolean appendNext() {
+        BrokerJournal journal = here.journal();
+        if (journal == null || next == all.size() || !all.get(next).appendBody(journal)) {
+            return false;
+        }
+        PendingPublish publish = all.get(next++);
+        if (onAdmitted == null && publish.isJournaled()) {
+            published.add(publish.toCommitEntry(recordMillis));
+        }
+        return true;
+    }
+
+    private void addToRecord(Delivery delivery, Delivery.Outcome outcome) {
+        if (delivery.origin() instanceof QueueEntry entry && entry.isJournaled()) {
+            if (outcome == Delivery.Outcome.ACCEPTED) {
+                settled.removed(entry.queueId(), entry.position());
+            } else if (outcome == Delivery.Outcome.REJECTED) {
+                settled.failed(entry.queueId(), entry.position(), DeadLetterMark.REJECTED.encode());
+            }
+        }
+    }
+
     private static boolean isJournaledAccept(Delivery delivery, Delivery.Outcome outcome) {
         return outcome == Delivery.Outcome.ACCEPTED && isJournaled(delivery);
     }
@@ -175,34 +210,51 @@ final class CommitTask implements Runnable {
     }
 
     private void apply() {
+        SlicedTask task = session.transactions().commits();
+        // Messages that wait for their slice still count as the transaction's memory.
+        boolean waits = task.hasSteps() || request.buffer.queueEntries() > SlicedTask.SLICE;
+        if (waits) {
+            request.buffer.onAbort(null);
+        } else {
+            request.buffer.onCommitted();
+        }
         ids.onCommitted();
         request.transferCapacity(here.loop);
-        all.forEach(publish -> publish.onCommitted(here));
+        task.forEach(all, publish -> publish.onCommitted(here));
         for (int i = 0; i < request.targets().length; i++) {
             QueueProxy proxy = request.targets()[i];
             boolean reserved = request.isReserved(i);
             List<CommittedMessage> messages = request.messagesFor(proxy);
-            done.addPending();
-            proxy.run(here.loop, () -> {
-                proxy.queue().enqueuePromised(messages, reserved);
-                proxy.home().memory.holders().onEnqueued(proxy.queue());
-                done.succeed(proxy.home().loop);
-            });
+            task.add(SlicedTask.ranges(
+                    messages.size(), (from, to) -> enqueue(proxy, messages.subList(from, to), reserved)));
         }
         for (PendingSettlement settlement : acks) {
-            for (Delivery delivery : settlement.deliveries()) {
-                if (here.journal() != null && isJournaledAccept(delivery, settlement.outcome())) {
-                    ((QueueEntry) delivery.origin()).settleCommitted(here.loop);
-                } else {
-                    if (settlement.outcome() == Delivery.Outcome.REJECTED
-                            && delivery.origin() instanceof QueueEntry entry) {
-                        entry.markCommitted();
-                    }
-                    done.addPending();
-                    delivery.settle(settlement.outcome(), done);
-                }
-            }
+            task.forEach(settlement.deliveries(), delivery -> settle(delivery, settlement.outcome()));
         }
-        done.seal();
+        if (waits) {
+            task.then(request.buffer::onCommitted);
+        }
+        task.then(done::seal).start();
+    }
+
+    private void enqueue(QueueProxy proxy, List<CommittedMessage> messages, boolean reserved) {
+        done.addPending();
+        proxy.run(here.loop, () -> {
+            proxy.queue().enqueuePromised(messages, reserved);
+            proxy.home().memory.holders().onEnqueued(proxy.queue());
+            done.succeed(proxy.home().loop);
+        });
+    }
+
+    private void settle(Delivery delivery, Delivery.Outcome outcome) {
+        if (here.journal() != null && isJournaledAccept(delivery, outcome)) {
+            ((QueueEntry) delivery.origin()).settleCommitted(here.loop);
+            return;
+        }
+        if (outcome == Delivery.Outcome.REJECTED && delivery.origin() instanceof QueueEntry entry) {
+            entry.markCommitted();
+        }
+        done.addPending();
+        delivery.settle(outcome, done);
     }
 }

@@ -98,12 +98,14 @@ final class PendingPublish implements CommittedMessage {
         return sizeBytes() + (route.size() - 1L) * Message.ENTRY_BYTES;
     }
 
-    /** Follows the deferred messages of its address, if there are any. */
-    void divert(AdmissionController admission) {
+    /** Follows the deferred messages of its address, and returns whether there are any. */
+    boolean divert(AdmissionController admission) {
         if (!hasRecord() && admission.divert(residentMessage(), route, exchange) instanceof RoutingResult deferred) {
             route = deferred;
             exchange = null;
+            return true;
         }
+        return false;
     }
 
     boolean hasRecord() {

@@ -17,6 +17,7 @@ import java.util.Map;
 import java.util.function.BiConsumer;
 import java.util.function.Consumer;
 import java.util.function.Predicate;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /** Buffers a session's work on its own loop, and forwards its requests to the resource manager's loop. */
@@ -65,8 +66,8 @@ public final class ServerXaSession implements XaSession {
         Consumer<XaResult> reply = reply(result -> {
             if (!result.isOk()) {
                 if (existing == null) {
-                    participant.complete(false);
-                    participant.returnDeliveries();
+                    participant.complete(false).start();
+                    participant.returnDeliveries().start();
                 }
                 dissociate(participant);
                 current = current == null && isAssociated(previous) ? previous : current;
@@ -125,13 +126,9 @@ public final class ServerXaSession implements XaSession {
     @Override
     public void acknowledge(XaId xid, List<Delivery> deliveries, Predicate<List<Delivery>> onRollback) {
         List<Delivery> copy = List.copyOf(deliveries);
-        Runnable undo = () -> {
-            if (closed || !onRollback.test(copy)) {
-                copy.forEach(delivery -> delivery.settle(Delivery.Outcome.REQUEUED));
-            }
-        };
+        Supplier<List<Delivery>> undo = () -> closed || !onRollback.test(copy) ? copy : List.of();
         if (!(openParticipant(xid) instanceof XaParticipant participant)) {
-            undo.run();
+            undo.get().forEach(delivery -> delivery.settle(Delivery.Outcome.REQUEUED));
         } else if (!copy.isEmpty()) {
             participant.acknowledge(copy, undo);
         }

@@ -2,9 +2,11 @@ package io.sluicemq.broker.transaction;
 
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.eventloop.LoopContext;
+import io.sluicemq.broker.eventloop.SlicedTask;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Set;
+import org.jspecify.annotations.Nullable;
 
 /** The memory and journal space that one session's uncommitted messages hold. Owned by the session's loop. */
 @LoopOwned
@@ -13,6 +15,7 @@ public final class SessionTransactions {
     private final LoopContext here;
     private final Runnable onWithinShare;
     private final Set<TransactionBuffer> buffers = new LinkedHashSet<>(0);
+    private @Nullable SlicedTask commits;
     private long memoryBytes;
     private long largeMemoryBytes;
 
@@ -20,6 +23,14 @@ public final class SessionTransactions {
     public SessionTransactions(LoopContext here, Runnable onWithinShare) {
         this.here = here;
         this.onWithinShare = onWithinShare;
+    }
+
+    /** Returns the task that applies the session's commits in order. */
+    SlicedTask commits() {
+        if (commits == null) {
+            commits = new SlicedTask(here);
+        }
+        return commits;
     }
 
     void add(TransactionBuffer buffer) {

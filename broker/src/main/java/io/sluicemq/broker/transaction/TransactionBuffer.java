@@ -5,11 +5,17 @@ import io.sluicemq.api.admin.Counter;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.base.SharedBudget.Share;
+import io.sluicemq.broker.admission.AdmissionController;
 import io.sluicemq.broker.eventloop.LoopContext;
+import io.sluicemq.broker.eventloop.QueueProxy;
+import io.sluicemq.broker.eventloop.SlicedTask;
 import io.sluicemq.broker.memory.Budget;
 import io.sluicemq.broker.memory.MemoryBudget;
 import java.util.ArrayList;
+import java.util.Iterator;
+import java.util.LinkedHashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
@@ -31,12 +37,13 @@ final class TransactionBuffer {
     private static final int DUPLICATE_ID_BYTES = 160;
     /** Memory up to which a transaction is exempt from the shared limit, so that large ones cannot make it fail. */
     private static final long EXEMPT_BYTES = 256L << 10;
-    /** A commit is applied in one loop iteration, so its work must be bounded however large the heap is. */
+    /** Bounds the commit record, which is encoded in one loop iteration, however large the heap is. */
     private static final long MAX_QUEUE_ENTRIES = 2_000_000;
 
     private final LocalTransaction.Owner session;
     private final LoopContext here;
     private List<PendingPublish> publishes = new ArrayList<>();
+    private Map<QueueProxy, List<PendingPublish>> batches = new LinkedHashMap<>();
     private final List<Runnable> retained = new ArrayList<>(0);
     private final List<Message> replies = new ArrayList<>(0);
     /** Fails the commit while it waits for the journal; otherwise null. */
@@ -68,10 +75,30 @@ final class TransactionBuffer {
             return;
         }
         publishes.add(publish);
+        addToBatches(publish);
         queueEntries += publish.route.size();
         pageableBytes += publish.residentBytes();
         grow(publish.sizeBytes(), publish.residentBytes());
         pageOutExcess();
+    }
+
+    private void addToBatches(PendingPublish publish) {
+        for (QueueProxy target : publish.route.targets()) {
+            batches.computeIfAbsent(target, _ -> new ArrayList<>()).add(publish);
+        }
+    }
+
+    /** Diverts the messages that must follow deferred ones, and returns the live list of each queue's messages. */
+    Map<QueueProxy, List<PendingPublish>> batches(AdmissionController admission) {
+        boolean diverted = false;
+        for (PendingPublish publish : publishes) {
+            diverted |= publish.divert(admission);
+        }
+        if (diverted) {
+            batches = new LinkedHashMap<>();
+            publishes.forEach(this::addToBatches);
+        }
+        return batches;
     }
 
     /** Charges a message that {@code onCommitted} references and that cannot be paged out. */
@@ -145,6 +172,10 @@ final class TransactionBuffer {
     /** Whether the limit for large transactions applies to this much memory. */
     static boolean isLarge(long bytes) {
         return bytes > EXEMPT_BYTES;
+    }
+
+    long queueEntries() {
+        return queueEntries;
     }
 
     long memoryBytes() {
@@ -246,9 +277,20 @@ final class TransactionBuffer {
 
     /** Releases the messages' memory and records. */
     void discard() {
-        seal().forEach(publish -> publish.discard(here));
+        List<PendingPublish> discarded = seal();
+        publishes = List.of();
+        abortCommit = null;
         replies.clear();
-        releaseMemory();
+        Iterator<PendingPublish> remaining = discarded.iterator();
+        new SlicedTask(here).add(max -> {
+            int count = 0;
+            while (count < max && remaining.hasNext()) {
+                PendingPublish publish = remaining.next();
+                count += publish.route.size();
+                publish.discard(here);
+            }
+            return count;
+        }).then(this::releaseMemory).start();
     }
 
     /** Releases the messages' memory; their records now belong to the queues. {@link #releaseReplies} must follow. */
@@ -274,6 +316,7 @@ final class TransactionBuffer {
         abortCommit = null;
         retained.clear();
         publishes = List.of();
+        batches = Map.of();
         setSharedBytes(0);
         adjustMemory(-memoryBytes, -largeMemoryBytes);
     }

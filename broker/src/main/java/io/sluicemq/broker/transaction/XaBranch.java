@@ -12,6 +12,7 @@ import io.sluicemq.api.session.XaSession;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.eventloop.LoopContext;
+import io.sluicemq.broker.eventloop.SlicedTask;
 import io.sluicemq.broker.journal.XaRecord;
 import io.sluicemq.broker.journal.XaRecord.State;
 import io.sluicemq.broker.queue.Queue;
@@ -23,6 +24,7 @@ import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
+import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -326,16 +328,15 @@ final class XaBranch {
         onParticipants(each -> each.complete(commit), () -> registry.resolveQueues(queues, number, commit, resolved));
     }
 
-    /** Runs an action on each participant's loop, and {@code done} once its settlements have reached the queues. */
-    private void onParticipants(Consumer<XaParticipant> action, Runnable done) {
+    /** Runs a task on each participant's loop, and {@code done} once its settlements have reached the queues. */
+    private void onParticipants(Function<XaParticipant, SlicedTask> action, Runnable done) {
         List<Queue> affected = acknowledgements == 0 ? List.of() : List.copyOf(queues);
         Completion all = Completion.of(home.loop, _ -> done.run());
         for (XaParticipant each : participants.keySet()) {
             all.addPending();
-            each.loop.execute(() -> {
-                action.accept(each);
-                registry.onQueues(each.loop, affected, _ -> {}, all::succeedFromAnyThread);
-            });
+            each.loop.execute(() -> action.apply(each)
+                    .then(() -> registry.onQueues(each.loop, affected, _ -> _ -> 0, all::succeedFromAnyThread))
+                    .start());
         }
         all.seal();
     }

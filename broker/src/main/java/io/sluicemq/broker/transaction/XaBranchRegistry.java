@@ -15,6 +15,7 @@ import io.sluicemq.base.SharedBudget.Share;
 import io.sluicemq.broker.eventloop.BatchedLoopQuery;
 import io.sluicemq.broker.eventloop.LoopContext;
 import io.sluicemq.broker.eventloop.QueueProxy;
+import io.sluicemq.broker.eventloop.SlicedTask;
 import io.sluicemq.broker.journal.XaRecord;
 import io.sluicemq.broker.memory.LargestHolders;
 import io.sluicemq.broker.memory.MemoryHolderTracker;
@@ -29,9 +30,11 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
+import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.BiConsumer;
 import java.util.function.Consumer;
+import java.util.function.Function;
 import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
@@ -162,23 +165,26 @@ public final class XaBranchRegistry implements MemoryHolderTracker.Source {
 
     // ---- queues
 
-    /** Runs an action on each queue's loop, then {@code done} on the calling loop once their records are appended. */
-    void onQueues(Loop here, Collection<Queue> queues, Consumer<Queue> action, Runnable done) {
+    /** Runs a step on each queue's loop, then {@code done} on the calling loop once their records are appended. */
+    void onQueues(Loop here, Collection<Queue> queues, Function<Queue, SlicedTask.Step> step, Runnable done) {
         Completion all = Completion.of(here, _ -> done.run());
-        for (Queue queue : queues) {
+        Map<Integer, List<Queue>> byLoop = new TreeMap<>();
+        queues.forEach(queue -> byLoop.computeIfAbsent(queue.loop().index(), _ -> new ArrayList<>()).add(queue));
+        byLoop.forEach((index, local) -> {
+            LoopContext there = contexts[index];
             all.addPending();
-            here.send(queue.loop(), () -> {
-                action.accept(queue);
-                contexts[queue.loop().index()].whenAppended(() -> all.succeed(queue.loop()));
+            here.send(there.loop, () -> {
+                SlicedTask task = new SlicedTask(there);
+                local.forEach(queue -> task.add(step.apply(queue)));
+                task.then(() -> there.whenAppended(() -> all.succeed(there.loop))).start();
             });
-        }
+        });
         all.seal();
     }
 
     void resolveQueues(Collection<Queue> queues, long branch, boolean commit, Runnable done) {
-        Consumer<Queue> resolve =
-                queue -> QueueProxy.resolvePrepared(contexts[queue.loop().index()], queue, branch, commit);
-        onQueues(home.loop, queues, resolve, done);
+        onQueues(home.loop, queues,
+                queue -> QueueProxy.resolvePrepared(contexts[queue.loop().index()], queue, branch, commit), done);
     }
 
     // ---- checkpoints and recovery

@@ -11,6 +11,8 @@ import io.sluicemq.api.session.XaId;
 import io.sluicemq.api.session.XaResult;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
+import io.sluicemq.broker.eventloop.SlicedTask;
+import io.sluicemq.broker.queue.PreparedMessages;
 import io.sluicemq.broker.queue.Queue;
 import io.sluicemq.broker.queue.entry.QueueEntry;
 import java.util.ArrayList;
@@ -19,6 +21,8 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.function.Consumer;
+import java.util.function.Function;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /** One session's work in one branch. Owned by the session's loop, and may outlive the session. */
@@ -38,7 +42,7 @@ final class XaParticipant {
     private final ServerXaSession session;
     private final LocalTransaction transaction;
     private final List<Delivery> deliveries = new ArrayList<>(0);
-    private final List<Runnable> undoAcknowledgements = new ArrayList<>(0);
+    private final List<Supplier<List<Delivery>>> undoAcknowledgements = new ArrayList<>(0);
     private @Nullable AdmittedTransaction admitted;
     private boolean open = true;
     private boolean completed;
@@ -69,7 +73,8 @@ final class XaParticipant {
         return transaction.publish(message);
     }
 
-    void acknowledge(List<Delivery> acknowledged, Runnable undo) {
+    /** @param undo runs on a rollback, and returns the deliveries to requeue */
+    void acknowledge(List<Delivery> acknowledged, Supplier<List<Delivery>> undo) {
         transaction.settle(acknowledged, Delivery.Outcome.ACCEPTED);
         deliveries.addAll(acknowledged);
         undoAcknowledgements.add(undo);
@@ -177,14 +182,16 @@ final class XaParticipant {
             }
         }
         long sends = batches.values().stream().mapToLong(batch -> batch.messages().size()).sum();
-        Consumer<Queue> hold = queue -> {
+        Function<Queue, SlicedTask.Step> hold = queue -> {
             AdmittedTransaction.Batch batch = requireNonNull(batches.get(queue));
-            queue.prepared().hold(branch, batch.messages(), batch.reserved(), entries.getOrDefault(queue, List.of()));
+            List<QueueEntry> acknowledged = entries.getOrDefault(queue, List.of());
+            return SlicedTask.ranges(Math.max(batch.messages().size(), acknowledged.size()),
+                    (from, to) -> queue.prepared().hold(branch, PreparedMessages.slice(batch.messages(), from, to),
+                            batch.reserved(), PreparedMessages.slice(acknowledged, from, to)));
         };
-        session.registry.onQueues(loop, batches.keySet(), hold, () -> {
-            result.onHeld();
-            held.accept(new Holdings(batches.keySet(), sends, deliveries.size(), result.memoryBytes()));
-        });
+        Holdings holdings = new Holdings(batches.keySet(), sends, deliveries.size(), result.memoryBytes());
+        session.registry.onQueues(loop, batches.keySet(), hold,
+                () -> result.onHeld(new SlicedTask(session.here)).then(() -> held.accept(holdings)).start());
     }
 
     /** Fails a prepare that waits for capacity. */
@@ -192,8 +199,9 @@ final class XaParticipant {
         session.owner.admission().cancel(transaction);
     }
 
-    /** Releases or transfers the capacity, and on commit settles the deliveries. */
-    void complete(boolean commit) {
+    /** Releases or transfers the capacity. The caller starts the task, which on commit settles the deliveries. */
+    SlicedTask complete(boolean commit) {
+        SlicedTask task = new SlicedTask(session.here);
         open = false;
         completed = true;
         adjustMemory(-workBytes - closedSessionBytes);
@@ -202,20 +210,30 @@ final class XaParticipant {
         setJournalBytes(0);
         transaction.rollback();
         if (admitted != null) {
-            admitted.complete(commit);
+            admitted.complete(commit, task);
             admitted = null;
         }
         if (commit) {
-            deliveries.forEach(delivery -> delivery.settle(Delivery.Outcome.ACCEPTED));
+            task.forEach(deliveries, delivery -> delivery.settle(Delivery.Outcome.ACCEPTED));
             undoAcknowledgements.clear();
         }
-        deliveries.clear();
         session.removeIfUnused(this);
+        return task.then(deliveries::clear);
     }
 
-    /** Call after a rollback, once the queues no longer hold the messages for this branch. */
-    void returnDeliveries() {
-        undoAcknowledgements.forEach(Runnable::run);
+    /** Returns a task to start after a rollback, once the queues no longer hold the messages for this branch. */
+    SlicedTask returnDeliveries() {
+        List<Delivery> requeued = new ArrayList<>();
+        SlicedTask task = new SlicedTask(session.here);
+        task.forEach(List.copyOf(undoAcknowledgements), undo -> requeued.addAll(undo.get()));
         undoAcknowledgements.clear();
+        int[] next = {0};
+        return task.repeat(() -> {
+            boolean found = next[0] < requeued.size();
+            if (found) {
+                requeued.get(next[0]++).settle(Delivery.Outcome.REQUEUED);
+            }
+            return found;
+        });
     }
 }

@@ -11,6 +11,7 @@ import io.sluicemq.base.LogRateLimiter;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.eventloop.LoopContext;
 import io.sluicemq.broker.eventloop.SharedMessageState;
+import io.sluicemq.broker.eventloop.SlicedTask;
 import io.sluicemq.broker.journal.BridgeRecord;
 import io.sluicemq.broker.journal.BrokerJournal;
 import io.sluicemq.broker.journal.MalformedRecordException;
@@ -23,6 +24,7 @@ import io.sluicemq.store.JournalReadCallback;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.concurrent.TimeUnit;
+import java.util.function.BooleanSupplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -63,8 +65,12 @@ final class QueueJournalAdapter implements QueueJournal {
 
     @Override
     public void discard(PagedIndex messages, boolean queueDeleted) {
-        DiscardTask task = new DiscardTask(messages, queueDeleted);
-        task.run();
+        discardInSlices(() -> discardFirst(messages, queueDeleted));
+    }
+
+    @Override
+    public void discardInSlices(BooleanSupplier removeOne) {
+        new SlicedTask(context).repeat(removeOne).start();
     }
 
     @Override
@@ -187,48 +193,25 @@ final class QueueJournalAdapter implements QueueJournal {
         });
     }
 
-    /** Removes many messages from the journal, one batch per iteration. */
-    private final class DiscardTask implements Runnable {
-
-        private static final int BATCH_SIZE = 32 * 1024;
-
-        private final PagedIndex messages;
-        private final boolean queueDeleted;
-        private boolean deferred;
-
-        DiscardTask(PagedIndex messages, boolean queueDeleted) {
-            this.messages = messages;
-            this.queueDeleted = queueDeleted;
+    private boolean discardFirst(PagedIndex messages, boolean queueDeleted) {
+        if (messages.isEmpty()) {
+            return false;
         }
-
-        @Override
-        public void run() {
-            for (int left = BATCH_SIZE; left > 0 && !messages.isEmpty(); left--) {
-                long position = messages.firstPosition();
-                if (position < 0) {
-                    Message message = requireNonNull(messages.firstMessage());
-                    if (message.charge() != null) {
-                        message.charge().onRemoved(context.loop);
-                    }
-                    context.memory.release(message);
-                } else if (messages.firstIsTransient()) {
-                    releaseTransient(position, messages.firstShare());
-                } else if (queueDeleted) {
-                    releaseRecord(position, messages.firstShare(), null);
-                } else {
-                    recordRemoval(position, messages.firstShare(), null);
-                }
-                messages.removeFirst();
+        long position = messages.firstPosition();
+        if (position < 0) {
+            Message message = requireNonNull(messages.firstMessage());
+            if (message.charge() != null) {
+                message.charge().onRemoved(context.loop);
             }
-            if (!messages.isEmpty()) {
-                if (!deferred) {
-                    deferred = true;
-                    context.journalBackpressure.onDiscardStarted();
-                }
-                context.loop.execute(this);
-            } else if (deferred) {
-                context.journalBackpressure.onDiscardFinished();
-            }
+            context.memory.release(message);
+        } else if (messages.firstIsTransient()) {
+            releaseTransient(position, messages.firstShare());
+        } else if (queueDeleted) {
+            releaseRecord(position, messages.firstShare(), null);
+        } else {
+            recordRemoval(position, messages.firstShare(), null);
         }
+        messages.removeFirst();
+        return true;
     }
 }

@@ -48,8 +48,8 @@ class QueueUpdateRecordTest {
                 new CommitRecord.Publish(80, 33, 9, 4, 1_700_000_000_000L, -1, 0, new long[] {1, 2}, null),
                 new CommitRecord.Publish(1L << 40, 900, 255, 800, 1_700_000_000_001L, 5, 0, new long[0], null));
         updates.removed(1, 8);
-        ByteBuffer payload = ByteBuffer.allocate(CommitRecord.length(publishes, updates));
-        CommitRecord.encode(payload, publishes, updates);
+        ByteBuffer payload = ByteBuffer.allocate(CommitRecord.length(CommitRecord.Publishes.of(publishes), updates));
+        CommitRecord.encode(payload, CommitRecord.Publishes.of(publishes), updates);
         assertThat(payload.hasRemaining()).isFalse();
         assertThat(HexFormat.of().formatHex(payload.array()))
                 .isEqualTo("02000000"
@@ -71,8 +71,8 @@ class QueueUpdateRecordTest {
         List<CommitRecord.Publish> publishes = List.of(
                 new CommitRecord.Publish(80, 33, 9, 4, 1_700_000_000_000L, -1, 1_700_000_000_001L, new long[] {1},
                         null));
-        ByteBuffer payload = ByteBuffer.allocate(CommitRecord.length(publishes, updates));
-        CommitRecord.encode(payload, publishes, updates);
+        ByteBuffer payload = ByteBuffer.allocate(CommitRecord.length(CommitRecord.Publishes.of(publishes), updates));
+        CommitRecord.encode(payload, CommitRecord.Publishes.of(publishes), updates);
         assertThat(payload.hasRemaining()).isFalse();
         assertThat(HexFormat.of().formatHex(payload.array()))
                 .isEqualTo("01000000"

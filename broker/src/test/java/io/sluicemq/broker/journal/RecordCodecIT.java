@@ -216,8 +216,8 @@ class RecordCodecIT {
                     8L * random.nextInt(1 << 20), 500, i, 400, random.nextLong(), -1, random.nextInt(3),
                     new long[] {random.nextLong()}, null));
         }
-        ByteBuffer payload = ByteBuffer.allocate(CommitRecord.length(publishes, turn));
-        CommitRecord.encode(payload, publishes, turn);
+        ByteBuffer payload = ByteBuffer.allocate(CommitRecord.length(CommitRecord.Publishes.of(publishes), turn));
+        CommitRecord.encode(payload, CommitRecord.Publishes.of(publishes), turn);
         assertThat(payload.hasRemaining()).isFalse();
         assertSafe(COMMIT, payload.array(), random);
     }

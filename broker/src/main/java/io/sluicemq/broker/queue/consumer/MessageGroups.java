@@ -72,6 +72,13 @@ public final class MessageGroups {
         }
     }
 
+    public void onPurged() {
+        if (readyMessages > 0) {
+            readyMessages = 0;
+            consumers.resetUnfilteredCursors();
+        }
+    }
+
     /** Returns whether the message matches the consumer and its group, if any, may go to that consumer. */
     public boolean accepts(QueueConsumer consumer, QueueEntry entry) {
         boolean ignoresGroups = consumer.browses() || consumer.hasEnded(); // a get is an ended consumer

@@ -6,6 +6,7 @@ import io.sluicemq.broker.journal.BridgeRecord;
 import io.sluicemq.broker.journal.XaRecord;
 import io.sluicemq.broker.queue.index.PagedIndex;
 import java.io.IOException;
+import java.util.function.BooleanSupplier;
 import org.jspecify.annotations.Nullable;
 
 /** One queue's access to the journal. Called on the queue's loop, and only if the broker has a journal. */
@@ -25,6 +26,9 @@ public interface QueueJournal {
 
     /** Removes all messages in the index. */
     void discard(PagedIndex messages, boolean queueDeleted);
+
+    /** Calls {@code removeOne} until it returns false, over several loop iterations if there are many messages. */
+    void discardInSlices(BooleanSupplier removeOne);
 
     /** Schedules a record of the position up to which messages may have been delivered. */
     void recordDelivered();

@@ -12,6 +12,7 @@ import io.sluicemq.broker.queue.pending.QueueState;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Comparator;
+import java.util.Iterator;
 import java.util.List;
 import java.util.PriorityQueue;
 import java.util.concurrent.TimeUnit;
@@ -227,19 +228,28 @@ public final class ScheduledDeliveryHandler {
         heap = null;
         pagingOut = null;
         stopTimer();
-        PagedIndex paged = new PagedIndex();
-        for (ScheduledMessage entry : all) {
-            onRemoved(entry);
-            queue.dequeue.releaseAccounts(entry.sizeBytes(), entry.charge);
+        long accountBytes = sizeBytes;
+        sizeBytes = 0;
+        bodyBytes = 0;
+        residentBytes = 0;
+        queue.account().release(queue.loop(), accountBytes, all.size());
+        Iterator<ScheduledMessage> remaining = all.iterator();
+        queue.journal.discardInSlices(() -> {
+            if (!remaining.hasNext()) {
+                return false;
+            }
+            ScheduledMessage entry = remaining.next();
+            addMemoryBytes(-memoryBytes(entry));
+            if (entry.charge != null) {
+                entry.charge.onRemoved(queue.loop());
+            }
             if (entry.message == null) {
-                paged.append(entry.location, entry.share, entry.headerBytes, entry.bodyBytes, QueueEntry.NEVER, null);
+                queue.dequeue.removeFromJournal(entry.location, entry.share, queueDeleted, null);
             } else {
                 queue.memory.releaseUnretained(entry.message);
             }
-        }
-        if (!paged.isEmpty()) {
-            queue.journal.discard(paged, queueDeleted);
-        }
+            return true;
+        });
         return all.size();
     }
 

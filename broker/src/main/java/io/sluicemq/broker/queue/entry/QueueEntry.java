@@ -62,7 +62,7 @@ public final class QueueEntry implements Delivery, Runnable {
     public int deliveryCount;
     /** Whether it is counted as unsettled by the owner of its message group. */
     public boolean inGroup;
-    /** Whether the commit that acknowledges it has taken over its usage in the queue's account. */
+    /** Whether a purge, or the commit that acknowledges it, has taken over its usage in the queue's account. */
     public boolean capacityTransferred;
     /** Consumers it must not be redelivered to, possibly including ended ones; null if none. */
     public QueueConsumer @Nullable [] refusedBy;

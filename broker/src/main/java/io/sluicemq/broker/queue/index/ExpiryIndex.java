@@ -56,7 +56,10 @@ public final class ExpiryIndex {
     /** Drops the entries that a purge has removed. */
     public void onPurged() {
         if (heap != null) {
-            rebuild(heap);
+            heap.forEach(entry -> entry.inExpiryHeap = false);
+            heap = null;
+            stale = 0;
+            staleBytes = 0;
         }
     }
 

@@ -4,9 +4,11 @@ import static java.util.Objects.requireNonNull;
 
 import io.sluicemq.api.message.Message;
 import io.sluicemq.broker.queue.entry.QueueEntry;
+import java.util.ArrayDeque;
 import java.util.LinkedHashMap;
 import java.util.Map;
 import java.util.function.LongPredicate;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -188,6 +190,29 @@ public final class ReadyMessages {
         levels[level(entry)].remove(entry);
         size--;
         residentBytes -= entry.message.sizeBytes();
+    }
+
+    /** Removes all resident entries in constant time. The result supplies them one by one, and then null. */
+    public Supplier<@Nullable QueueEntry> takeResident() {
+        ArrayDeque<ResidentMessageList> taken = new ArrayDeque<>();
+        for (int level = 0; level < levels.length; level++) {
+            if (resident(level) > 0) {
+                taken.add(levels[level]);
+                levels[level] = new ResidentMessageList();
+            }
+        }
+        size = 0;
+        residentBytes = 0;
+        return () -> {
+            while (!taken.isEmpty()) {
+                if (taken.element().first() instanceof QueueEntry entry) {
+                    taken.element().remove(entry);
+                    return entry;
+                }
+                taken.remove();
+            }
+            return null;
+        };
     }
 
     /** Returns the next entry to deliver; null if there is none or it is paged. */

@@ -3,6 +3,8 @@ package io.sluicemq.broker.queue.paging;
 import io.sluicemq.api.message.MessageCapacityCharge;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
+import io.sluicemq.broker.queue.context.QueueJournal;
+import java.util.Iterator;
 import org.agrona.collections.Long2ObjectHashMap;
 import org.jspecify.annotations.Nullable;
 
@@ -47,11 +49,17 @@ final class PagedMessageCharges {
         return taken;
     }
 
-    void releaseAll() {
+    void releaseAll(QueueJournal journal) {
         if (charges != null) {
-            Long2ObjectHashMap<MessageCapacityCharge> all = charges;
+            Iterator<MessageCapacityCharge> all = charges.values().iterator();
             charges = null;
-            all.values().forEach(charge -> charge.onRemoved(loop));
+            journal.discardInSlices(() -> {
+                boolean found = all.hasNext();
+                if (found) {
+                    all.next().onRemoved(loop);
+                }
+                return found;
+            });
         }
     }
 }

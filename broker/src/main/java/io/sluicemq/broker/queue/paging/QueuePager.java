@@ -642,7 +642,7 @@ public final class QueuePager {
     /** Drops all paged messages and returns their number. */
     public int discard(boolean queueDeleted) {
         int count = 0;
-        charges.releaseAll();
+        charges.releaseAll(queue.journal);
         generation++;
         loading = -1;
         for (int level = 0; level < ready.levels(); level++) {

@@ -92,5 +92,11 @@ public final class PendingMessages {
         bodyBytes = 0;
         expiring = 0;
         queue.onDemandChanged();
+        if (queue.account().hasWaiters()) {
+            queue.account().gate().scheduleGrants();
+        }
+        if (queue.throttle.isActive()) {
+            queue.throttle.onRemoved(0, 0);
+        }
     }
 }
