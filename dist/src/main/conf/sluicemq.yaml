@@ -309,6 +309,9 @@ address-settings:
     # Maximum time to acknowledge a delivery. After it, the consumer's channel or link is closed and its
     # messages are requeued. The argument `x-consumer-timeout` takes precedence.
     #consumer-timeout: 30m
+    # Time after which an automatically created queue is deleted if it has had no messages and no consumers.
+    # If unset, it is kept.
+    #auto-delete-delay: 1h
     # Maximum deliveries of a message before it is dead-lettered. Like `dead-letter-address` and
     # `expiry-address`, it applies to every queue; subscriptions are matched by topic name. Queue arguments
     # take precedence.

@@ -73,6 +73,11 @@ public final class AddressOptions {
         return with(AddressConfigKeys.CONSUMER_TIMEOUT, timeout);
     }
 
+    /** Deletes an automatically created queue that has been empty and unused for this long; zero to keep it. */
+    public AddressOptions autoDeleteDelay(Duration delay) {
+        return with(AddressConfigKeys.AUTO_DELETE_DELAY, delay);
+    }
+
     public AddressOptions uncooperativeProducers(UncooperativeProducerAction action) {
         return with(AddressConfigKeys.UNCOOPERATIVE_PRODUCERS, action);
     }

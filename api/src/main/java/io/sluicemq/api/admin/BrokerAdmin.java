@@ -90,6 +90,9 @@ public interface BrokerAdmin {
     /** Returns a bounded number of recent events of each kind, newest first. */
     CompletableFuture<List<BrokerEvent>> events();
 
+    /** Returns the addresses at which persistent messages have recently reached no queue, the latest first. */
+    CompletableFuture<List<UnroutedView>> unrouted();
+
     CompletableFuture<BlockingHistory> blockingHistory();
 
     /** Returns the last hour of the whole broker, oldest first. */

@@ -46,6 +46,7 @@ public enum Counter {
     /** Messages scheduled for later delivery, counted once per queue. */
     DELAYED_MESSAGES,
     PUBLISHED("sluicemq_messages_published_total", "Messages accepted from producers, including unroutable ones."),
+    UNROUTED("sluicemq_messages_unrouted_total", "Persistent messages that reached no queue."),
     DELIVERED("sluicemq_messages_delivered_total", "Messages delivered to consumers, including redeliveries."),
     REDELIVERED("sluicemq_messages_redelivered_total", "Messages redelivered to consumers."),
     DEAD_LETTERED("sluicemq_messages_dead_lettered_total",

@@ -25,6 +25,7 @@ import io.sluicemq.api.admin.ResourceAlarmView;
 import io.sluicemq.api.admin.ResourceHolderView;
 import io.sluicemq.api.admin.TopologyDeclarations;
 import io.sluicemq.api.admin.TrafficSample;
+import io.sluicemq.api.admin.UnroutedView;
 import io.sluicemq.api.admin.VirtualHostView;
 import io.sluicemq.api.admin.XaBranchView;
 import io.sluicemq.api.blocking.BlockingHistory;
@@ -62,6 +63,7 @@ import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.BiFunction;
 import java.util.function.Function;
+import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -311,6 +313,18 @@ public final class EngineAdmin implements BrokerAdmin {
         return BatchedLoopQuery.onLoops(contexts, context -> context.metrics.events.all()).thenApply(all -> all.stream()
                 .flatMap(List::stream)
                 .sorted(Comparator.comparingLong(BrokerEvent::atMillis).reversed())
+                .toList());
+    }
+
+    @Override
+    public CompletableFuture<List<UnroutedView>> unrouted() {
+        return BatchedLoopQuery.onLoops(contexts, context -> context.metrics.unrouted.all()).thenApply(all -> all.stream()
+                .flatMap(List::stream)
+                .collect(Collectors.toMap(
+                        each -> List.of(each.virtualHost(), each.kind(), each.address()), each -> each,
+                        UnroutedView::plus))
+                .values().stream()
+                .sorted(Comparator.comparingLong(UnroutedView::lastMillis).reversed())
                 .toList());
     }
 

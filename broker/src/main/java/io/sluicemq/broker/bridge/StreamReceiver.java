@@ -150,7 +150,7 @@ final class StreamReceiver implements InboundStream, StreamMarkRegistry.Receiver
         InboundMessage next = new InboundMessage(message, mark == null ? 0 : number, completion, producer);
         next.refusal = stopped != null ? stopped : next.checkAndRoute();
         boolean needsPromise =
-                next.refusal == null && queue != null && next.target().queue().options().rejectsOverflow();
+                next.refusal == null && queue != null && next.target().queue().needsPromise();
         if (next.refusal == null && !needsPromise && admitting == null && waiting.isEmpty()) {
             next.submit(true);
             return;

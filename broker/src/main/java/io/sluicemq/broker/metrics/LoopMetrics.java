@@ -4,6 +4,7 @@ import io.sluicemq.api.ConfirmMetrics;
 import io.sluicemq.api.admin.Counter;
 import io.sluicemq.api.admin.MessageRates;
 import io.sluicemq.api.blocking.BlockingEpisodeBuffer;
+import io.sluicemq.api.message.Message;
 import io.sluicemq.api.message.RemovalReason;
 import io.sluicemq.base.AuditLogger;
 import io.sluicemq.base.Histogram;
@@ -26,6 +27,7 @@ public final class LoopMetrics {
     /** The durations of the producer blocks that have ended. */
     public final Histogram blockedNanos = Histogram.ofWaitTimes();
     public final SlowConsumerReporter slowConsumers;
+    public final UnroutedMessageCounter unrouted = new UnroutedMessageCounter();
     public final Map<String, ProtocolCounters> protocols = new HashMap<>();
 
     private final Loop loop;
@@ -70,6 +72,13 @@ public final class LoopMetrics {
         events.removeVirtualHost(name);
         episodes.removeVirtualHost(name);
         history.removeVirtualHost(name);
+        unrouted.removeVirtualHost(name);
+    }
+
+    /** Counts a persistent message that reached no queue. */
+    public void onUnrouted(String virtualHost, Message message) {
+        counters.increment(Counter.UNROUTED);
+        unrouted.count(virtualHost, message, loop.currentTimeMillis());
     }
 
     public ProtocolCounters protocol(String name) {

@@ -86,6 +86,7 @@ public final class Queue {
         QueueSettings resolved =
                 new QueueSettings(settings, parts.account().virtualHost(), spec(), definition.options());
         parts.setOptions(resolved.options());
+        parts.expiryTimer.setAutoDeleteMillis(resolved.autoDeleteMillis());
         parts.consumerTimeouts.configure(resolved.consumerTimeoutMillis());
     }
 
@@ -93,9 +94,11 @@ public final class Queue {
     public void reconfigure(AddressSettings settings) {
         parts.loop().assertCurrent();
         long expiresMillis = options().expiresMillis();
+        long autoDeleteMillis = parts.expiryTimer.autoDeleteMillis();
         configure(settings);
         if (!parts.isRemoved()) {
-            if (options().expiresMillis() != expiresMillis) {
+            if (options().expiresMillis() != expiresMillis
+                    || parts.expiryTimer.autoDeleteMillis() != autoDeleteMillis) {
                 markUsed();
             }
             parts.overflow.dropOverflow();
@@ -234,7 +237,8 @@ public final class Queue {
     public @Nullable BrokerError enqueue(Message message, long position, int share, boolean reserved,
             @Nullable Producer producer) {
         assert parts.loop().isCurrent();
-        return parts.enqueueHandler.enqueue(message, position, share, reserved, producer);
+        BrokerError rejection = parts.enqueueHandler.enqueue(message, position, share, reserved, producer);
+        return rejection != null ? rejection : parts.expiryTimer.refusal();
     }
 
     /** Releases a dead-lettered message from the account once it has been enqueued elsewhere or dropped. */
@@ -294,7 +298,15 @@ public final class Queue {
     /** Sets capacity aside for {@link #enqueuePromised} or {@link #withdraw}; returns the error, or null. */
     public @Nullable BrokerError promise(List<CommittedMessage> messages) {
         parts.loop().assertCurrent();
-        return parts.isRemoved() ? null : parts.overflow.promise(messages);
+        if (parts.expiryTimer.autoDeleteMillis() > 0) {
+            markUsed();
+        }
+        return parts.isRemoved() ? parts.expiryTimer.refusal() : parts.overflow.promise(messages);
+    }
+
+    /** Returns whether a commit or a link must obtain a {@link #promise} first. May be called on any loop. */
+    public boolean needsPromise() {
+        return options().rejectsOverflow() || parts.expiryTimer.autoDeleteMillis() > 0;
     }
 
     /** See {@link OverflowPolicyHandler#awaitCapacity}. */

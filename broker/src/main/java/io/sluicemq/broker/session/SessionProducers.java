@@ -276,7 +276,9 @@ public final class SessionProducers
         if (route.size() > 0 && message.duplicateId() != null) {
             publisher.duplicates.scope(message, route);
         }
-        if (route.size() > 1) {
+        if (route.size() == 0 && message.durable()) {
+            context.metrics.onUnrouted(host.name(), message);
+        } else if (route.size() > 1) {
             budget.chargeFanOut(route.size());
         }
         alarm.onPublish(route, message.durable());

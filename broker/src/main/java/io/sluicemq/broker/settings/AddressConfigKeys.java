@@ -101,6 +101,13 @@ public final class AddressConfigKeys {
                     + " messages are requeued. The argument `x-consumer-timeout` takes precedence.")
             .example("30m");
 
+    public static final Option<Duration> AUTO_DELETE_DELAY = Option.of(
+            "auto-delete-delay",
+            OptionType.OPTIONAL_TIMEOUT,
+            "Time after which an automatically created queue is deleted if it has had no messages and no consumers."
+                    + " If unset, it is kept.")
+            .example("1h");
+
     public static final Option<Integer> MAX_DELIVERY_ATTEMPTS = Option.of(
             "max-delivery-attempts",
             OptionType.INT.orNone(DeadLetterSettings.UNLIMITED),
@@ -255,6 +262,7 @@ public final class AddressConfigKeys {
                     BLOCK_TIMEOUT,
                     UNCOOPERATIVE_PRODUCERS,
                     CONSUMER_TIMEOUT,
+                    AUTO_DELETE_DELAY,
                     MAX_DELIVERY_ATTEMPTS,
                     REDELIVERY_DELAY,
                     REDELIVERY_DELAY_MULTIPLIER,

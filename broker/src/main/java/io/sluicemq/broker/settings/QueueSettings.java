@@ -1,5 +1,6 @@
 package io.sluicemq.broker.settings;
 
+import static io.sluicemq.broker.settings.AddressConfigKeys.AUTO_DELETE_DELAY;
 import static io.sluicemq.broker.settings.AddressConfigKeys.CONSUMER_TIMEOUT;
 import static io.sluicemq.broker.settings.AddressConfigKeys.DEAD_LETTER_ADDRESS;
 import static io.sluicemq.broker.settings.AddressConfigKeys.EXPIRY_ADDRESS;
@@ -11,6 +12,7 @@ import io.sluicemq.base.option.ConfigEntry;
 import io.sluicemq.base.option.Option;
 import io.sluicemq.broker.queue.options.ArgumentValidator;
 import io.sluicemq.broker.queue.options.QueueOptions;
+import java.time.Duration;
 import java.util.HashMap;
 import java.util.Map;
 import java.util.Optional;
@@ -51,6 +53,7 @@ public final class QueueSettings {
     private final Map<String, Source> sources = new HashMap<>();
     private final AddressRule rule;
     private final QueueOptions options;
+    private final long autoDeleteMillis;
 
     /** @param declared the options parsed from {@code queue} alone */
     public QueueSettings(AddressSettings settings, String virtualHost, QueueSpec queue, QueueOptions declared) {
@@ -66,6 +69,12 @@ public final class QueueSettings {
             rule.find(CONSUMER_TIMEOUT).ifPresent(timeout -> inherit(TIMEOUT, timeout.toMillis(), CONSUMER_TIMEOUT));
         }
         this.options = declared.withArguments(queue, arguments, deadLetters.redelivery());
+        // The broker would create the target of a dead letter or a divert again at once.
+        boolean deletable = Boolean.TRUE.equals(queue.arguments().get(QueueSpec.AUTO_CREATED))
+                && !settings.isDeadLetterOrExpiryAddress(queue.name())
+                && !queue.name().equals(QueueOptions.POISON_QUEUE)
+                && settings.routing().targetQueues().noneMatch(queue.name()::equals);
+        this.autoDeleteMillis = deletable ? rule.find(AUTO_DELETE_DELAY).map(Duration::toMillis).orElse(0L) : 0;
     }
 
     private void addPolicy(AddressPolicy policy) {
@@ -114,6 +123,11 @@ public final class QueueSettings {
 
     public QueueOptions options() {
         return options;
+    }
+
+    /** Returns the time after which the queue is deleted if it is empty and unused; 0 for never. */
+    public long autoDeleteMillis() {
+        return autoDeleteMillis;
     }
 
     /** Returns the time allowed for acknowledging a delivery; 0 for no limit. */

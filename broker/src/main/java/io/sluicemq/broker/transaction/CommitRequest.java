@@ -265,7 +265,7 @@ final class CommitRequest extends NetAdmissionRequest implements PublishDeferrer
             }
         });
         for (QueueProxy proxy : batches.keySet()) {
-            if (!proxy.queue().options().rejectsOverflow()) {
+            if (!proxy.queue().needsPromise()) {
                 continue;
             }
             List<CommittedMessage> messages = messagesFor(proxy);

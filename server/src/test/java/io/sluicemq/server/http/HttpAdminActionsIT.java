@@ -109,6 +109,18 @@ class HttpAdminActionsIT {
         assertThat(http.get("/api/vhost-limits").http().body()).isEqualTo("[]");
     }
 
+    @Test
+    void shouldCountPersistentMessagesThatReachNoQueueByAddress() throws Exception {
+        channel.basicPublish("amq.topic", "transient", null, bytes("not counted"));
+        publish("missing", "1", "2");
+
+        assertThat(http.get("/api/unrouted").json()).singleElement().satisfies(row -> {
+            assertThat(row.path("kind").asString()).isEqualTo("queue");
+            assertThat(row.path("address").asString()).isEqualTo("missing");
+            assertThat(row.path("messages").asInt()).isEqualTo(2);
+        });
+    }
+
     private void publish(String queue, String... bodies) throws Exception {
         channel.confirmSelect();
         for (String body : bodies) {

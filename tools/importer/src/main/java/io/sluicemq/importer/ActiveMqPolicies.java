@@ -22,7 +22,7 @@ final class ActiveMqPolicies {
 
     /** ActiveMQ applies one entry to a destination, but SluiceMQ inherits keys. These values cancel inherited ones. */
     private static final Map<String, Object> NEUTRAL = Map.of("max-size-bytes", NONE, FULL_POLICY, "page",
-            "block-timeout", NONE, DEAD_LETTERS, DEFAULT_DEAD_LETTER_QUEUE, SLOW_CONSUMER,
+            "block-timeout", NONE, "auto-delete-delay", NONE, DEAD_LETTERS, DEFAULT_DEAD_LETTER_QUEUE, SLOW_CONSUMER,
             new OutputNode(null).put("message-age", "365d").put("policy", Map.of("name", "notify")).content());
 
     private final ImportedConfig config;
@@ -70,6 +70,12 @@ final class ActiveMqPolicies {
             if (!enabled.flag()) {
                 enabled.approximated("producers are still blocked when the broker runs out of memory or disk");
             }
+        });
+        entry.each("gcInactiveDestinations", enabled -> {
+            long millis = entry.find("inactiveTimeoutBeforeGC", "inactiveTimoutBeforeGC").map(SourceNode::number)
+                    .orElse(60_000L);
+            settings.option("auto-delete-delay",
+                    enabled.flag() ? SettingMapping.duration(Math.max(millis, 1000)) : NONE, enabled);
         });
         entry.each("prioritizedMessages", enabled -> {
             if (!enabled.flag()) {

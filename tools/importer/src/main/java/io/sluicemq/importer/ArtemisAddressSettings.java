@@ -20,6 +20,9 @@ final class ArtemisAddressSettings {
     private static final String THRESHOLD = "slow-consumer-threshold";
     private static final int DEFAULT_ATTEMPTS = 10;
 
+    /** The period of Artemis' scan for unused queues. */
+    private static final long MIN_AUTO_DELETE_MILLIS = 30_000;
+
     private static final Map<String, Long> SECONDS_PER_UNIT = Map.of("MESSAGES_PER_SECOND", 1L,
             "MESSAGES_PER_MINUTE", 60L, "MESSAGES_PER_HOUR", 3600L, "MESSAGES_PER_DAY", 86_400L);
 
@@ -82,6 +85,15 @@ final class ArtemisAddressSettings {
                         target.approximated("without an expiry-address, expired messages also go to this queue");
                     }
                 });
+        node.each("auto-delete-queues", enabled -> {
+            long millis = effective(pattern, "auto-delete-queues-delay").map(SourceNode::number).orElse(0L);
+            if (enabled.flag() && millis < MIN_AUTO_DELETE_MILLIS) {
+                enabled.approximated("an unused queue is kept for at least 30 seconds");
+            }
+            entry.option("auto-delete-delay", enabled.flag()
+                    ? SettingMapping.duration(Math.max(millis, MIN_AUTO_DELETE_MILLIS))
+                    : SettingMapping.NONE, enabled);
+        });
         for (String key : List.of("auto-create-queues", "auto-create-jms-queues")) {
             node.each(key, enabled -> {
                 if (withoutPrefix(pattern).equals("#")) {

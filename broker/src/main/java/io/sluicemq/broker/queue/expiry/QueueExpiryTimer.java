@@ -1,5 +1,6 @@
 package io.sluicemq.broker.queue.expiry;
 
+import io.sluicemq.api.BrokerError;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.queue.options.QueueOptions;
@@ -8,38 +9,70 @@ import io.sluicemq.broker.settings.DeferralQueue;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
-/** Deletes a queue that stays unused for {@code x-expires}. Runs whenever a started queue has no consumers. */
+/**
+ * Deletes a queue that has had no consumers for a period. With {@code x-expires}, its messages are deleted too. With
+ * {@code auto-delete-delay}, and for a deferral queue, it must also have been empty for a whole period.
+ */
 @LoopOwned
 public final class QueueExpiryTimer {
 
     private final QueueState queue;
     private Loop.@Nullable Timer timer;
-    private boolean wasEmpty;
+
+    /** Other loops read this only to decide whether to ask before they commit, so a late value is harmless. */
+    private long autoDeleteMillis;
+
+    /** The number of messages enqueued before the current period, or -1 if the queue was not empty at its start. */
+    private long enqueuedWhenEmpty;
+
+    private boolean deletedAsUnused;
 
     public QueueExpiryTimer(QueueState queue) {
         this.queue = queue;
     }
 
+    /** Takes effect at the next {@link #restart}. Zero keeps the queue. */
+    public void setAutoDeleteMillis(long millis) {
+        autoDeleteMillis = millis;
+    }
+
+    public long autoDeleteMillis() {
+        return autoDeleteMillis;
+    }
+
+    /** Returns the error for a message that was routed before the queue was deleted as unused, otherwise null. */
+    public @Nullable BrokerError refusal() {
+        return deletedAsUnused
+                ? new BrokerError.Unavailable(queue + " was deleted after its auto-delete-delay; send the message again")
+                : null;
+    }
+
     public void restart() {
-        wasEmpty = false;
         stop();
-        long millis = queue.options().expiresMillis();
-        if (millis != QueueOptions.NONE && queue.consumers.isEmpty() && !queue.isRemoved()) {
+        long expires = queue.options().expiresMillis();
+        long millis = expires == QueueOptions.NONE ? autoDeleteMillis : expires;
+        if (millis > 0 && queue.consumers.isEmpty() && !queue.isRemoved()) {
+            enqueuedWhenEmpty = isEmpty() ? queue.rates.enqueued() : -1;
             timer = queue.loop().schedule(TimeUnit.MILLISECONDS.toNanos(millis), this::onExpired);
         }
     }
 
-    /** Producers use a deferral queue whenever it has messages, so it must be empty at two checks in a row. */
+    private boolean isEmpty() {
+        return queue.account().usedMessages() == 0;
+    }
+
     private void onExpired() {
         if (queue.hasPrepared()) {
             return; // the completion of the branch restarts the timer
         }
-        boolean empty = queue.account().usedMessages() == 0;
-        if (!DeferralQueue.isName(queue.name()) || (empty && wasEmpty)) {
+        boolean expires = queue.options().expiresMillis() != QueueOptions.NONE;
+        if (expires && !DeferralQueue.isName(queue.name())) {
+            queue.remove();
+        } else if (isEmpty() && enqueuedWhenEmpty == queue.rates.enqueued() && !queue.isPaused()) {
+            deletedAsUnused = !expires;
             queue.remove();
         } else {
             restart();
-            wasEmpty = empty;
         }
     }
 

@@ -67,6 +67,8 @@ public record FlowControlHttpRoutes(
                 HttpRoute.get("/api/events", AdminRole.MONITOR, "Recent events, newest first", this::events)
                         .with("kind", "string", "restrict to this event kind")
                         .with("count", "integer", "maximum number of events, 1 to 10000 (default 200)"),
+                HttpRoute.get("/api/unrouted", AdminRole.MONITOR,
+                        "Addresses at which persistent messages have reached no queue, the latest first", this::unrouted),
                 HttpRoute.get("/api/settings", AdminRole.ADMINISTRATOR, "The effective configuration, without secrets",
                         _ -> ApiResponse.of(ApiJson.tree(server.settings()))),
                 HttpRoute.get("/api/address-settings", AdminRole.MONITOR,
@@ -168,6 +170,19 @@ public record FlowControlHttpRoutes(
     }
 
     // ---- events
+
+    private ApiResponse unrouted(ApiRequest call) {
+        ArrayNode all = ApiJson.array();
+        call.await(broker.unrouted()).stream()
+                .filter(each -> call.login().user().canAccess(each.virtualHost()))
+                .forEach(each -> all.addObject()
+                        .put("vhost", each.virtualHost())
+                        .put("kind", each.kind())
+                        .put("address", each.address())
+                        .put("messages", each.messages())
+                        .put("last_at", each.lastMillis()));
+        return ApiResponse.of(all);
+    }
 
     private ApiResponse events(ApiRequest call) {
         String kind = call.query("kind");

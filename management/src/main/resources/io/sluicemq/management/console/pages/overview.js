@@ -9,18 +9,20 @@ import {historyCharts, loadHistory} from './history.js';
 import {blockedPanel} from './why.js';
 
 const LAG_MS = 50;
+const UNROUTED_ROWS = 20;
 
 export const overview = {
     title: () => 'Overview',
 
     async load(context, signal) {
-        const [why, events, history] = await Promise.all([
+        const [why, events, history, unrouted] = await Promise.all([
             api.get('/api/why', signal), api.get('/api/events?count=8', signal), loadHistory('/api/history', context.state, signal),
+            api.get('/api/unrouted', signal),
         ]);
-        return {why, events, history};
+        return {why, events, history, unrouted};
     },
 
-    view({why, events, history}, context) {
+    view({why, events, history, unrouted}, context) {
         const last = context.overview;
         if (!last) {
             return [title('Overview'), h('p', {class: 'muted'}, 'Loading…')];
@@ -53,6 +55,7 @@ export const overview = {
                     ['Consumers', f.count(last.object_totals.consumers)],
                 ])),
                 panel('Health', health(last))),
+            unrouted.length > 0 && unroutedPanel(unrouted),
             panel('Listeners', table({
                 caption: 'Listeners', rows: last.listeners, key: each => each.name + each.protocol + each.port,
                 columns: [
@@ -66,6 +69,18 @@ export const overview = {
         ];
     },
 };
+
+const unroutedPanel = rows => panel('Messages that reached no queue', table({
+    caption: 'Persistent messages that reached no queue, by address', rows: rows.slice(0, UNROUTED_ROWS),
+    key: each => [each.vhost, each.kind, each.address].join('\n'),
+    columns: [
+        {name: 'Address', cell: each => each.address},
+        {name: 'Kind', cell: each => each.kind},
+        {name: 'Virtual host', wide: true, cell: each => each.vhost},
+        {name: 'Messages', number: true, cell: each => f.count(each.messages)},
+        {name: 'Latest', wide: true, cell: each => f.dateTime(each.last_at)},
+    ],
+}));
 
 const tile = (name, value, more) => h('li', null,
     h('span', {class: 'name'}, name), h('b', null, value), h('span', {class: 'muted'}, more));
