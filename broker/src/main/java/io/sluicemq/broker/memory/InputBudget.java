@@ -116,8 +116,11 @@ public final class InputBudget {
     /** Reaches the connections that became idle with much input before the budget was exceeded. */
     private void sweep() {
         sweepScheduled = false;
-        tenants.values().stream().flatMap(tenant -> tenant.accounts.stream()).filter(Account::exceedsShare).toList()
-                .forEach(each -> each.holder.spill());
+        for (Account each : tenants.values().stream().flatMap(tenant -> tenant.accounts.stream()).toList()) {
+            if (isTight() && each.bytes > shareBytes()) {
+                each.holder.spill();
+            }
+        }
     }
 
     /** The input of one connection. It does not charge message memory; the caller does. */

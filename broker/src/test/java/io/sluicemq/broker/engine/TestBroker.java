@@ -227,6 +227,8 @@ class TestBroker {
         /** Whether the test expects the broker to close this client, and the reason it gave. */
         boolean mayBeClosed;
         String closedFor;
+        boolean awaitsInputMemory;
+        Runnable onSpill = () -> {};
 
         TestClient(TestBroker broker, ManualLoop loop) {
             this.broker = broker;
@@ -372,6 +374,16 @@ class TestBroker {
                 throw new AssertionError("unexpected close request: " + reason);
             }
             closedFor = reason;
+        }
+
+        @Override
+        public void spillInput() {
+            onSpill.run();
+        }
+
+        @Override
+        public void onInputWait(boolean waiting) {
+            awaitsInputMemory = waiting;
         }
 
         @Override

@@ -1,0 +1,131 @@
+package io.sluicemq.broker.engine;
+
+import static io.sluicemq.broker.engine.TestBroker.message;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.sluicemq.api.session.BrokerSession;
+import io.sluicemq.broker.engine.JournaledTestBroker.Setup;
+import io.sluicemq.broker.engine.TestBroker.TestClient;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.SplittableRandom;
+import java.util.stream.IntStream;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+
+/** The budget for input that all connections share. */
+class InputBudgetTest {
+
+    private static final int BUDGET = 1 << 20;
+    private static final int FRAME = 128 << 10;
+
+    private final JournaledTestBroker broker =
+            JournaledTestBroker.open(new Setup(1).withMemory(8L * BUDGET).withHosts(List.of("/", "other")));
+
+    /** A connection that receives frames, which it can only process when they are complete. */
+    private final class Upload {
+        final TestClient client;
+        int heldBytes;
+        int frames;
+
+        Upload(String virtualHost) {
+            client = broker.connect(0, virtualHost);
+        }
+
+        void read() {
+            client.does(() -> {
+                int bytes = Math.min(FRAME - heldBytes, Math.min(64 << 10, client.client.producers().maxReadBytes()));
+                hold(heldBytes + bytes == FRAME ? 0 : heldBytes + bytes);
+                frames += heldBytes == 0 ? 1 : 0;
+                client.client.producers().checkInput();
+            });
+        }
+
+        void hold(int bytes) {
+            client.client.producers().addBufferedBytes(bytes - heldBytes);
+            heldBytes = bytes;
+        }
+    }
+
+    private List<Upload> uploads(int count) {
+        return IntStream.range(0, count).mapToObj(_ -> new Upload("/")).toList();
+    }
+
+    /** Reads from each until it must wait or has almost a whole frame. */
+    private static void stall(List<Upload> uploads) {
+        for (Upload upload : uploads) {
+            while (!upload.client.awaitsInputMemory && upload.heldBytes < FRAME / 2) {
+                upload.read();
+            }
+        }
+    }
+
+    @ParameterizedTest
+    @ValueSource(ints = {1, 2, 3})
+    void shouldCompleteAllFramesWithinBoundedMemory(int seed) {
+        SplittableRandom random = new SplittableRandom(seed);
+        List<Upload> unfinished = new ArrayList<>(uploads(100));
+        while (!unfinished.isEmpty()) {
+            List<Upload> reading = unfinished.stream().filter(each -> !each.client.awaitsInputMemory).toList();
+            assertThat(reading).as("connections that can make progress").isNotEmpty();
+            Upload next = reading.get(random.nextInt(reading.size()));
+            next.read();
+            assertThat(unfinished.stream().mapToLong(each -> each.heldBytes).sum()).isLessThan(3L * BUDGET);
+            if (next.frames == 2) {
+                unfinished.remove(next);
+            }
+        }
+        assertThat(broker.messageBytes()).isZero();
+    }
+
+    @Test
+    void shouldNotDelayAnotherVirtualHostOrASmallHolder() {
+        List<Upload> stalled = uploads(100);
+        stall(stalled);
+        assertThat(stalled.getLast().client.awaitsInputMemory).isTrue();
+
+        Upload bystander = new Upload("other");
+        bystander.read();
+        assertThat(bystander.client.awaitsInputMemory).isFalse();
+        bystander.read();
+        assertThat(bystander.frames).isOne();
+
+        Upload small = new Upload("/");
+        small.client.does(() -> {
+            small.hold(1000);
+            small.client.client.producers().checkInput();
+        });
+        assertThat(small.client.awaitsInputMemory).isFalse();
+    }
+
+    @Test
+    void shouldResumeWhenTheHoldersDisconnect() {
+        List<Upload> stalled = uploads(100);
+        stall(stalled);
+        stalled.subList(0, 99).forEach(each -> each.client.closes());
+        assertThat(stalled.getLast().client.awaitsInputMemory).isFalse();
+    }
+
+    @Test
+    void shouldSpillIdleBodiesAndTransactionsInsteadOfWaiting() {
+        TestClient transacted = broker.connect(0);
+        transacted.declares("q", Map.of());
+        transacted.does(() -> {
+            BrokerSession.Transaction transaction = transacted.client.beginTransaction();
+            transaction.publish(message("", "q", "x".repeat(200_000)));
+        });
+        List<Upload> paused = uploads(100);
+        for (Upload upload : paused) {
+            upload.client.onSpill = () -> upload.hold(0);
+            upload.read();
+            broker.advanceMillis(5);
+        }
+        broker.advanceMillis(50);
+
+        assertThat(paused).noneMatch(each -> each.client.awaitsInputMemory);
+        assertThat(paused.getFirst().heldBytes).isZero();
+        assertThat(broker.messageBytes()).isLessThan(paused.stream().mapToLong(each -> each.heldBytes).sum() + 10_000);
+    }
+}
