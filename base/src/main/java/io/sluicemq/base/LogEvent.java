@@ -202,6 +202,10 @@ public enum LogEvent {
     QUARANTINE_FAILED(5106, Level.WARN,
             "A corrupt journal segment could not be preserved in the `quarantine` directory.",
             "Check the logged cause, and copy the segment before the broker deletes it."),
+    BODY_UNREADABLE(5107, Level.ERROR,
+            "A chunk of a large message body could not be read, and the delivery was aborted. If the chunk is corrupt,"
+                    + " the message is quarantined (`SMQ5105`). At most one line per 60 s per event loop.",
+            "Check the disk. To find corrupt records, stop the broker and run `sluicemq journal verify`."),
     CHECKPOINT_FAILED(5201, Level.WARN,
             "Writing a checkpoint failed and will be retried. Until then, recovery uses the previous checkpoint."
                     + " At most one line per 10 s.",

@@ -23,9 +23,6 @@ import java.util.function.Supplier;
 /** Creates the protocols that every listener serves, with their configured limits. */
 final class ProtocolFactory {
 
-    /** A larger message would exhaust the heap while it arrives. */
-    private static final int MAX_MESSAGE_HEAP_PERCENT = 45;
-
     private final List<ProtocolProvider> providers;
     private final ProtocolSettings settings;
 
@@ -45,7 +42,7 @@ final class ProtocolFactory {
                 limits.frameMax(),
                 limits.heartbeat(),
                 limits.handshakeTimeout(),
-                Math.min(limits.maxMessageSize(), Runtime.getRuntime().maxMemory() * MAX_MESSAGE_HEAP_PERCENT / 100),
+                limits.maxMessageSize(),
                 config.amqp10().windowBytes(),
                 config.amqp10().windowMessages(),
                 config.amqp10().autoCreateQueues(),

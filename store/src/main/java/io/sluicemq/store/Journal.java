@@ -59,6 +59,7 @@ public final class Journal {
     private final List<JournalClient> clients = new CopyOnWriteArrayList<>();
     private final Map<LogEvent, LogRateLimiter> logLimiters = new ConcurrentHashMap<>();
     private final AtomicReference<JournalState> state = new AtomicReference<>(JournalState.OPEN);
+    private final ChunkIndex chunks = new ChunkIndex(this);
     private volatile long durable;
     private volatile boolean housekeeperAwaitsSync;
     private volatile Consumer<IOException> readFailureListener = failure -> {};
@@ -286,6 +287,9 @@ public final class Journal {
             throw new IllegalArgumentException("no journal segment contains position " + position);
         }
         long left = segment.retain(-payloadBytes, -records);
+        if (segment.hasLinks) {
+            chunks.unlink(position, records);
+        }
         double sparse = options.compactionThreshold() * segment.sizeBytes();
         boolean isSparseNow = left < sparse && left + payloadBytes >= sparse;
         boolean reclaimable = segment.retainedRecords() == 0
@@ -294,6 +298,20 @@ public final class Journal {
             wakeHousekeeper();
         }
         return reclaimable;
+    }
+
+    public ChunkIndex chunks() {
+        return chunks;
+    }
+
+    void markLinked(long position) {
+        Objects.requireNonNull(segments.find(position)).hasLinks = true;
+    }
+
+    /** Describes a record whose checksum is valid, but whose content contradicts other records. */
+    public CorruptJournalException corruptionAt(long position, String detail) {
+        long start = segments.expectedStart(position);
+        return new CorruptJournalException(disk.location(), SegmentHeader.fileName(start), position - start, detail);
     }
 
     boolean isFull() {

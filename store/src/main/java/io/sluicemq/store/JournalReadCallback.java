@@ -7,6 +7,14 @@ import org.jspecify.annotations.Nullable;
 /** Receives the result of one {@link JournalClient#read} in a single event on the requesting loop. */
 public interface JournalReadCallback {
 
+    /**
+     * Returns the total payload size if the caller knows it and keeps the payloads, otherwise 0. They are then read into one
+     * heap array, and slices of them stay valid.
+     */
+    default int retainedBytes() {
+        return 0;
+    }
+
     /** Called in request order. The payload is little-endian and valid only during the call. */
     void onRecord(long position, int type, ByteBuffer payload);
 

@@ -22,6 +22,7 @@ final class JournalReadRequest implements Runnable {
     final int count;
     private final JournalReadCallback callback;
 
+    private final int retainedBytes;
     private final int[] types;
     private final int[] ends;
     private ByteBuffer bytes = EMPTY;
@@ -37,6 +38,7 @@ final class JournalReadRequest implements Runnable {
         this.from = from;
         this.count = count;
         this.callback = callback;
+        this.retainedBytes = callback.retainedBytes();
         this.types = new int[count];
         this.ends = new int[count];
     }
@@ -48,7 +50,7 @@ final class JournalReadRequest implements Runnable {
     void add(int type, ByteBuffer payload) {
         int length = payload.remaining();
         if (bytes.capacity() - size < length) {
-            grow(Math.max(size + length, Math.min(bytes.capacity(), 1 << 20) * 2));
+            grow(Math.max(size + length, Math.max(retainedBytes, Math.min(bytes.capacity(), 1 << 20) * 2)));
         }
         bytes.put(size, payload, payload.position(), length);
         payload.position(payload.limit());

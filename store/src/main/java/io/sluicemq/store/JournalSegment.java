@@ -29,6 +29,9 @@ final class JournalSegment {
     /** See {@link Journal#onMovable}. Cleared only between scans. */
     volatile boolean rescanRequested;
 
+    /** Whether a record has been {@linkplain ChunkIndex#link linked}, so that each release needs a lookup. */
+    volatile boolean hasLinks;
+
     JournalSegment(long start, long end) {
         this.start = start;
         this.end = end;

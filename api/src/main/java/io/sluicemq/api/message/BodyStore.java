@@ -8,7 +8,8 @@ import io.sluicemq.base.LoopOwned;
  * has closed.
  *
  * <p>Chunks are records in the journal and count against its disk limits. A broker without a data directory keeps them
- * on the heap as message memory instead. Its writers never wait: they fail when that memory is exhausted.
+ * on the heap instead, where they count as part of {@link Message#memoryBytes}. Its writers never wait: they fail when
+ * the unfinished bodies together exceed their share of the memory budget.
  */
 @LoopOwned
 public interface BodyStore {
@@ -21,6 +22,9 @@ public interface BodyStore {
 
     /** The maximum length of a body. It leaves room for a header in sizes of type {@code int}. */
     int MAX_BYTES = 2000 << 20;
+
+    /** The maximum length of a body that is kept on the heap, and stored in one journal record. */
+    int MAX_HEAP_BYTES = 512 << 20;
 
     /** Starts a body. The caller enforces the configured size limits; the writer fails beyond {@link #MAX_BYTES}. */
     BodyWriter openWriter(BodyWriter.Listener listener);

@@ -27,8 +27,8 @@ public interface BodyWriter {
     /**
      * Copies the remaining bytes of {@code piece}, always all of them, without changing its position.
      *
-     * @return false if the journal has no capacity, so that bytes are buffered on the heap, or if the writer has failed.
-     *     The caller must then stop until one of the {@link Listener}'s methods is called.
+     * @return false if the journal is busy or full, or if the writer has failed. The caller must then stop until one of the
+     *     {@link Listener}'s methods is called; it may still call {@link #finish}.
      */
     boolean write(ByteBuffer piece);
 
@@ -39,8 +39,11 @@ public interface BodyWriter {
     /** Returns the number of bytes passed to {@link #write}. */
     int length();
 
-    /** Returns the number of bytes that are not yet in the journal. */
+    /** Returns the number of bytes that wait on the heap for the journal. */
     int bufferedBytes();
+
+    /** Writes the collected small pieces now, if the journal has capacity, in order to free their memory. */
+    void flush();
 
     /** Returns the first {@value BodyStore#PREFIX_BYTES} bytes, or all if there are fewer, for {@link Message#withBody}. */
     byte[] prefix();

@@ -20,6 +20,9 @@ public interface ChunkedBody {
     /** Returns the length in bytes. */
     int length();
 
+    /** Returns 0 if the chunks are in the journal, and the length if the broker has to keep them on the heap. */
+    int heapBytes();
+
     /** Adds a reference. Returns false, and adds none, if the body has been deleted. */
     boolean retain();
 

@@ -173,6 +173,7 @@ public sealed class Message {
     /** Copies what the setters have set, except the state that belongs to queues. */
     private Message copyTo(Message copy) {
         copy.path = path;
+        copy.scope = scope;
         return copy.hiddenKeys(hiddenKeys).notBefore(notBeforeMillis).published(publishedMillis).group(group)
                 .duplicateId(duplicateId);
     }
@@ -308,6 +309,20 @@ public sealed class Message {
         return null;
     }
 
+    /** Adds a reference to a chunked body, which the caller must already hold. Does nothing for other messages. */
+    public void retainBody() {
+        if (chunks() instanceof ChunkedBody chunks && !chunks.retain()) {
+            throw new IllegalStateException("the message body has been released");
+        }
+    }
+
+    /** Releases a reference to a chunked body. Does nothing for other messages. */
+    public void releaseBody() {
+        if (chunks() instanceof ChunkedBody chunks) {
+            chunks.release();
+        }
+    }
+
     /** Returns the part of the body that is on the heap: all of it, or the first bytes of a chunked body. */
     public byte[] bodyPrefix() {
         return body;
@@ -402,7 +417,7 @@ public sealed class Message {
         return headerBytes() + bodyBytes() + OVERHEAD_BYTES;
     }
 
-    /** Returns the memory used by the message when it is in one queue: its size without a chunked body. */
+    /** Returns the memory used by the message when it is in one queue: its size without the chunks in the journal. */
     public int memoryBytes() {
         return sizeBytes();
     }
@@ -434,7 +449,7 @@ public sealed class Message {
 
         @Override
         public int memoryBytes() {
-            return headerBytes() + bodyPrefix().length + OVERHEAD_BYTES;
+            return headerBytes() + bodyPrefix().length + chunks.heapBytes() + OVERHEAD_BYTES;
         }
     }
 
@@ -445,11 +460,13 @@ public sealed class Message {
 
         private final int headerBytes;
         private final int bodyBytes;
+        private final int memoryBytes;
 
         PagedOutMessage(int priority, int headerBytes, int bodyBytes) {
             super(null, "", "", List.of(), EMPTY, EMPTY, true, priority, NO_TTL, null, List.of());
             this.headerBytes = headerBytes;
             this.bodyBytes = bodyBytes;
+            this.memoryBytes = headerBytes + bodyBytes + OVERHEAD_BYTES;
         }
 
         PagedOutMessage(Message original) {
@@ -457,6 +474,7 @@ public sealed class Message {
                     original.ttlMillis(), null);
             this.headerBytes = original.headerBytes();
             this.bodyBytes = original.bodyBytes();
+            this.memoryBytes = original.memoryBytes();
         }
 
         @Override
@@ -477,6 +495,11 @@ public sealed class Message {
         @Override
         public int bodyBytes() {
             return bodyBytes;
+        }
+
+        @Override
+        public int memoryBytes() {
+            return memoryBytes;
         }
 
         @Override

@@ -5,6 +5,7 @@ import io.sluicemq.api.Callback;
 import io.sluicemq.api.auth.Permission;
 import io.sluicemq.api.consumer.ConsumerOperations;
 import io.sluicemq.api.consumer.Delivery;
+import io.sluicemq.api.message.BodyStore;
 import io.sluicemq.api.message.ConnectionIdentity;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.producer.Producer;
@@ -40,6 +41,9 @@ public interface BrokerSession extends ConnectionIdentity {
     ProducerOperations producers();
 
     ConsumerOperations consumers();
+
+    /** Returns the store of this session's event loop for bodies that are too large for the heap. */
+    BodyStore bodies();
 
     /**
      * Claims exclusive use of a client ID for a session that connected without one. Fails with

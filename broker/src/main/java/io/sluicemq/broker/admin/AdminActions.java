@@ -163,7 +163,7 @@ record AdminActions(Broker engine, LoopContext[] contexts, AdminMessageFactory m
                 return;
             }
             long max = action.session().producers().maxMessageBytes();
-            if (message.body().length > max) {
+            if (message.bodyBytes() > max) {
                 action.session().producers().onMessageTooLarge();
                 action.failed(
                         new BrokerError.LimitReached("bytes of a message", actor.user().name(), virtualHost, max));

@@ -10,9 +10,10 @@ import io.sluicemq.api.consumer.ConsumerTarget;
 import io.sluicemq.api.consumer.Delivery;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.queue.entry.QueueConsumer;
-import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.SortedMap;
+import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
 /** Reads a queue's first messages for an admin request without removing them. Owned by the session's loop. */
@@ -23,9 +24,12 @@ final class BrowseOperation implements ConsumerTarget {
     private final String queue;
     private final int max;
     private final int maxBodyBytes;
-    private final List<MessageView> views = new ArrayList<>();
+    /** By delivery number, because a chunked body must first be read. */
+    private final SortedMap<Integer, MessageView> views = new TreeMap<>();
     private @Nullable ConsumerHandle consumer;
     private long bytes;
+    private int received;
+    private boolean ended;
 
     BrowseOperation(AdminActions.AdminAction<List<MessageView>> action, String queue, int max, int maxBodyBytes) {
         this.action = action;
@@ -41,7 +45,10 @@ final class BrowseOperation implements ConsumerTarget {
         action.session().consumers().subscribe(spec, this, action.then(subscribed -> {
             consumer = subscribed;
             subscribed.limit(max);
-            subscribed.drain(action.then(_ -> subscribed.cancel(action.then(_ -> action.done(List.copyOf(views))))));
+            subscribed.drain(action.then(_ -> subscribed.cancel(action.then(_ -> {
+                ended = true;
+                completeIfLoaded();
+            }))));
         }));
     }
 
@@ -50,14 +57,24 @@ final class BrowseOperation implements ConsumerTarget {
         if (action.isDone()) {
             return;
         }
-        action.guarded(() -> {
-            if (bytes < MessageViewMapper.MAX_BYTES) {
-                views.add(MessageViewMapper.of(delivery, maxBodyBytes));
-                bytes += MessageViewMapper.heapBytes(views.getLast(), delivery);
-            }
-        });
-        if (!action.isDone()) {
+        if (bytes >= MessageViewMapper.MAX_BYTES) {
             requireNonNull(consumer).written(delivery.windowBytes());
+            return;
+        }
+        int number = received++;
+        MessageViewMapper.load(action, delivery, maxBodyBytes, view -> {
+            views.put(number, view);
+            bytes += MessageViewMapper.heapBytes(view, delivery);
+            if (!action.isDone() && !ended) {
+                requireNonNull(consumer).written(delivery.windowBytes());
+            }
+            completeIfLoaded();
+        }, action::failed);
+    }
+
+    private void completeIfLoaded() {
+        if (ended && views.size() == received && !action.isDone()) {
+            action.done(List.copyOf(views.values()));
         }
     }
 

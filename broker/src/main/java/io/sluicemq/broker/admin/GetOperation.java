@@ -1,5 +1,6 @@
 package io.sluicemq.broker.admin;
 
+import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.Callback;
 import io.sluicemq.api.Completion;
 import io.sluicemq.api.admin.BrokerAdmin.GetMode;
@@ -37,10 +38,12 @@ final class GetOperation {
     }
 
     void next() {
-        action.session().consumers().get(queue, false, Callback.<@Nullable Delivery>of(this::onDelivery, error -> {
-            release();
-            action.failed(error);
-        }));
+        action.session().consumers().get(queue, false, Callback.<@Nullable Delivery>of(this::onDelivery, this::fail));
+    }
+
+    private void fail(BrokerError error) {
+        release();
+        action.failed(error);
     }
 
     private void onDelivery(@Nullable Delivery delivery) {
@@ -55,15 +58,14 @@ final class GetOperation {
             settle();
             return;
         }
-        try {
-            views.add(MessageViewMapper.of(delivery, maxBodyBytes));
-        } catch (RuntimeException e) {
-            release();
-            throw e;
-        }
+        MessageViewMapper.load(action, delivery, maxBodyBytes, view -> onView(delivery, view), this::fail);
+    }
+
+    private void onView(Delivery delivery, MessageView view) {
+        views.add(view);
         bytes += MessageViewMapper.heapBytes(views.getLast(), delivery);
         delivery.releaseMessage();
-        if (taken.size() < max && bytes < MessageViewMapper.MAX_BYTES) {
+        if (action.isDone() || taken.size() < max && bytes < MessageViewMapper.MAX_BYTES) {
             action.loop().execute(() -> action.guarded(this::resume)); // yield to other work
         } else {
             settle();

@@ -1,11 +1,17 @@
 package io.sluicemq.broker.admin;
 
+import io.sluicemq.api.BrokerError;
+import io.sluicemq.api.Callback;
 import io.sluicemq.api.admin.MessageView;
 import io.sluicemq.api.consumer.Delivery;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.message.PortableMessage;
 import io.sluicemq.broker.routing.HeapSizeEstimator;
 import java.util.Arrays;
+import java.util.LinkedHashMap;
+import java.util.Map;
+import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
 
 /** Converts deliveries to admin API message views. */
 final class MessageViewMapper {
@@ -13,10 +19,31 @@ final class MessageViewMapper {
     /** Approximate limit on the total {@link #heapBytes} in one response. */
     static final long MAX_BYTES = 16L << 20;
 
+    /** A view is made from at most this much of a chunked body. A longer one is shown as it was encoded. */
+    private static final int MAX_LOADED_BYTES = 1 << 20;
+
     private MessageViewMapper() {}
 
-    static MessageView of(Delivery delivery, int maxBodyBytes) {
-        Message message = delivery.message();
+    /** Passes the view to {@code then}: at once, or after reading the start of a chunked body. */
+    static void load(AdminActions.AdminAction<?> action, Delivery delivery, int maxBodyBytes,
+            Consumer<MessageView> then, Consumer<BrokerError> failed) {
+        action.session().bodies().load(delivery.message(), MAX_LOADED_BYTES, Callback.of(message -> {
+            MessageView view;
+            try {
+                view = of(delivery, message, maxBodyBytes);
+            } catch (RuntimeException e) {
+                action.guarded(() -> {
+                    throw e;
+                });
+                failed.accept(new BrokerError.Unavailable("cannot decode a message"));
+                return;
+            }
+            action.guarded(() -> then.accept(view));
+        }, failed));
+    }
+
+    private static MessageView of(Delivery delivery, Message message, int maxBodyBytes) {
+        boolean partial = message.bodyBytes() < delivery.message().bodyBytes();
         PortableMessage portable = message.format().toPortable(message);
         byte[] bytes = message.body();
         int from = 0;
@@ -31,6 +58,13 @@ final class MessageViewMapper {
             // Otherwise the views of one response would keep every complete body in memory.
             portable = new PortableMessage(portable.priority(), portable.properties(), portable.annotations(),
                     portable.headers(), portable.deaths(), new PortableMessage.Body.Data(shown));
+        }
+        if (partial) {
+            length += delivery.message().bodyBytes() - message.bodyBytes();
+            Map<String, @Nullable Object> headers = new LinkedHashMap<>(portable.headers());
+            headers.keySet().retainAll(message.headers().keySet()); // a decoder may have reported the truncation
+            portable = new PortableMessage(portable.priority(), portable.properties(), portable.annotations(), headers,
+                    portable.deaths(), new PortableMessage.Body.Data(shown));
         }
         return new MessageView(
                 message.format().name(), message.exchange(), message.routingKey(), delivery.redelivered(),

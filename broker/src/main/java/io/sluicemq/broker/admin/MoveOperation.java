@@ -107,7 +107,7 @@ final class MoveOperation {
             }
         } else {
             batch.add(delivery);
-            batchBytes += delivery.message().sizeBytes();
+            batchBytes += delivery.message().memoryBytes();
         }
         if (action.isDone()) {
             release();
@@ -193,9 +193,9 @@ final class MoveOperation {
             return message.deadLettered(exchange, routingKey, List.of(), message.deaths());
         }
         return new Message(
-                message.format(), exchange, routingKey, List.of(), message.header(), message.body(), message.durable(),
+                message.format(), exchange, routingKey, List.of(), message.header(), new byte[0], message.durable(),
                 message.priority(), message.ttlMillis(), null)
-                .group(message.group());
+                .group(message.group()).withBodyOf(message);
     }
 
     /** @param error the failure to report if no message was moved, or null */

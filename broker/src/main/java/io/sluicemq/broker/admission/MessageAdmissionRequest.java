@@ -83,7 +83,7 @@ public abstract class MessageAdmissionRequest extends AdmissionRequest {
 
     @Override
     public final long memoryBytes() {
-        return message.sizeBytes();
+        return message.memoryBytes();
     }
 
     @Override

@@ -160,7 +160,8 @@ final class StreamReceiver implements InboundStream, StreamMarkRegistry.Receiver
         }
         waiting.add(next);
         next.awaitsPromise = needsPromise;
-        session.context().memory.charge(message.sizeBytes());
+        session.context().memory.charge(message.memoryBytes());
+        message.retainBody();
         if (needsPromise) {
             next.requestPromise();
         }
@@ -183,7 +184,8 @@ final class StreamReceiver implements InboundStream, StreamMarkRegistry.Receiver
         while (admitting == null && !waiting.isEmpty() && !waiting.peek().awaitsPromise) {
             InboundMessage next = waiting.poll();
             next.submit(false);
-            session.context().memory.release(next.message.sizeBytes());
+            next.message.releaseBody();
+            session.context().memory.release(next.message.memoryBytes());
         }
     }
 

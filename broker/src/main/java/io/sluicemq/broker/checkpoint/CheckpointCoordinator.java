@@ -15,6 +15,7 @@ import io.sluicemq.broker.queue.checkpoint.QueueSnapshot;
 import io.sluicemq.broker.recovery.CheckpointChunkType;
 import io.sluicemq.broker.vhost.VirtualHost;
 import io.sluicemq.store.Checkpoint;
+import io.sluicemq.store.ChunkIndex;
 import io.sluicemq.store.Journal;
 import io.sluicemq.store.JournalState;
 import java.io.IOException;
@@ -222,7 +223,20 @@ public final class CheckpointCoordinator {
     private void collect() {
         compaction.encode(home, this::append);
         appendDuplicateIds();
-        collectHosts(List.copyOf(hosts), 0);
+        collectBodies(journal.chunks().snapshot());
+    }
+
+    private void collectBodies(ChunkIndex.Snapshot bodies) {
+        if (!bodies.hasNext()) {
+            collectHosts(List.copyOf(hosts), 0);
+        } else if (requireNonNull(current).pendingBytes() > MAX_PENDING_BYTES) {
+            home.schedule(BACKOFF_NANOS, () -> collectBodies(bodies));
+        } else {
+            ByteBuffer chunk = chunk(CHUNK_BYTES).put(CheckpointChunkType.BODIES);
+            bodies.encodeNext(chunk);
+            append(chunk.flip());
+            home.execute(() -> collectBodies(bodies));
+        }
     }
 
     private void appendDuplicateIds() {

@@ -7,6 +7,7 @@ import io.sluicemq.broker.journal.JournalRecordType;
 import io.sluicemq.broker.journal.MessageRecord;
 import io.sluicemq.broker.queue.Queue;
 import io.sluicemq.broker.recovery.CheckpointChunkType;
+import io.sluicemq.store.ChunkIndex;
 import io.sluicemq.store.CompactionListener;
 import io.sluicemq.store.CompactionRecordBatch;
 import io.sluicemq.store.RecordRelocations;
@@ -39,6 +40,8 @@ public final class CompactionHandler implements CompactionListener {
     private Long2LongHashMap previous = new Long2LongHashMap(MISSING);
     /** The queues named by the records being compacted. */
     private Set<Long> queueIds = Set.of();
+    /** The live chunks among those records, by position. */
+    private final Map<Long, ChunkIndex.Chunk> chunks = new HashMap<>();
     private int pendingLoops;
 
     public CompactionHandler(LoopContext[] contexts) {
@@ -57,8 +60,14 @@ public final class CompactionHandler implements CompactionListener {
         Long2LongHashMap indexes = new Long2LongHashMap(MISSING);
         long lowest = Long.MAX_VALUE;
         long highest = Long.MIN_VALUE;
+        chunks.clear();
         for (int i = 0; i < candidates.size(); i++) {
             CompactionRecordBatch.Candidate candidate = candidates.get(i);
+            if (candidate.type() == JournalRecordType.CHUNK
+                    && chunkIndex().findLive(candidate.position(), candidate.payload()) instanceof ChunkIndex.Chunk live) {
+                chunks.put(candidate.position(), live);
+                candidates.keep(i);
+            }
             if (candidate.type() != JournalRecordType.MESSAGE
                     && candidate.type() != JournalRecordType.BODY
                     && candidate.type() != JournalRecordType.PAGED) {
@@ -89,6 +98,10 @@ public final class CompactionHandler implements CompactionListener {
                 context.loop.send(home, () -> onLoopDone(candidates::complete));
             });
         }
+    }
+
+    private ChunkIndex chunkIndex() {
+        return contexts[0].requireJournal().chunks();
     }
 
     private void onLoopDone(Runnable all) {
@@ -123,6 +136,10 @@ public final class CompactionHandler implements CompactionListener {
         long lowest = Long.MAX_VALUE;
         long highest = Long.MIN_VALUE;
         for (int i = 0; i < moves.size(); i++) {
+            if (chunks.remove(moves.from(i)) instanceof ChunkIndex.Chunk chunk) {
+                chunkIndex().move(chunk, moves.to(i));
+                continue;
+            }
             newPositions.put(moves.from(i), moves.to(i));
             recent.put(moves.from(i), moves.to(i));
             lowest = Math.min(lowest, moves.from(i));

@@ -13,6 +13,7 @@ import io.sluicemq.broker.admission.AdmissionController;
 import io.sluicemq.broker.admission.BlockedRequest;
 import io.sluicemq.broker.admission.MessageAdmissionRequest;
 import io.sluicemq.broker.admission.RoutingView;
+import io.sluicemq.broker.capacity.BodyCharge;
 import io.sluicemq.broker.capacity.CapacityAccount;
 import io.sluicemq.broker.eventloop.LoopContext;
 import io.sluicemq.broker.eventloop.QueueProxy;
@@ -85,6 +86,7 @@ public final class DeadLetterPublisher {
                     Message message, DeadLetterEvent.Reason reason, @Nullable String description, long position,
                     int share,
                     @Nullable Completion completion) {
+                message.retainBody(); // the source may be uncharged before the target has the message
                 send(new SourceMessage(queue, message, reason, description, position, share, completion, true));
             }
 
@@ -176,7 +178,7 @@ public final class DeadLetterPublisher {
                 return;
             }
             pendingWrites.poll();
-            context.memory.release(next.request().message().sizeBytes());
+            context.memory.release(next.request().message().memoryBytes());
         }
         for (Queue queue : context.queues.toArray(Queue[]::new)) {
             queue.onDeadLettersUnblocked();
@@ -187,7 +189,7 @@ public final class DeadLetterPublisher {
     void submit(SourceMessage source, Message deadLetter, List<QueueProxy> targets,
             @Nullable List<QueueProxy> promised) {
         for (QueueProxy target : targets) {
-            context.memory.holders().onDeadLettered(source.queue(), target.queue(), deadLetter.sizeBytes());
+            context.memory.holders().onDeadLettered(source.queue(), target.queue(), deadLetter.memoryBytes());
         }
         admission.submit(
                 new DeadLetterRequest(source, deadLetter, targets.toArray(QueueProxy[]::new), promised),
@@ -304,15 +306,16 @@ public final class DeadLetterPublisher {
             }
             context.counters.add(Counter.DEAD_LETTERED, DeferralQueue.isName(source.queue().name()) ? 0 : 1);
             reserved = takeReserved();
+            BodyCharge.attach(message(), targets.length);
             if (targets.length > 1) {
                 message().share(new SharedMessageState(targets));
-                context.memory.charge(message().sizeBytes());
+                context.memory.charge(message().memoryBytes());
             }
             RoutingResult route = RoutingResult.of(targets);
             if (!pendingWrites.isEmpty() || !enqueue(route)) {
                 pendingWrites.add(new PendingJournalWrite(this, route));
                 countBlockedBytes();
-                context.memory.charge(message().sizeBytes());
+                context.memory.charge(message().memoryBytes());
             }
         }
 
@@ -343,7 +346,7 @@ public final class DeadLetterPublisher {
 
         private void countBlockedBytes() {
             if (countedBytes == 0) {
-                countedBytes = message().sizeBytes();
+                countedBytes = message().memoryBytes();
                 blockedBytes.merge(source.queue(), countedBytes, Long::sum);
             }
         }
@@ -397,6 +400,7 @@ public final class DeadLetterPublisher {
     }
 
     private void removeSource(SourceMessage source, boolean counted) {
+        source.message().releaseBody();
         if (counted) {
             source.queue().onDeadLettered(source.message());
         }

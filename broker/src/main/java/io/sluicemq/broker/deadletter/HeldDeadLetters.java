@@ -82,7 +82,7 @@ final class HeldDeadLetters {
     }
 
     private SourceMessage charge(SourceMessage source, long sign) {
-        long delta = sign * source.message().sizeBytes();
+        long delta = sign * source.message().memoryBytes();
         bytes += delta;
         context.memory.adjust(delta);
         return source;

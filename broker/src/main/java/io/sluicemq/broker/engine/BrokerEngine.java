@@ -247,6 +247,7 @@ public final class BrokerEngine implements BridgeBroker {
         store.recovery().duplicateIds().forEach(contexts[0].duplicateIds::restore);
         CompactionHandler compaction = new CompactionHandler(contexts);
         checkpoints = new CheckpointCoordinator(contexts, hosts.values(), store.journal(), compaction);
+        contexts[0].bodies.trackIndex(store.journal().chunks(), checkpoints::segmentEmptied);
         store.journal().start(compaction);
         // Starting a queue dead-letters its expired messages, which needs a running journal and all other queues.
         queues.forEach(VirtualHost::start);

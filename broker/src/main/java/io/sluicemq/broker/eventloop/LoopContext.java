@@ -7,6 +7,7 @@ import io.sluicemq.api.Completion;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.base.WorkScheduler;
+import io.sluicemq.broker.body.LoopBodyStore;
 import io.sluicemq.broker.capacity.BlockedProducerGate;
 import io.sluicemq.broker.journal.BrokerJournal;
 import io.sluicemq.broker.journal.DuplicateIdStore;
@@ -33,6 +34,7 @@ public final class LoopContext {
     public final LoopMetrics metrics;
     public final ResourceAlarmMonitor alarms;
     public final LoopMemoryTracker memory;
+    public final LoopBodyStore bodies;
     public final JournalBackpressure journalBackpressure;
     public final CrossLoopBackpressure crossLoop;
     public final PeriodicTaskScheduler periodicTasks;
@@ -64,6 +66,7 @@ public final class LoopContext {
         this.metrics = new LoopMetrics(loop, loops.size(), counters);
         this.alarms = new ResourceAlarmMonitor(loop, metrics.events, alarmObserver);
         this.memory = budget.addLoop(loop, queues, counters, alarms);
+        this.bodies = new LoopBodyStore(loop, counters, memory, this::whenDurable);
         this.journalBackpressure = new JournalBackpressure(alarms);
         this.crossLoop = new CrossLoopBackpressure(loop, loops.size(), journalBackpressure);
         this.periodicTasks = new PeriodicTaskScheduler(loop, counters);
@@ -73,6 +76,7 @@ public final class LoopContext {
     /** Call once, before the loop has work. */
     public void journal(BrokerJournal journal) {
         this.journal = journal;
+        bodies.journal(journal);
     }
 
     /** Returns null for an in-memory broker. */
@@ -126,6 +130,7 @@ public final class LoopContext {
     public void onJournalCapacity() {
         journalBackpressure.retry();
         memory.pageOuts().onJournalCapacity();
+        bodies.resumeWriters();
         crossLoop.resumeIfCaughtUp();
     }
 
@@ -134,6 +139,7 @@ public final class LoopContext {
         if (state.kind() == JournalState.Kind.FULL && loop.index() == 0) {
             memory.budget().logDiskHolders();
         }
+        bodies.onJournalState(state);
         if (state.isFinal()) {
             onJournalCapacity(); // capacity will never return, so let waiting operations fail
         }

@@ -46,7 +46,7 @@ public record QueueProxy(Queue queue, LoopContext home, @Nullable String declare
         if (here == home) {
             enqueueLocally(message, position, share, reserved, completion, producer);
         } else {
-            here.crossLoop.onSent(home.loop, message.sizeBytes());
+            here.crossLoop.onSent(home.loop, message.memoryBytes());
             here.loop.send(
                     home.loop, new EnqueueTask(this, here, message, position, share, reserved, completion, producer));
         }
@@ -169,7 +169,7 @@ public record QueueProxy(Queue queue, LoopContext home, @Nullable String declare
 
         @Override
         public void run() {
-            target.home.crossLoop.onReceived(source.crossLoop, message.sizeBytes());
+            target.home.crossLoop.onReceived(source.crossLoop, message.memoryBytes());
             target.enqueueLocally(message, position, share, reserved, completion, producer);
         }
     }

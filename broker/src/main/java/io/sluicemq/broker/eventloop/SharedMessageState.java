@@ -3,6 +3,7 @@ package io.sluicemq.broker.eventloop;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.base.RefCount;
 import io.sluicemq.broker.journal.BrokerJournal;
+import io.sluicemq.broker.journal.JournalBody;
 import io.sluicemq.broker.journal.MessageRecord;
 import java.util.Arrays;
 import org.jspecify.annotations.Nullable;
@@ -28,7 +29,8 @@ public final class SharedMessageState extends RefCount {
             return known.position;
         }
         // A shared record lists all queues for compaction, which would inflate a small message that only one pages out.
-        if (count() == 1 || targets.length > Math.min(MessageRecord.MAX_QUEUES, message.sizeBytes() / Long.BYTES)) {
+        if (count() == 1 || message.chunks() instanceof JournalBody
+                || targets.length > Math.min(MessageRecord.MAX_QUEUES, message.sizeBytes() / Long.BYTES)) {
             return journal.pageOut(message, queueId);
         }
         long[] queueIds = Arrays.stream(targets).mapToLong(target -> target.queue().id()).toArray();

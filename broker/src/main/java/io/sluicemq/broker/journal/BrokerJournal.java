@@ -6,9 +6,13 @@ import io.sluicemq.api.message.Message;
 import io.sluicemq.api.message.MessageFormat;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
+import io.sluicemq.store.ChunkIndex;
+import io.sluicemq.store.ChunkSequence;
+import io.sluicemq.store.CorruptJournalException;
 import io.sluicemq.store.Journal;
 import io.sluicemq.store.JournalClient;
 import io.sluicemq.store.JournalListener;
+import io.sluicemq.store.JournalOptions;
 import io.sluicemq.store.JournalReadCallback;
 import io.sluicemq.store.JournalState;
 import io.sluicemq.store.disk.RecordVersion;
@@ -39,6 +43,7 @@ public final class BrokerJournal implements JournalListener {
     public static final long TOO_LARGE = -2;
 
     private static final int MAX_BUFFERED_REMOVALS = 32 << 10;
+    private static final int MAX_CHUNK_BYTES = 128 << 10;
     private static final int NAME_SLOTS = 64;
 
     /** Receives journal events on the owning loop. */
@@ -192,8 +197,48 @@ public final class BrokerJournal implements JournalListener {
         lastLength = length;
         lastQueues = queues;
         journal.retain(position, (long) lastShare() * queues, queues);
+        if (message.chunks() instanceof JournalBody body) {
+            journal.chunks().link(position, body.sequence(), queues);
+        }
         checkEnd(position);
         return position;
+    }
+
+    /** See {@link ChunkIndex#append}. {@link Listener#onCapacity} follows a result of null. */
+    public @Nullable ChunkSequence appendChunk(@Nullable ChunkSequence sequence, ByteBuffer first, ByteBuffer second) {
+        ChunkSequence appended = journal.chunks().append(client, JournalRecordType.CHUNK, sequence, first, second);
+        if (appended != null) {
+            checkEnd(appended.position(appended.count() - 1));
+        }
+        return appended;
+    }
+
+    public ChunkIndex chunks() {
+        return journal.chunks();
+    }
+
+    /** The size limit of a chunk's data. A chunk never needs a buffer or segment of its own. */
+    public int maxChunkBytes() {
+        JournalOptions options = journal.options();
+        return Math.min(Math.min(MAX_CHUNK_BYTES, options.maxRecordBytes() / 2),
+                Math.min(options.bufferBytes() / 2, options.segmentBytes() / 8));
+    }
+
+    /** Whether the records that are not yet durable exceed a quarter of the append buffers. */
+    public boolean isBacklogged() {
+        return journal.end() - journal.durable()
+                > (long) journal.options().bufferBytes() * journal.options().buffers() / 4;
+    }
+
+    /** Whether this many bytes are at least a segment, and at least half of all live data. */
+    public boolean isMostlyFilledBy(long bytes) {
+        return bytes >= journal.options().segmentBytes()
+                && 2 * bytes >= journal.segmentUsage().stream().mapToLong(Journal.SegmentUsage::retainedBytes).sum();
+    }
+
+    /** See {@link Journal#corruptionAt}. */
+    public CorruptJournalException corruptionAt(long position, String detail) {
+        return journal.corruptionAt(position, detail);
     }
 
     /** The payload size of the last message record written. */
@@ -421,6 +466,9 @@ public final class BrokerJournal implements JournalListener {
     /** Transfers a queue's share of a record to the copy made by compaction. */
     public void moved(long from, long to, int share) {
         journal.retain(to, share, 1);
+        if (journal.chunks().linkedTo(from) instanceof ChunkSequence sequence) {
+            journal.chunks().link(to, sequence, 1);
+        }
         if (journal.release(from, share, 1)) {
             listener.onSegmentEmptied();
         }
@@ -525,6 +573,11 @@ public final class BrokerJournal implements JournalListener {
     /** Reads records asynchronously, in request order. The callback runs on this loop. */
     public void read(long[] positions, int count, JournalReadCallback batch) {
         JournalReadCallback watched = new JournalReadCallback() {
+            @Override
+            public int retainedBytes() {
+                return batch.retainedBytes();
+            }
+
             @Override
             public void onRecord(long position, int type, ByteBuffer payload) {
                 batch.onRecord(position, type, payload);

@@ -160,7 +160,7 @@ public final class CommitRecord {
                 || (position & 7) != 0
                 || (flags & ~(DELAYED | IDENTIFIED)) != 0
                 || bodyBytes < 0
-                || bodyBytes > payloadBytes
+                || payloadBytes < 0
                 || ttlMillis < Message.NO_TTL) {
             throw new MalformedRecordException("invalid publish in commit record: position " + position + ", payload "
                     + payloadBytes + " bytes, body " + bodyBytes + " bytes, TTL " + ttlMillis + " ms");

@@ -23,6 +23,7 @@ public final class JournalRecordFormatter {
                 case JournalRecordType.PAGED -> "paged-out message, discarded on restart, " + message(payload);
                 case JournalRecordType.COMMIT -> "commit, " + commit(payload);
                 case JournalRecordType.QUEUE_UPDATE -> "queue update, " + updates(payload);
+                case JournalRecordType.CHUNK -> "chunk of a message body";
                 case JournalRecordType.DUPLICATE_IDS -> "duplicate ID";
                 case JournalRecordType.TOPOLOGY -> topology(TopologyRecord.decode(payload));
                 case JournalRecordType.LINK -> link(BridgeRecord.decode(payload));
@@ -41,6 +42,7 @@ public final class JournalRecordFormatter {
                 .collect(Collectors.joining(", "));
         long notBefore = MessageRecord.notBeforeMillis(payload);
         return "queue " + queues + ", body " + MessageRecord.bodyBytes(payload) + " bytes"
+                + (MessageRecord.isChunked(payload) ? " in chunks" : "")
                 + (notBefore == 0 ? "" : ", not before " + Instant.ofEpochMilli(notBefore));
     }
 

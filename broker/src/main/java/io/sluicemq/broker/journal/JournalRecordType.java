@@ -25,6 +25,8 @@ public final class JournalRecordType {
     public static final int XA = 10;
     /** IDs of the {@link DuplicateIdStore} that are not in their messages' records. */
     public static final int DUPLICATE_IDS = 12;
+    /** A part of a large body; see {@link io.sluicemq.store.ChunkSequence}. */
+    public static final int CHUNK = 13;
 
     private JournalRecordType() {}
 

@@ -4,10 +4,12 @@ import io.sluicemq.api.message.DeadLetterEvent;
 import io.sluicemq.api.message.DuplicateId;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.message.MessageFormat;
+import io.sluicemq.store.ChunkSequence;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.function.Function;
+import java.util.function.LongFunction;
 import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 
@@ -38,7 +40,8 @@ import org.jspecify.annotations.Nullable;
  *             [description(text)]
  *  reason     1 rejected, 2 expired, 3 maxlen, 4 delivery_limit
  *  text       bytes(varint) UTF-8
- *  body       the rest, bodyBytes long
+ *  body       the rest, bodyBytes long. If the sign bit of bodyBytes is set, the other bits are the length of a chunked
+ *             body, and the rest is a copy of its first bytes and the ID (i64) of its {@link ChunkSequence}.
  * </pre>
  *
  * <p>The fields that recovery needs are at fixed offsets, so it decodes neither names nor body. The publisher and BCC
@@ -61,6 +64,9 @@ public final class MessageRecord {
     private static final int SEQUENCED = 32;
     private static final int FORWARDED = 64;
     private static final int IDENTIFIED = 128;
+
+    /** A bit of the body size. */
+    private static final int CHUNKED = Integer.MIN_VALUE;
 
     private static final int CLAIMED = 1;
     private static final int EXPIRATION = 2;
@@ -103,7 +109,10 @@ public final class MessageRecord {
         if (!message.path().isEmpty()) {
             length += textsBytes(message.path());
         }
-        return Math.addExact(length, Math.addExact(message.header().length, message.body().length));
+        int body = message.chunks() instanceof JournalBody
+                ? message.bodyPrefix().length + Long.BYTES
+                : message.bodyBytes();
+        return Math.addExact(length, Math.addExact(message.header().length, body));
     }
 
     private static int textsBytes(List<String> texts) {
@@ -163,7 +172,7 @@ public final class MessageRecord {
                 | (message.notBeforeMillis() == 0 ? 0 : DELAYED)));
         target.put((byte) message.priority());
         NumberCodec.putShort(target, queues);
-        NumberCodec.putInt(target, message.body().length);
+        NumberCodec.putInt(target, message.bodyBytes() | (message.chunks() instanceof JournalBody ? CHUNKED : 0));
         NumberCodec.putLong(target, publishedMillis);
         NumberCodec.putLong(target, message.ttlMillis());
         for (int i = 0; i < queues; i++) {
@@ -191,7 +200,14 @@ public final class MessageRecord {
         }
         NumberCodec.putInt(target, message.header().length);
         target.put(message.header());
-        target.put(message.body());
+        if (message.chunks() instanceof HeapBody heap) {
+            heap.writeTo(target);
+            return;
+        }
+        target.put(message.bodyPrefix());
+        if (message.chunks() instanceof JournalBody stored) {
+            NumberCodec.putLong(target, stored.sequence().id());
+        }
     }
 
     private static void putTexts(ByteBuffer target, List<String> texts) {
@@ -238,7 +254,7 @@ public final class MessageRecord {
     public static void check(ByteBuffer p) throws MalformedRecordException {
         NumberCodec.require(p, QUEUES_AT);
         int bodyBytes = bodyBytes(p);
-        if (bodyBytes < 0 || namesAt(p) + bodyBytes > p.remaining()) {
+        if (namesAt(p) + (isChunked(p) ? Long.BYTES : bodyBytes) > p.remaining()) {
             throw new MalformedRecordException(
                     "message record of " + p.remaining() + " bytes cannot hold " + queueCount(p)
                             + " queues and a body of " + bodyBytes + " bytes");
@@ -264,7 +280,16 @@ public final class MessageRecord {
     }
 
     public static int bodyBytes(ByteBuffer p) {
-        return NumberCodec.intAt(p, p.position() + BODY_BYTES_AT);
+        return NumberCodec.intAt(p, p.position() + BODY_BYTES_AT) & ~CHUNKED;
+    }
+
+    public static boolean isChunked(ByteBuffer p) {
+        return (NumberCodec.intAt(p, p.position() + BODY_BYTES_AT) & CHUNKED) != 0;
+    }
+
+    /** The ID of the body's {@link ChunkSequence}, for a complete payload that {@link #isChunked}. */
+    public static long sequenceId(ByteBuffer p) {
+        return NumberCodec.longAt(p, p.limit() - Long.BYTES);
     }
 
     public static int priority(ByteBuffer p) {
@@ -372,23 +397,27 @@ public final class MessageRecord {
      * Decodes the message, which has no publisher.
      *
      * @param formats looks up a format by name, returning null if unknown
-     * @throws MalformedRecordException if the payload is malformed or its format is unknown
+     * @param sequences looks up a chunked body by ID, returning null if it has been deleted
+     * @throws MalformedRecordException if the payload is malformed, or its format or chunked body is unknown
      */
-    public static Message decode(ByteBuffer p, Function<String, @Nullable MessageFormat> formats)
+    public static Message decode(ByteBuffer p, Function<String, @Nullable MessageFormat> formats,
+            LongFunction<@Nullable ChunkSequence> sequences)
             throws MalformedRecordException {
         int start = p.position();
         try {
-            return read(p, formats);
+            return read(p, formats, sequences);
         } finally {
             p.position(start);
         }
     }
 
-    private static Message read(ByteBuffer p, Function<String, @Nullable MessageFormat> formats)
+    private static Message read(ByteBuffer p, Function<String, @Nullable MessageFormat> formats,
+            LongFunction<@Nullable ChunkSequence> sequences)
             throws MalformedRecordException {
         check(p);
         int flags = p.get(p.position());
         int bodyBytes = bodyBytes(p);
+        boolean chunked = isChunked(p);
         int priority = priority(p);
         long ttlMillis = ttlMillis(p);
         long notBeforeMillis = notBeforeMillis(p);
@@ -405,14 +434,21 @@ public final class MessageRecord {
         List<DeadLetterEvent> deaths = (flags & DEATHS) == 0 ? List.of() : readDeaths(p);
         List<String> path = (flags & FORWARDED) == 0 ? List.of() : readTexts(p);
         byte[] header = NumberCodec.readBytes(p, NumberCodec.readInt(p));
-        if (p.remaining() != bodyBytes) {
+        if (chunked ? p.remaining() < Long.BYTES : p.remaining() != bodyBytes) {
             throw new MalformedRecordException(
                     "invalid message body size " + bodyBytes + "; " + p.remaining() + " bytes remain");
         }
-        byte[] body = NumberCodec.readBytes(p, bodyBytes);
+        byte[] body = NumberCodec.readBytes(p, chunked ? p.remaining() - Long.BYTES : bodyBytes);
         Message message = new Message(
                 format, exchange, routingKey, extraKeys, header, body, (flags & TRANSIENT) == 0, priority, ttlMillis,
                 null);
+        if (chunked) {
+            ChunkSequence sequence = sequences.apply(sequenceId(p));
+            if (sequence == null) {
+                throw new MalformedRecordException("the chunks of the message body have been deleted");
+            }
+            message = message.withBody(new JournalBody(sequence, bodyBytes), body);
+        }
         if ((flags & GROUPED) != 0) {
             message.group(format.group(message));
         }

@@ -1,6 +1,7 @@
 package io.sluicemq.broker.memory;
 
 import io.sluicemq.api.admin.Counter;
+import io.sluicemq.api.message.ChunkedBody;
 import io.sluicemq.api.message.ConnectionIdentity;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.session.OutputHold;
@@ -34,6 +35,8 @@ public final class LoopMemoryTracker implements QueueMemoryAccounting {
     private final UnackedAllowance.Pool unackedPool;
     private boolean tight;
     private boolean low;
+    private boolean adjustScheduled;
+    private long deferredBytes;
     private long unreportedBytes;
     private long unreportedLargeBytes;
 
@@ -88,20 +91,20 @@ public final class LoopMemoryTracker implements QueueMemoryAccounting {
 
     @Override
     public void retain(Message message) {
-        charge(message.isShared() ? Message.ENTRY_BYTES : message.sizeBytes());
+        charge(message.isShared() ? Message.ENTRY_BYTES : message.memoryBytes());
     }
 
     @Override
     public void releaseUnretained(Message message) {
         if (message.isShared() && message.releaseShare()) {
-            release(message.sizeBytes());
+            release(message.memoryBytes());
         }
     }
 
     @Override
     public void release(Message message) {
         if (!message.isShared()) {
-            release(message.sizeBytes());
+            release(message.memoryBytes());
             return;
         }
         release(Message.ENTRY_BYTES);
@@ -110,16 +113,39 @@ public final class LoopMemoryTracker implements QueueMemoryAccounting {
 
     @Override
     public OutputHold holdOutput(@Nullable ConnectionIdentity client, Message message, boolean retained) {
-        byte[] content = message.headerBytes() > message.bodyBytes() ? message.header() : message.body();
-        return budget.unsent().hold(
+        byte[] content = message.headerBytes() > message.bodyBytes() || message.chunks() != null
+                ? message.header()
+                : message.body();
+        OutputHold hold = budget.unsent().hold(
                 client instanceof UnsentMessageBudget.Receiver receiver ? receiver : null,
-                content, message.sizeBytes(), retained);
+                content, message.memoryBytes(), retained);
+        if (!(message.chunks() instanceof ChunkedBody body) || !body.retain()) {
+            return hold;
+        }
+        return () -> {
+            hold.release();
+            body.release();
+        };
     }
 
     /** Adjusts usage that does not belong to large messages. */
     @Override
     public void adjust(long deltaBytes) {
         adjust(deltaBytes, 0);
+    }
+
+    /** Like {@link #adjust(long)}, in a later task, for a caller that resumed producers must not re-enter. */
+    public void adjustLater(long deltaBytes) {
+        deferredBytes += deltaBytes;
+        if (!adjustScheduled && deltaBytes != 0) {
+            adjustScheduled = true;
+            loop.execute(() -> {
+                long bytes = deferredBytes;
+                deferredBytes = 0;
+                adjustScheduled = false;
+                adjust(bytes);
+            });
+        }
     }
 
     /** @param largeDeltaBytes the part of the change that belongs to large messages */
@@ -191,6 +217,11 @@ public final class LoopMemoryTracker implements QueueMemoryAccounting {
     private long residentShareBytes() {
         long share = budget.perLoop(budget.limits().residentBytes()) / Math.max(1, queues.size());
         return Math.min(share, MAX_RESIDENT_BYTES);
+    }
+
+    /** The bytes that this loop's readers of chunked bodies may hold together. */
+    public long maxChunkReadBytes() {
+        return Math.min(MAX_RESIDENT_BYTES, budget.perLoop(budget.limits().chunkReadBytes()));
     }
 
     /** The bytes that each of this loop's sessions may buffer outside queues. */

@@ -55,6 +55,8 @@ public final class MemoryBudget {
     private static final int LOG_SECONDS = 10;
 
     private final ConcurrentCounter transactionBytes = new ConcurrentCounter();
+    private final ConcurrentCounter partialBodies = new ConcurrentCounter();
+    private final ConcurrentCounter partialBodyBytes = new ConcurrentCounter();
     private final LogRateLimiter diskLogLimiter = new LogRateLimiter(TimeUnit.SECONDS.toNanos(LOG_SECONDS));
     private final MessageMemoryLimits limits;
     private final long budgetBytes;
@@ -323,6 +325,16 @@ public final class MemoryBudget {
     /** The memory of all uncommitted messages. Any loop may update it. */
     public ConcurrentCounter transactionBytes() {
         return transactionBytes;
+    }
+
+    /** The number of chunked bodies that are being written. Any loop may update it. */
+    public ConcurrentCounter partialBodies() {
+        return partialBodies;
+    }
+
+    /** The bytes that they contain so far. Any loop may update it. */
+    public ConcurrentCounter partialBodyBytes() {
+        return partialBodyBytes;
     }
 
     public MessageMemoryLimits limits() {

@@ -55,6 +55,16 @@ public record MessageMemoryLimits(long budgetBytes) {
         return budgetBytes / 8;
     }
 
+    /** The chunks that have been read ahead of consumers. */
+    long chunkReadBytes() {
+        return budgetBytes / 16;
+    }
+
+    /** The partial bodies of a broker without a journal, unless there is only one. */
+    public long partialHeapBodyBytes() {
+        return budgetBytes / 2;
+    }
+
     /** The messages that one transaction keeps in memory. */
     public long residentTransactionBytes() {
         return budgetBytes / 16;

@@ -91,7 +91,9 @@ public final class QueueGauges {
     public long presettledBytes() {
         long bytes = 0;
         for (QueueConsumer consumer : queue.consumers.all()) {
-            bytes += consumer.isPresettled() ? consumer.unwrittenBytes() : 0;
+            bytes += consumer.isPresettled()
+                    ? Math.max(0, consumer.unwrittenBytes() - consumer.unsent.chunkedBytes())
+                    : 0;
         }
         return bytes;
     }

@@ -9,6 +9,7 @@ package io.sluicemq.broker.recovery;
  *  link           = 8 (u8) link record                        a high-water mark, or numbered messages of a queue
  *  xa             = 16 (u8) XA record                         a branch, or messages that a queue holds for one
  *  duplicate IDs  = 12 (u8) { id }                            recent IDs of durable messages, oldest first
+ *  bodies         = 13 (u8) { entry }                         chunked bodies; see {@link io.sluicemq.store.ChunkIndex}
  *  repair         = 32 (u8) record type (u8) payload          a correction by journal repair, replayed as a record
  * </pre>
  */
@@ -20,6 +21,7 @@ public final class CheckpointChunkType {
     public static final byte LINK = 8;
     public static final byte XA = 16;
     public static final byte DUPLICATE_IDS = 12;
+    public static final byte BODIES = 13;
     public static final byte REPAIR = 32;
 
     private CheckpointChunkType() {}

@@ -19,6 +19,7 @@ import io.sluicemq.broker.queue.options.QueueOptions;
 import io.sluicemq.broker.settings.AddressSettings;
 import io.sluicemq.broker.settings.QueueSettings;
 import io.sluicemq.store.JournalReplayVisitor;
+import io.sluicemq.store.RecoveredChunks;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.ByteBuffer;
@@ -44,6 +45,7 @@ public final class JournalReplayer implements JournalReplayVisitor {
     private final QueueUpdateVisitor updates = new QueueUpdateVisitor();
     /** Header sizes, by position, of message bodies that no commit has referenced yet. */
     private final Long2LongHashMap bodyHeaders = new Long2LongHashMap(MISSING);
+    private final RecoveredChunks chunks = new RecoveredChunks();
     private final Map<Long, BridgeRecord.Mark> marks = new TreeMap<>();
     private final Map<Long, XaRecord.Branch> branches = new TreeMap<>();
     private DuplicateIdStore duplicateIds = DuplicateIdStore.forReplay(
@@ -86,6 +88,7 @@ public final class JournalReplayer implements JournalReplayVisitor {
                     }
                 }
                 case CheckpointChunkType.DUPLICATE_IDS -> duplicateIds.restoreAll(chunk);
+                case CheckpointChunkType.BODIES -> chunks.restore(chunk);
                 case CheckpointChunkType.MOVES -> {
                     while (chunk.hasRemaining()) {
                         moves.put(chunk.getLong(), chunk.getLong());
@@ -111,8 +114,10 @@ public final class JournalReplayer implements JournalReplayVisitor {
                 case JournalRecordType.DUPLICATE_IDS -> duplicateIds.restoreAll(payload);
                 case JournalRecordType.BODY -> {
                     MessageRecord.check(payload);
+                    linkChunks(position, payload);
                     bodyHeaders.put(position, MessageRecord.headerBytes(payload));
                 }
+                case JournalRecordType.CHUNK -> chunks.onChunk(position, payload);
                 case JournalRecordType.PAGED -> paged(payload);
                 case JournalRecordType.COMMIT -> CommitRecord.read(payload, updates);
                 case JournalRecordType.QUEUE_UPDATE -> QueueUpdateRecord.read(payload, updates);
@@ -126,9 +131,22 @@ public final class JournalReplayer implements JournalReplayVisitor {
 
     @Override
     public void moved(long from, long to, int type, ByteBuffer payload) {
-        if (type != JournalRecordType.PAGED) {
+        if (type == JournalRecordType.CHUNK) {
+            chunks.onChunk(to, payload);
+        } else if (type != JournalRecordType.PAGED) {
             moves.put(from, to);
+            linkChunks(to, payload);
         }
+    }
+
+    private void linkChunks(long position, ByteBuffer message) {
+        if (MessageRecord.isChunked(message)) {
+            chunks.onLinked(position, MessageRecord.sequenceId(message), MessageRecord.bodyBytes(message));
+        }
+    }
+
+    RecoveredChunks chunks() {
+        return chunks;
     }
 
     interface DecodeStep {
@@ -146,6 +164,7 @@ public final class JournalReplayer implements JournalReplayVisitor {
 
     private void message(long position, ByteBuffer payload) throws MalformedRecordException {
         MessageRecord.check(payload);
+        linkChunks(position, payload);
         duplicateIds.restore(MessageRecord.duplicateId(payload));
         StreamSequence sequence = MessageRecord.sequence(payload);
         if (sequence != null) {
@@ -327,7 +346,8 @@ public final class JournalReplayer implements JournalReplayVisitor {
 
     /** Applies removals and moves, and retains the remaining records. */
     @Override
-    public void retainLive(LiveRecords live) {
+    public void retainLive(LiveRecords records) {
+        LiveRecords live = chunks.retainingChunks(records);
         for (RecoveredQueue queue : queues.values()) {
             queue.messages().finish(moves::get, !moves.isEmpty(), live::retain);
         }

@@ -42,6 +42,7 @@ public record RecoveredBrokerState(Journal journal, JournalReplayer recovery) im
         JournalReplayer recovery = new JournalReplayer(settings);
         try {
             Journal journal = Journal.open(disk, options, workers, recovery, newId);
+            recovery.chunks().moveTo(journal);
             return new RecoveredBrokerState(journal, recovery);
         } catch (UncheckedIOException e) {
             throw e.getCause();

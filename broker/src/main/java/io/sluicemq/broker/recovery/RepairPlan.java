@@ -109,7 +109,7 @@ public final class RepairPlan {
         for (RecoveredQueue queue : replayer.queues()) {
             LongSummaryStatistics positions = new LongSummaryStatistics();
             queue.messages().forEachPosition(position -> {
-                if (!salvage.isIntact(position)) {
+                if (!salvage.isIntact(position) || !replayer.chunks().isIntact(position, salvage::isIntact)) {
                     removals.removed(queue.id(), position);
                     positions.accept(position);
                 }

@@ -5,8 +5,10 @@ import io.sluicemq.api.admin.Counter;
 import io.sluicemq.api.consumer.ConsumerOperations.ReplyAddress;
 import io.sluicemq.api.consumer.ConsumerTarget;
 import io.sluicemq.api.consumer.Delivery;
+import io.sluicemq.api.message.ChunkedBody;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.base.LoopOwned;
+import io.sluicemq.broker.queue.entry.UnsentDeliveries;
 import org.jspecify.annotations.Nullable;
 
 /** A direct reply-to address, which delivers to its consumer without a queue. Owned by the session's loop. */
@@ -20,7 +22,9 @@ final class DirectReplyAddress implements ReplyAddress {
     private final String name;
     private final ConsumerTarget consumer;
     private final ServerSession session;
+    private final UnsentDeliveries chunked = new UnsentDeliveries();
     private long unwrittenBytes;
+    private long writtenBytes;
 
     private DirectReplyAddress(ServerSession session, SessionRegistry registry, String name, ConsumerTarget consumer) {
         this.session = session;
@@ -58,9 +62,14 @@ final class DirectReplyAddress implements ReplyAddress {
     /** Call on the loop that owns the address. */
     static void deliver(SessionRegistry registry, Message message) {
         DirectReplyAddress target = registry.replyAddresses.get(message.routingKey());
-        if (target == null || target.session.consumers().unwrittenReplyBytes() >= WINDOW_BYTES) {
+        if (target == null || target.unwrittenBytes >= WINDOW_BYTES
+                || target.session.consumers().unwrittenReplyBytes() >= WINDOW_BYTES) {
             registry.context.counters.increment(Counter.DROPPED_REPLIES);
             return;
+        }
+        if (message.chunks() instanceof ChunkedBody body && body.heapBytes() == 0 && body.retain()) {
+            target.chunked.add(
+                    target.writtenBytes + target.unwrittenBytes + message.sizeBytes(), body.length(), true, body::release);
         }
         target.unwritten(message.sizeBytes());
         registry.context.counters.increment(Counter.DELIVERED);
@@ -79,7 +88,9 @@ final class DirectReplyAddress implements ReplyAddress {
 
     private void unwritten(long deltaBytes) {
         unwrittenBytes += deltaBytes;
-        session.consumers().unwrittenReplies(deltaBytes);
+        writtenBytes -= Math.min(0, deltaBytes);
+        chunked.releaseUpTo(writtenBytes);
+        session.consumers().unwrittenReplies(chunked.recharge(unwrittenBytes));
     }
 
     @Override

@@ -10,6 +10,7 @@ import io.sluicemq.broker.admission.AdmissionController;
 import io.sluicemq.broker.admission.MessageAdmissionRequest;
 import io.sluicemq.broker.admission.PublishDeferrer;
 import io.sluicemq.broker.admission.credit.CreditReservation;
+import io.sluicemq.broker.capacity.BodyCharge;
 import io.sluicemq.broker.capacity.CapacityAccount;
 import io.sluicemq.broker.capacity.ExchangeUsageCharge;
 import io.sluicemq.broker.duplicate.DuplicateDetector;
@@ -139,9 +140,10 @@ final class PublishHandler {
     private void store(
             Message message, RoutingResult route, boolean @Nullable [] reserved, @Nullable Completion completion,
             @Nullable Producer producer) {
+        BodyCharge.attach(message, route.size());
         if (route.size() > 1) {
             message.share(new SharedMessageState(route.targets()));
-            context.memory.charge(message.sizeBytes());
+            context.memory.charge(message.memoryBytes());
         }
         if (route.mustPark(context.journalBackpressure, message.durable())) {
             park(message, route, reserved, completion, producer);
@@ -174,7 +176,7 @@ final class PublishHandler {
         if (completion != null) {
             completion.addPending();
         }
-        context.memory.charge(message.sizeBytes());
+        context.memory.charge(message.memoryBytes());
         input.adjust(message.memoryBytes());
         context.journalBackpressure.park(() -> {
             boolean journaled = message.durable() && route.isJournaled();
@@ -183,7 +185,7 @@ final class PublishHandler {
                 context.journalBackpressure.stillFull();
                 return;
             }
-            context.memory.release(message.sizeBytes());
+            context.memory.release(message.memoryBytes());
             input.adjust(-message.memoryBytes());
             enqueue(message, route, reserved, position, journaled ? context.requireJournal().lastShare() : 0,
                     completion,
@@ -231,6 +233,7 @@ final class PublishHandler {
             this.route = route;
             this.completion = completion;
             this.producer = producer;
+            message.retainBody();
         }
 
         @Override
@@ -251,6 +254,7 @@ final class PublishHandler {
             boolean[] reserved = takeReserved();
             RoutingResult open = targets() == route.targets() ? route : RoutingResult.of(targets());
             proceed(message(), open, reserved, completion, producer);
+            message().releaseBody();
             if (blocked && completion != null) {
                 completion.succeed(context.loop);
             }
@@ -258,6 +262,7 @@ final class PublishHandler {
 
         @Override
         protected void onRejected(BrokerError error) {
+            message().releaseBody();
             if (completion == null) {
                 if (producer != null) {
                     producer.onRejected(error);
@@ -278,6 +283,7 @@ final class PublishHandler {
         @Override
         public void resubmit() {
             publish(message(), route, exchange, completion, producer);
+            message().releaseBody();
             if (completion != null) {
                 completion.succeed(context.loop);
             }
@@ -285,6 +291,7 @@ final class PublishHandler {
 
         @Override
         protected void onCancelled() {
+            message().releaseBody();
             context.counters.increment(Counter.DROPPED_UNCONFIRMED);
             if (completion != null) {
                 // Use a separate task to avoid calling the protocol re-entrantly.

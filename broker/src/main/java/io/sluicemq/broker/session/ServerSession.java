@@ -8,6 +8,7 @@ import io.sluicemq.api.admin.ConnectionView;
 import io.sluicemq.api.admin.Counter;
 import io.sluicemq.api.auth.UserPrincipal;
 import io.sluicemq.api.bridge.BridgeOperations;
+import io.sluicemq.api.message.BodyStore;
 import io.sluicemq.api.message.ConnectionIdentity;
 import io.sluicemq.api.session.Broker.SessionSpec;
 import io.sluicemq.api.session.ConnectionDetails;
@@ -206,6 +207,11 @@ public final class ServerSession implements BridgeSession, UnsentMessageBudget.R
         openChannels += delta;
         budget.adjust(delta * SessionBudget.CHANNEL_BYTES);
         spec.user().usage().channels().release(-delta);
+    }
+
+    @Override
+    public BodyStore bodies() {
+        return context.bodies;
     }
 
     @Override

@@ -322,10 +322,12 @@ public final class SessionProducers
         if (target == registry) {
             DirectReplyAddress.deliver(registry, message);
         } else {
-            context.crossLoop.onSent(target.context.loop, message.sizeBytes());
+            context.crossLoop.onSent(target.context.loop, message.memoryBytes());
+            message.retainBody();
             context.loop.send(target.context.loop, () -> {
-                target.context.crossLoop.onReceived(context.crossLoop, message.sizeBytes());
+                target.context.crossLoop.onReceived(context.crossLoop, message.memoryBytes());
                 DirectReplyAddress.deliver(target, message);
+                message.releaseBody();
             });
         }
     }

@@ -129,7 +129,7 @@ public final class LocalTransaction implements Transaction {
     @Override
     public void retain(Message message, Consumer<Message> onCommitted) {
         markActive();
-        uncommitted.retain(message.sizeBytes(), () -> onCommitted.accept(message));
+        uncommitted.retain(message, () -> onCommitted.accept(message));
     }
 
     @Override

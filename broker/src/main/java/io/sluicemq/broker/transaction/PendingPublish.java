@@ -3,10 +3,12 @@ package io.sluicemq.broker.transaction;
 import static java.util.Objects.requireNonNull;
 
 import io.sluicemq.api.admin.Counter;
+import io.sluicemq.api.message.ChunkedBody;
 import io.sluicemq.api.message.DuplicateId;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.message.MessageCapacityCharge;
 import io.sluicemq.broker.admission.AdmissionController;
+import io.sluicemq.broker.capacity.BodyCharge;
 import io.sluicemq.broker.capacity.CapacityAccount;
 import io.sluicemq.broker.eventloop.LoopContext;
 import io.sluicemq.broker.eventloop.QueueProxy;
@@ -31,6 +33,7 @@ final class PendingPublish implements CommittedMessage {
     CapacityAccount exchange;
     RoutingResult route;
     private final Metadata metadata;
+    private final int memoryBytes;
     final boolean durable;
     /** The application's duplicate ID, or null. A client library never resends a committed transaction. */
     final @Nullable DuplicateId duplicateId;
@@ -50,6 +53,10 @@ final class PendingPublish implements CommittedMessage {
         this.durable = message.durable();
         this.route = route;
         this.exchange = exchange;
+        this.memoryBytes = message.memoryBytes();
+        if (message.chunks() instanceof ChunkedBody body) {
+            charge(new BodyCharge(body, null));
+        }
     }
 
     @Override
@@ -73,9 +80,9 @@ final class PendingPublish implements CommittedMessage {
     }
 
     void charge(MessageCapacityCharge value) {
-        charge = value;
+        charge = charge instanceof BodyCharge held ? new BodyCharge(held.body(), value) : value;
         if (message != null) {
-            message.charge(value);
+            message.charge(charge);
         }
     }
 
@@ -93,9 +100,14 @@ final class PendingPublish implements CommittedMessage {
         return metadata.sizeBytes();
     }
 
+    /** The memory of the message while it is not paged out. */
+    int memoryBytes() {
+        return memoryBytes;
+    }
+
     /** The memory that it needs unless it is paged out, including the queue entries that the commit creates. */
     long residentBytes() {
-        return sizeBytes() + (route.size() - 1L) * Message.ENTRY_BYTES;
+        return memoryBytes + (route.size() - 1L) * Message.ENTRY_BYTES;
     }
 
     /** Follows the deferred messages of its address, and returns whether there are any. */
@@ -157,11 +169,14 @@ final class PendingPublish implements CommittedMessage {
     /** Call before the queues receive the message. */
     void onCommitted(LoopContext here) {
         here.counters.add(Counter.PUBLISHED, route.size());
+        if (charge instanceof BodyCharge held) {
+            held.retain(route.size());
+        }
         if (message != null) {
             message.published(here.loop.currentTimeMillis());
             if (route.size() > 1) {
                 message.share(new SharedMessageState(route.targets()));
-                here.memory.charge(sizeBytes());
+                here.memory.charge(memoryBytes);
             }
         }
     }

@@ -2,6 +2,7 @@ package io.sluicemq.broker.transaction;
 
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.admin.Counter;
+import io.sluicemq.api.message.ChunkedBody;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.base.SharedBudget.Share;
@@ -46,6 +47,8 @@ final class TransactionBuffer {
     private Map<QueueProxy, List<PendingPublish>> batches = new LinkedHashMap<>();
     private final List<Runnable> retained = new ArrayList<>(0);
     private final List<Message> replies = new ArrayList<>(0);
+    /** The chunked bodies of all these messages, to which the transaction holds a reference. */
+    private List<ChunkedBody> bodies = List.of();
     /** Fails the commit while it waits for the journal; otherwise null. */
     private @Nullable Consumer<BrokerError> abortCommit;
     private long queueEntries;
@@ -78,7 +81,7 @@ final class TransactionBuffer {
         addToBatches(publish);
         queueEntries += publish.route.size();
         pageableBytes += publish.residentBytes();
-        grow(publish.sizeBytes(), publish.residentBytes());
+        grow(publish.residentMessage(), publish.residentBytes());
         pageOutExcess();
     }
 
@@ -102,10 +105,10 @@ final class TransactionBuffer {
     }
 
     /** Charges a message that {@code onCommitted} references and that cannot be paged out. */
-    void retain(int bytes, Runnable onCommitted) {
+    void retain(Message message, Runnable onCommitted) {
         if (failure == null) {
             retained.add(onCommitted);
-            grow(bytes, bytes);
+            grow(message, message.memoryBytes());
         }
     }
 
@@ -113,15 +116,21 @@ final class TransactionBuffer {
     void addReply(Message reply) {
         if (failure == null) {
             replies.add(reply);
-            grow(reply.sizeBytes(), reply.sizeBytes());
+            grow(reply, reply.memoryBytes());
         }
     }
 
-    private void grow(int messageBytes, long residentBytes) {
+    private void grow(Message message, long residentBytes) {
+        int messageBytes = message.memoryBytes();
+        if (message.chunks() instanceof ChunkedBody body) {
+            message.retainBody();
+            bodies = bodies.isEmpty() ? new ArrayList<>() : bodies;
+            bodies.add(body);
+        }
         if (sizeBytes == 0) {
             session.transactions().add(this);
         }
-        sizeBytes += messageBytes;
+        sizeBytes += message.sizeBytes();
         largestBytes = Math.max(largestBytes, messageBytes);
         adjustMemory(residentBytes, MemoryBudget.largePart(messageBytes));
         if (!session.isAdmin()) { // admin operations bound their own batches
@@ -132,7 +141,7 @@ final class TransactionBuffer {
     long journalBytes() {
         long bytes = 0;
         for (PendingPublish publish : publishes) {
-            bytes += publish.hasRecord() ? publish.sizeBytes() : 0;
+            bytes += publish.hasRecord() ? publish.sizeBytes() : Math.max(0, publish.sizeBytes() - publish.memoryBytes());
         }
         return bytes;
     }
@@ -197,7 +206,7 @@ final class TransactionBuffer {
     private boolean pageOut() {
         while (nextToPage < publishes.size() && canPage()) {
             PendingPublish publish = publishes.get(nextToPage);
-            int bytes = publish.sizeBytes();
+            int bytes = publish.memoryBytes();
             boolean fits = here.requireJournal().fits(publish.residentMessage(), publish.route.size());
             if (fits && !publish.pageOut(here.requireJournal())) {
                 return false;
@@ -281,6 +290,7 @@ final class TransactionBuffer {
         publishes = List.of();
         abortCommit = null;
         replies.clear();
+        releaseBodies();
         Iterator<PendingPublish> remaining = discarded.iterator();
         new SlicedTask(here).add(max -> {
             int count = 0;
@@ -296,7 +306,7 @@ final class TransactionBuffer {
     /** Releases the messages' memory; their records now belong to the queues. {@link #releaseReplies} must follow. */
     void onCommitted() {
         retained.forEach(Runnable::run);
-        replies.forEach(reply -> here.memory.charge(reply.sizeBytes()));
+        replies.forEach(reply -> here.memory.charge(reply.memoryBytes()));
         releaseMemory();
     }
 
@@ -306,9 +316,15 @@ final class TransactionBuffer {
             if (send) {
                 session.sendDirectReply(reply);
             }
-            here.memory.release(reply.sizeBytes());
+            here.memory.release(reply.memoryBytes());
         }
         replies.clear();
+        releaseBodies();
+    }
+
+    private void releaseBodies() {
+        bodies.forEach(ChunkedBody::release);
+        bodies = List.of();
     }
 
     private void releaseMemory() {

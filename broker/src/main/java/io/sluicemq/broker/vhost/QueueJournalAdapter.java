@@ -14,11 +14,13 @@ import io.sluicemq.broker.eventloop.SharedMessageState;
 import io.sluicemq.broker.eventloop.SlicedTask;
 import io.sluicemq.broker.journal.BridgeRecord;
 import io.sluicemq.broker.journal.BrokerJournal;
+import io.sluicemq.broker.journal.JournalBody;
 import io.sluicemq.broker.journal.MalformedRecordException;
 import io.sluicemq.broker.journal.XaRecord;
 import io.sluicemq.broker.queue.Queue;
 import io.sluicemq.broker.queue.context.QueueJournal;
 import io.sluicemq.broker.queue.index.PagedIndex;
+import io.sluicemq.store.ChunkSequence;
 import io.sluicemq.store.CorruptJournalException;
 import io.sluicemq.store.JournalReadCallback;
 import java.io.IOException;
@@ -137,7 +139,8 @@ final class QueueJournalAdapter implements QueueJournal {
     }
 
     @Override
-    public void read(long[] positions, int count, long bytes, MessageReadCallback batch) {
+    public void read(long[] positions, int count, long sizeBytes, MessageReadCallback batch) {
+        long bytes = withoutChunks(positions, count, sizeBytes);
         boolean large = bytes / count >= OutputHold.MIN_BYTES;
         Runnable reserve =
                 () -> context.memory.reads().reserve(bytes, () -> startRead(positions, count, bytes, large, batch));
@@ -146,6 +149,26 @@ final class QueueJournalAdapter implements QueueJournal {
         } else {
             reserve.run();
         }
+    }
+
+    /** Returns the part of the messages' size that a read brings into memory. */
+    private long withoutChunks(long[] positions, int count, long sizeBytes) {
+        long bytes = sizeBytes;
+        for (int i = 0; i < count && sizeBytes / count >= OutputHold.MIN_BYTES; i++) {
+            if (context.requireJournal().chunks().linkedTo(positions[i]) instanceof ChunkSequence sequence) {
+                bytes -= sequence.length();
+            }
+        }
+        return Math.max(bytes, 0);
+    }
+
+    @Override
+    public boolean quarantineIfCorrupt(Message message) {
+        return corruption(message) instanceof IOException failure && quarantine(failure);
+    }
+
+    private static @Nullable IOException corruption(Message message) {
+        return message.chunks() instanceof JournalBody body ? body.sequence().corruption() : null;
     }
 
     @Override
@@ -175,8 +198,12 @@ final class QueueJournalAdapter implements QueueJournal {
                 context.counters.increment(Counter.PAGED_IN);
                 context.counters.add(Counter.PAGED_IN_BYTES, payload.remaining());
                 try {
-                    batch.onMessage(shard.decode(payload));
-                    decoded++;
+                    Message message = shard.decode(payload);
+                    decodeError = corruption(message);
+                    if (decodeError == null) {
+                        batch.onMessage(message);
+                        decoded++;
+                    }
                 } catch (MalformedRecordException e) {
                     decodeError = e;
                 }

@@ -72,7 +72,7 @@ public final class VirtualHostShard implements QueueHost {
     }
 
     Message decode(ByteBuffer record) throws MalformedRecordException {
-        return MessageRecord.decode(record, host.config()::format);
+        return MessageRecord.decode(record, host.config()::format, context.requireJournal().chunks()::find);
     }
 
     public AdmissionController admission() {

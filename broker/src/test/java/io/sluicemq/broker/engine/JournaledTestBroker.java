@@ -21,6 +21,8 @@ import java.util.SplittableRandom;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Function;
 import java.util.random.RandomGenerator;
+import java.util.stream.IntStream;
+import java.util.stream.Stream;
 
 /**
  * The real engine and journal on manually driven loops and workers, with a simulated disk. After {@link #pauseDisk},
@@ -222,6 +224,10 @@ final class JournaledTestBroker extends TestBroker {
     /** Returns the message memory in use, including indexes. */
     long messageBytes() {
         return counters().messageBytes();
+    }
+
+    Stream<Queue> queues() {
+        return IntStream.range(0, loops.size()).boxed().flatMap(i -> engine.context(i).queues.stream());
     }
 
     Queue queue(String name) {

@@ -53,7 +53,7 @@ class MessageRecordTest {
                 null),
                 7);
         assertThat(hex(payload)).startsWith("04" + "00" + "0100" + "04000000");
-        assertThat(MessageRecord.decode(payload, StubMessageFormat::find).durable()).isFalse();
+        assertThat(MessageRecord.decode(payload, StubMessageFormat::find, _ -> null).durable()).isFalse();
         assertThat(JournalRecordFormatter.of(JournalRecordType.PAGED, payload))
                 .isEqualTo("paged-out message, discarded on restart, queue 7, body 4 bytes");
     }
@@ -94,7 +94,7 @@ class MessageRecordTest {
         assertThat(MessageRecord.priority(within)).isEqualTo(200);
         assertThat(MessageRecord.publishedMillis(within)).isEqualTo(PUBLISHED);
         assertThat(MessageRecord.ttlMillis(within)).isEqualTo(60_000);
-        Message read = MessageRecord.decode(within, StubMessageFormat::find);
+        Message read = MessageRecord.decode(within, StubMessageFormat::find, _ -> null);
         assertThat(read.body()).isEqualTo(bytes("body"));
         assertThat(read.durable()).isTrue();
         assertThat(read.publisher()).isNull();
@@ -106,8 +106,8 @@ class MessageRecordTest {
         ByteBuffer payload = encoded(message(60_000, List.of()).group("g"), 7);
         assertThat(hex(payload)).startsWith("08" + "c8" + "0100" + "04000000");
         assertThat(MessageRecord.headerBytes(payload)).isEqualTo(4);
-        assertThat(MessageRecord.decode(payload, StubMessageFormat::find).group()).isEqualTo("HEAD");
-        assertThat(MessageRecord.decode(encoded(message(60_000, List.of()), 7), StubMessageFormat::find).group())
+        assertThat(MessageRecord.decode(payload, StubMessageFormat::find, _ -> null).group()).isEqualTo("HEAD");
+        assertThat(MessageRecord.decode(encoded(message(60_000, List.of()), 7), StubMessageFormat::find, _ -> null).group())
                 .isNull();
     }
 
@@ -122,7 +122,7 @@ class MessageRecordTest {
         MessageRecord.check(payload);
         assertThat(MessageRecord.notBeforeMillis(payload)).isEqualTo(PUBLISHED + 1);
         assertThat(MessageRecord.headerBytes(payload)).isEqualTo(4);
-        Message read = MessageRecord.decode(payload, StubMessageFormat::find);
+        Message read = MessageRecord.decode(payload, StubMessageFormat::find, _ -> null);
         assertThat(read.notBeforeMillis()).isEqualTo(PUBLISHED + 1);
         assertThat(JournalRecordFormatter.of(JournalRecordType.MESSAGE, payload))
                 .isEqualTo("message, queue 7, body 4 bytes, not before 2023-11-14T22:13:20.001Z");
@@ -133,7 +133,7 @@ class MessageRecordTest {
     @Test
     void shouldRefuseAnUnknownFormat() {
         ByteBuffer payload = encoded(message(Message.NO_TTL, List.of()));
-        assertThatThrownBy(() -> MessageRecord.decode(payload, name -> null))
+        assertThatThrownBy(() -> MessageRecord.decode(payload, name -> null, _ -> null))
                 .isInstanceOf(MalformedRecordException.class)
                 .hasMessage("unknown message format 'amqp-0-9-1'");
         assertThat(payload.position()).isZero();
@@ -143,7 +143,7 @@ class MessageRecordTest {
     void shouldRefuseNamesThatAreNotUtf8() {
         ByteBuffer payload = encoded(message(Message.NO_TTL, List.of()));
         payload.put(24 + 11 + 1, (byte) 0xFF);
-        assertThatThrownBy(() -> MessageRecord.decode(payload, StubMessageFormat::find))
+        assertThatThrownBy(() -> MessageRecord.decode(payload, StubMessageFormat::find, _ -> null))
                 .isInstanceOf(MalformedRecordException.class)
                 .hasMessageContaining("invalid UTF-8");
     }
@@ -152,7 +152,7 @@ class MessageRecordTest {
     void shouldRejectABodyLengthMismatch() {
         ByteBuffer payload = encoded(message(Message.NO_TTL, List.of()));
         payload.put(4, (byte) 3);
-        assertThatThrownBy(() -> MessageRecord.decode(payload, StubMessageFormat::find))
+        assertThatThrownBy(() -> MessageRecord.decode(payload, StubMessageFormat::find, _ -> null))
                 .isInstanceOf(MalformedRecordException.class)
                 .hasMessage("invalid message body size 3; 4 bytes remain");
     }

@@ -47,7 +47,7 @@ class RecordCodecIT {
         void read(ByteBuffer payload) throws MalformedRecordException;
     }
 
-    private static final Reader MESSAGE = payload -> MessageRecord.decode(payload, StubMessageFormat::find);
+    private static final Reader MESSAGE = payload -> MessageRecord.decode(payload, StubMessageFormat::find, _ -> null);
     private static final Reader HEADER = payload -> {
         MessageRecord.check(payload);
         MessageRecord.headerBytes(payload);
@@ -125,7 +125,7 @@ class RecordCodecIT {
     void shouldRoundTripAMessage(@ForAll("messages") Message message, @ForAll @Size(max = 5) long[] queueIds)
             throws MalformedRecordException {
         ByteBuffer payload = MessageRecordTest.encoded(message, queueIds);
-        Message read = MessageRecord.decode(payload, StubMessageFormat::find);
+        Message read = MessageRecord.decode(payload, StubMessageFormat::find, _ -> null);
         assertThat(read).usingRecursiveComparison().ignoringFields("publishedMillis").isEqualTo(message);
         assertThat(read.publishedMillis()).isEqualTo(MessageRecord.publishedMillis(payload));
         assertThat(MessageRecord.queueCount(payload)).isEqualTo(queueIds.length);

@@ -1,5 +1,6 @@
 package io.sluicemq.server.config;
 
+import io.sluicemq.api.message.BodyStore;
 import io.sluicemq.base.option.ConfigSection;
 import io.sluicemq.base.option.Option;
 import io.sluicemq.base.option.OptionType;
@@ -68,9 +69,9 @@ public final class LimitConfigKeys {
     public static final Option<Long> MAX_MESSAGE_SIZE = Option.of(
             "max-message-size",
             OptionType.SIZE,
-            "Maximum size of a message body. The broker lowers it to 45% of the heap, or 25% for Core.")
-            .between(1L, 512L << 20)
-            .defaultsTo(128L << 20);
+            "Maximum size of a message body. Without a data directory, a body must also fit in 45% of the heap.")
+            .between(1L, (long) BodyStore.MAX_BYTES)
+            .defaultsTo(1L << 30);
 
     public static final Option<Long> MAX_TRANSACTION_SIZE = Option.of(
             "max-transaction-size",

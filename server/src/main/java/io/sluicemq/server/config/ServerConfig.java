@@ -129,7 +129,7 @@ public record ServerConfig(
                         .orElse(null),
                 settings.has(UserConfigKeys.USERS_FILE),
                 limits,
-                storage(settings.section(StorageConfigKeys.STORAGE), limits, problems),
+                storage(settings.section(StorageConfigKeys.STORAGE), problems),
                 Amqp10Config.of(settings.section(Amqp10ConfigKeys.AMQP10)),
                 HttpConfig.of(settings.section(HttpConfigKeys.HTTP)),
                 AddressSettingsReader.addresses(
@@ -141,20 +141,18 @@ public record ServerConfig(
                 DeclarationReader.read(settings, virtualHosts, problems));
     }
 
-    private static StorageConfig storage(ConfigValues section, LimitsConfig limits, List<ConfigProblem> problems) {
+    private static StorageConfig storage(ConfigValues section, List<ConfigProblem> problems) {
         StorageConfig storage = StorageConfig.of(section);
         long segment = storage.segmentSize();
-        // One active segment, one reserved for acknowledgements, and one that can be reclaimed.
-        long min = 3 * segment + Math.max(segment, (limits.maxMessageSize() / segment + 1) * segment);
+        // One active segment, one reserved for acknowledgements, one that can be reclaimed, and one for messages.
+        long min = 4 * segment;
         if (storage.maxSize() != StorageConfigKeys.NO_MAX_SIZE && storage.maxSize() < min) {
             String key = StorageConfigKeys.STORAGE.key() + "." + StorageConfigKeys.STORAGE_MAX_SIZE.key();
             problems.add(ConfigProblem.of(
                     section.location(StorageConfigKeys.STORAGE_MAX_SIZE),
                     key,
                     key + " is '" + OptionType.SIZE.format(storage.maxSize()) + "': expected at least "
-                            + OptionType.SIZE.format(min) + ", three segments of "
-                            + OptionType.SIZE.format(segment) + " plus the maximum message size of "
-                            + OptionType.SIZE.format((long) limits.maxMessageSize())));
+                            + OptionType.SIZE.format(min) + ", four segments of " + OptionType.SIZE.format(segment)));
         }
         return storage;
     }

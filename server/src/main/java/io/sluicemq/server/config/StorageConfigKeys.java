@@ -47,7 +47,7 @@ public final class StorageConfigKeys {
             "max-size",
             OptionType.SIZE.orNone(NO_MAX_SIZE),
             "Maximum total size of the journal segments. At the limit producers are blocked, as on a full disk."
-                    + " Must fit three segments plus the largest message, rounded up to whole segments.")
+                    + " Must fit four segments. A message that does not fit beside three segments is rejected.")
             .atLeast(1L)
             .defaultsTo(NO_MAX_SIZE);
 

@@ -1,5 +1,6 @@
 package io.sluicemq.server.data;
 
+import io.sluicemq.api.message.BodyStore;
 import io.sluicemq.base.CountFormat;
 import io.sluicemq.base.LogEvent;
 import io.sluicemq.broker.recovery.RecoveredBrokerState;
@@ -126,7 +127,8 @@ public final class JournalLoader {
                 .withSegmentBytes(config.segmentSize())
                 .withDiskFreeLimitBytes(config.diskFreeLimit())
                 .withMaxBytes(config.maxSize())
-                .withMaxRecordBytes(limits.maxMessageSize() + limits.frameMax() + MAX_RECORD_OVERHEAD_BYTES);
+                .withMaxRecordBytes(Math.min(limits.maxMessageSize(), BodyStore.MAX_HEAP_BYTES)
+                        + limits.frameMax() + MAX_RECORD_OVERHEAD_BYTES);
     }
 
     private static void report(RecoveredBrokerState store, Path path, long nanos) {

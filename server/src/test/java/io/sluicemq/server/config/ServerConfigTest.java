@@ -533,12 +533,10 @@ class ServerConfigTest {
                         "2:30: virtual-host-limits[0].name is 'order', which does not exist: did you mean 'orders'?"),
                 wrong("virtual-host-limits:\n- {name: /, max-size-messages: 1}\n- {name: /, max-size-messages: 2}",
                         "3:10: virtual-host-limits contains '/' twice, first on line 2"),
-                wrong("storage: {max-size: 256MiB}",
-                        "1:21: storage.max-size is '256MiB': expected at least 384MiB, three segments of 64MiB plus the"
-                                + " maximum message size of 128MiB"),
+                wrong("storage: {max-size: 255MiB}",
+                        "1:21: storage.max-size is '255MiB': expected at least 256MiB, four segments of 64MiB"),
                 wrong("storage: {max-size: 3MiB, segment-size: 1MiB}\nlimits: {max-message-size: 1000}",
-                        "1:21: storage.max-size is '3MiB': expected at least 4MiB, three segments of 1MiB plus the"
-                                + " maximum message size of 1000"),
+                        "1:21: storage.max-size is '3MiB': expected at least 4MiB, four segments of 1MiB"),
                 // Invalid YAML
                 wrong("io-threads: [1", "1:15: invalid YAML: expected ',' or ']', but got <stream end>"),
                 wrong("a: b: c", "1:5: invalid YAML: mapping values are not allowed here"),

@@ -60,6 +60,9 @@ public interface QueueJournal {
      */
     boolean quarantine(IOException failure);
 
+    /** Like {@link #quarantine}, if a reader has found a corrupt chunk in the message's body; otherwise returns false. */
+    boolean quarantineIfCorrupt(Message message);
+
     /** Receives messages in the requested order. */
     interface MessageReadCallback {
 

@@ -46,6 +46,7 @@ public final class AckHandler {
     /** Applies an outcome and returns whether the message was requeued. The caller must dispatch afterwards. */
     public boolean settle(QueueEntry entry, Outcome requested, @Nullable Completion completion, boolean committed) {
         Outcome outcome = requested == Outcome.POISONED ? poisonOutcome(entry) : requested;
+        RemovalReason removal = RemovalReason.FILTERED;
         QueueConsumer consumer = entry.assignedConsumer();
         consumer.onSettled(entry.message.sizeBytes());
         dispatcher.onSettled(entry);
@@ -56,6 +57,11 @@ public final class AckHandler {
             queue.dequeue.remove(entry, RemovalReason.QUEUE_DELETED, !committed || outcome == Outcome.ACCEPTED,
                     completion);
             return false;
+        }
+        if (outcome != Outcome.ACCEPTED && entry.message.chunks() != null
+                && queue.journal.quarantineIfCorrupt(entry.message)) {
+            outcome = Outcome.FILTERED;
+            removal = RemovalReason.CORRUPT;
         }
         boolean acquiredBefore = entry.acquiredBefore();
         boolean requeued = switch (outcome) {
@@ -73,7 +79,7 @@ public final class AckHandler {
                 yield false;
             }
             case FILTERED -> {
-                queue.dequeue.remove(entry, RemovalReason.FILTERED, false, completion);
+                queue.dequeue.remove(entry, removal, false, completion);
                 yield false;
             }
             case REQUEUED, REQUEUED_ELSEWHERE -> countFailure(entry, completion);

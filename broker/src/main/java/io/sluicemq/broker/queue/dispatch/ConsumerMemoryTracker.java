@@ -39,8 +39,9 @@ final class ConsumerMemoryTracker {
         if (queue.canPage() && queue.memory.isLow()) {
             consumer.shrinkWindow();
         }
-        if (message.sizeBytes() >= OutputHold.MIN_BYTES) {
+        if (message.sizeBytes() >= OutputHold.MIN_BYTES || message.chunks() != null) {
             consumer.unsent.add(consumer.writtenBytes() + consumer.unwrittenBytes(), message.sizeBytes(),
+                    message.chunks() != null && message.chunks().heapBytes() == 0,
                     queue.memory.holdOutput(consumer.client(), message, !consumer.isPresettled()));
         }
     }
@@ -93,7 +94,13 @@ final class ConsumerMemoryTracker {
             consumer.allowance.consumers--;
             removeIfUnused(consumer, consumer.allowance);
         }
-        consumer.unsent.releaseUpTo(Long.MAX_VALUE);
+        if (consumer.unsent.chunkedBytes() == 0) {
+            consumer.unsent.releaseUpTo(Long.MAX_VALUE);
+        } else {
+            // The protocol must first receive the deliveries that are on their way, and open their bodies.
+            queue.loop().execute(() -> consumer.send(queue.loop(),
+                    () -> consumer.clientLoop().send(queue.loop(), () -> consumer.unsent.releaseUpTo(Long.MAX_VALUE))));
+        }
         updateInFlight(consumer);
     }
 

@@ -161,7 +161,7 @@ public final class EnqueueHandler {
             return;
         }
         if (pager.tryAppend(level, position, share, message, expiresAt)) {
-            queue.pending.onAdded(message.body().length, expiresAt);
+            queue.pending.onAdded(message.bodyBytes(), expiresAt);
             if (lastValues != null) {
                 lastValues.onAppended(message, level, position);
                 dispatcher.readAhead(); // the last resident message may have been replaced

@@ -77,7 +77,7 @@ public final class OverflowPolicyHandler {
     /** Returns the error if the length limit rejects the message, otherwise null. */
     @Nullable
     BrokerError rejection(Message message) {
-        return rejection(1, message.body().length);
+        return rejection(1, message.bodyBytes());
     }
 
     private @Nullable BrokerError rejection(int messages, long bodyBytes) {

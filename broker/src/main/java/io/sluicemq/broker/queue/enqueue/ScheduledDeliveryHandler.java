@@ -90,7 +90,7 @@ public final class ScheduledDeliveryHandler {
             queue.memory.releaseUnretained(message);
         }
         add(new ScheduledMessage(
-                level, location, bytes, message.header().length, message.body().length, expiresAtMillis,
+                level, location, bytes, message.header().length, message.bodyBytes(), expiresAtMillis,
                 message.notBeforeMillis(), inMemory ? message : null, message.charge()));
         startTimer();
         if (needsPageOut()) {
@@ -136,9 +136,9 @@ public final class ScheduledDeliveryHandler {
             entry.location = position + PagedIndex.TRANSIENT;
             entry.share = queue.journal.lastRecordBytes();
             entry.message = null;
-            residentBytes -= entry.sizeBytes();
+            residentBytes -= message.memoryBytes();
             budget.spend(entry.share);
-            queue.counters().addPagedOut(entry.sizeBytes());
+            queue.counters().addPagedOut(message.memoryBytes());
             addMemoryBytes((long) memoryBytes(entry) - before);
             queue.memory.releaseUnretained(message);
         }
@@ -154,7 +154,7 @@ public final class ScheduledDeliveryHandler {
         sizeBytes += entry.sizeBytes();
         bodyBytes += entry.bodyBytes;
         if (entry.message != null) {
-            residentBytes += entry.sizeBytes();
+            residentBytes += entry.message.memoryBytes();
             if (pagingOut != null) {
                 pagingOut.add(entry);
             }
@@ -166,13 +166,13 @@ public final class ScheduledDeliveryHandler {
         if (entry.message == null) {
             return ScheduledMessage.HEAP_BYTES;
         }
-        return entry.message.isShared() ? Message.ENTRY_BYTES : entry.message.sizeBytes();
+        return entry.message.isShared() ? Message.ENTRY_BYTES : entry.message.memoryBytes();
     }
 
     private void onRemoved(ScheduledMessage entry) {
         sizeBytes -= entry.sizeBytes();
         bodyBytes -= entry.bodyBytes;
-        residentBytes -= entry.message == null ? 0 : entry.sizeBytes();
+        residentBytes -= entry.message == null ? 0 : entry.message.memoryBytes();
         addMemoryBytes(-memoryBytes(entry));
     }
 

@@ -15,7 +15,7 @@ public interface CommittedMessage {
 
         public static Metadata of(Message message) {
             return new Metadata(
-                    message.header().length, message.body().length, message.priority(), message.ttlMillis(),
+                    message.header().length, message.bodyBytes(), message.priority(), message.ttlMillis(),
                     message.notBeforeMillis(), message.publisher());
         }
 

@@ -318,7 +318,7 @@ public final class QueueEntry implements Delivery, Runnable {
 
     /** Returns the message's charge to accounts other than those of its queues, or null. */
     public @Nullable MessageCapacityCharge charge() {
-        return message.charge();
+        return message.charge() instanceof MessageCapacityCharge charge ? charge.usage() : null;
     }
 
     /** See {@link #capacityTransferred}. Call before the entry is settled. */

@@ -52,7 +52,8 @@ public final class UnackedAllowance {
     }
 
     private static int entryBytes(Message message) {
-        return message.sizeBytes() < QueueEntry.MIN_PAGEABLE_BYTES ? message.sizeBytes() : Message.OVERHEAD_BYTES;
+        int bytes = message.memoryBytes();
+        return bytes < QueueEntry.MIN_PAGEABLE_BYTES ? bytes : Message.OVERHEAD_BYTES;
     }
 
     public void add(Message message) {

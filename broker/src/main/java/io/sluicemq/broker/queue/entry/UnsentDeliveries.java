@@ -9,20 +9,22 @@ import org.jspecify.annotations.Nullable;
 @LoopOwned
 public final class UnsentDeliveries {
 
-    private record LargeDelivery(long endOffset, int bytes, OutputHold hold) {}
+    private record LargeDelivery(long endOffset, int bytes, boolean chunked, OutputHold hold) {}
 
     /** Null until the first large delivery. */
     private @Nullable ArrayDeque<LargeDelivery> large;
 
     private long largeBytes;
+    private long chunkedBytes;
     private long chargedBytes;
 
     /** Adds a large delivery that ends at the given offset in the bytes dispatched to the consumer. */
-    public void add(long endOffset, int bytes, OutputHold hold) {
+    public void add(long endOffset, int bytes, boolean chunked, OutputHold hold) {
         if (large == null) {
             large = new ArrayDeque<>(1);
         }
-        large.add(new LargeDelivery(endOffset, bytes, hold));
+        large.add(new LargeDelivery(endOffset, bytes, chunked, hold));
+        chunkedBytes += chunked ? bytes : 0;
         largeBytes += bytes;
     }
 
@@ -31,8 +33,14 @@ public final class UnsentDeliveries {
         while (large != null && !large.isEmpty() && large.getFirst().endOffset <= offset) {
             LargeDelivery written = large.removeFirst();
             largeBytes -= written.bytes;
+            chunkedBytes -= written.chunked ? written.bytes : 0;
             written.hold.release();
         }
+    }
+
+    /** Returns the size of the deliveries whose bodies are in the journal. */
+    public long chunkedBytes() {
+        return chunkedBytes;
     }
 
     /** Returns the change, since the previous call, in the part of {@code unwrittenBytes} that has no hold. */

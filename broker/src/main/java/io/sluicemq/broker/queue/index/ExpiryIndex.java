@@ -46,7 +46,7 @@ public final class ExpiryIndex {
             return;
         }
         stale++;
-        staleBytes += entry.message.sizeBytes();
+        staleBytes += entry.message.memoryBytes();
         if (stale >= MIN_STALE_FOR_REBUILD && stale * 2 > heap.size()
                 || staleBytes > MIN_STALE_BYTES_FOR_REBUILD + STALE_BYTES_PER_ENTRY * heap.size()) {
             rebuild(heap);

@@ -271,7 +271,7 @@ public final class PagedIndex {
         this.bodyBytes += bodyBytes;
         if (message != null) {
             pinned++;
-            pinnedBytes += message.sizeBytes();
+            pinnedBytes += message.memoryBytes();
         }
         if (expiresAtMillis < minExpiresAt) {
             minExpiresAt = expiresAtMillis;
@@ -383,7 +383,7 @@ public final class PagedIndex {
     private void unpin(@Nullable Message message) {
         if (message != null) {
             pinned--;
-            pinnedBytes -= message.sizeBytes();
+            pinnedBytes -= message.memoryBytes();
         }
     }
 

@@ -23,6 +23,8 @@ public final class ReadyMessages {
     private int size;
     private int paged;
     private long residentBytes;
+    /** The accounted size of the resident messages, which includes chunked bodies. */
+    private long residentSizeBytes;
     /** An upper bound on the highest non-empty level. */
     private int highest;
 
@@ -53,11 +55,16 @@ public final class ReadyMessages {
 
     /** Returns the {@linkplain PagedIndex#sizeBytes accounted size} of resident and paged messages. */
     public long sizeBytes() {
-        long bytes = residentBytes;
+        long bytes = residentSizeBytes;
         for (PagedIndex index : indexes) {
             bytes += index == null ? 0 : index.sizeBytes();
         }
         return bytes;
+    }
+
+    private void countResident(QueueEntry entry, int sign) {
+        residentBytes += sign * entry.message.memoryBytes();
+        residentSizeBytes += sign * entry.message.sizeBytes();
     }
 
     public int levels() {
@@ -177,19 +184,19 @@ public final class ReadyMessages {
     public void append(QueueEntry entry) {
         levelFor(entry).append(entry);
         size++;
-        residentBytes += entry.message.sizeBytes();
+        countResident(entry, 1);
     }
 
     public void requeue(QueueEntry entry) {
         levelFor(entry).requeue(entry);
         size++;
-        residentBytes += entry.message.sizeBytes();
+        countResident(entry, 1);
     }
 
     public void remove(QueueEntry entry) {
         levels[level(entry)].remove(entry);
         size--;
-        residentBytes -= entry.message.sizeBytes();
+        countResident(entry, -1);
     }
 
     /** Removes all resident entries in constant time. The result supplies them one by one, and then null. */

@@ -20,6 +20,7 @@ public final class UnackedMessages {
     private @Nullable QueueEntry latest;
     private int size;
     private long sizeBytes;
+    private long memoryBytes;
     private long pageableBytes;
     private long pagedOutBytes;
     /** The oldest entry that {@link #nextUnexamined} has not returned; null if none. */
@@ -40,9 +41,9 @@ public final class UnackedMessages {
         return oldest;
     }
 
-    /** Returns {@link #sizeBytes} without the headers and bodies that are paged out. */
+    /** Returns {@link #sizeBytes} without the headers, bodies and chunks that are only in the journal. */
     public long residentBytes() {
-        return sizeBytes - pagedOutBytes;
+        return memoryBytes - pagedOutBytes;
     }
 
     /** Returns the size of the messages that are in memory and large enough to be worth paging out. */
@@ -52,7 +53,7 @@ public final class UnackedMessages {
 
     /** Returns whether paging out would free at least as much memory as the entry keeps. */
     public static boolean isPageable(QueueEntry entry) {
-        return entry.message.sizeBytes() >= QueueEntry.MIN_PAGEABLE_BYTES && entry.message.hasContent();
+        return entry.message.memoryBytes() >= QueueEntry.MIN_PAGEABLE_BYTES && entry.message.hasContent();
     }
 
     /** Returns each entry once, oldest first; null if all were returned. */
@@ -91,23 +92,24 @@ public final class UnackedMessages {
 
     /** Replaces a pageable entry's message with a placeholder. */
     public void dropContent(QueueEntry entry) {
-        pageableBytes -= entry.message.sizeBytes();
-        pagedOutBytes += entry.message.sizeBytes() - Message.OVERHEAD_BYTES;
+        pageableBytes -= entry.message.memoryBytes();
+        pagedOutBytes += entry.message.memoryBytes() - Message.OVERHEAD_BYTES;
         entry.message = entry.message.withoutContent();
     }
 
     public void add(QueueEntry entry) {
         if (isPageable(entry)) {
-            pageableBytes += entry.message.sizeBytes();
+            pageableBytes += entry.message.memoryBytes();
         }
         if (!entry.message.hasContent()) {
-            pagedOutBytes += entry.message.sizeBytes() - Message.OVERHEAD_BYTES;
+            pagedOutBytes += entry.message.memoryBytes() - Message.OVERHEAD_BYTES;
         }
         if (unexamined == null) {
             unexamined = entry;
         }
         size++;
         sizeBytes += entry.message.sizeBytes();
+        memoryBytes += entry.message.memoryBytes();
         entry.previous = latest;
         if (latest == null) {
             oldest = entry;
@@ -119,16 +121,17 @@ public final class UnackedMessages {
 
     public void remove(QueueEntry entry) {
         if (isPageable(entry)) {
-            pageableBytes -= entry.message.sizeBytes();
+            pageableBytes -= entry.message.memoryBytes();
             removeDeferred(entry);
         } else if (!entry.message.hasContent()) {
-            pagedOutBytes -= entry.message.sizeBytes() - Message.OVERHEAD_BYTES;
+            pagedOutBytes -= entry.message.memoryBytes() - Message.OVERHEAD_BYTES;
         }
         if (unexamined == entry) {
             unexamined = entry.next;
         }
         size--;
         sizeBytes -= entry.message.sizeBytes();
+        memoryBytes -= entry.message.memoryBytes();
         if (entry.previous == null) {
             oldest = entry.next;
         } else {

@@ -181,7 +181,7 @@ public final class QueuePager {
             return false;
         }
         ready.openPaged(level).append(
-                ready.takeSequence(level), location, bytes, message.header().length, message.body().length,
+                ready.takeSequence(level), location, bytes, message.header().length, message.bodyBytes(),
                 expiresAtMillis,
                 inMemory ? message : null);
         ready.addPagedCount(1);
@@ -190,7 +190,7 @@ public final class QueuePager {
         } else {
             charges.put(PagedIndex.position(location), message.charge());
             queue.memory.releaseUnretained(message);
-            queue.counters().addPagedOut(message.sizeBytes());
+            queue.counters().addPagedOut(message.memoryBytes());
         }
         updateMemoryUsage();
         if (inMemory) {
@@ -200,7 +200,7 @@ public final class QueuePager {
     }
 
     private boolean isMemoryFull(Message message, boolean durable) {
-        return exceeds(1, message.sizeBytes())
+        return exceeds(1, message.memoryBytes())
                 || (durable || queue.memory.isTight())
                         && (resident() > MAX_RESIDENT || residentBytes() > queue.memory.maxResidentBytes());
     }
@@ -287,7 +287,7 @@ public final class QueuePager {
         ready.addPagedCount(1);
         mapper.onPagedOut(entry, inMemory ? PagedIndex.pinnedKey(level, entry.sequence) : location);
         if (!inMemory) {
-            queue.counters().addPagedOut(message.sizeBytes());
+            queue.counters().addPagedOut(message.memoryBytes());
             charges.put(PagedIndex.position(location), message.charge());
         }
     }
@@ -310,9 +310,9 @@ public final class QueuePager {
             long position = queue.journal.writeTransient(message);
             if (position >= 0) {
                 budget.spend(queue.journal.lastRecordBytes());
-                queue.counters().addPagedOut(message.sizeBytes());
+                queue.counters().addPagedOut(message.memoryBytes());
                 pinned--;
-                pinnedBytes -= message.sizeBytes();
+                pinnedBytes -= message.memoryBytes();
                 charges.put(position, message.charge());
                 mapper.onPinnedPagedOut(PagedIndex.pinnedKey(level, sequence), position + PagedIndex.TRANSIENT);
                 queue.memory.release(message);

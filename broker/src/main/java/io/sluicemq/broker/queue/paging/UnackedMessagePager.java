@@ -88,7 +88,7 @@ final class UnackedMessagePager {
         }
         Message message = entry.message;
         queue.unacked.dropContent(entry);
-        queue.counters().addPagedOut(message.sizeBytes());
+        queue.counters().addPagedOut(message.memoryBytes());
         queue.memory.adjust(Message.OVERHEAD_BYTES);
         queue.memory.release(message);
         return needsRecord ? entry.share : 0;

@@ -42,7 +42,7 @@ public final class DeadLetterBacklog {
             DeadLetterEvent.Reason reason, @Nullable String description, @Nullable Completion completion) {
 
         int memoryBytes() {
-            return message == null ? Message.OVERHEAD_BYTES : sizeBytes;
+            return message == null ? Message.OVERHEAD_BYTES : message.memoryBytes();
         }
     }
 
@@ -83,7 +83,7 @@ public final class DeadLetterBacklog {
                     message, reason, description, releaseIfTransient(location, share), share, completion);
             return;
         }
-        boolean resident = message.hasContent() && memoryBytes + message.sizeBytes() <= freeBytes();
+        boolean resident = message.hasContent() && memoryBytes + message.memoryBytes() <= freeBytes();
         long stored = location;
         int storedShare = share;
         if (!resident && location == PagedIndex.IN_MEMORY) {
@@ -97,7 +97,7 @@ public final class DeadLetterBacklog {
             }
         }
         if (!resident && message.hasContent()) {
-            queue.counters().addPagedOut(message.sizeBytes());
+            queue.counters().addPagedOut(message.memoryBytes());
         }
         append(new WaitingDeadLetter(resident ? message : null, stored, storedShare, message.sizeBytes(),
                 message.charge(), reason, description, completion));

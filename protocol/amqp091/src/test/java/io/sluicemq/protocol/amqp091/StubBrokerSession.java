@@ -9,6 +9,7 @@ import io.sluicemq.api.consumer.ConsumerSpec;
 import io.sluicemq.api.consumer.ConsumerTarget;
 import io.sluicemq.api.consumer.Delivery;
 import io.sluicemq.api.consumer.DeliveryConstraint;
+import io.sluicemq.api.message.BodyStore;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.producer.BlockedReason;
 import io.sluicemq.api.producer.Producer;
@@ -400,6 +401,11 @@ final class StubBrokerSession
             }
         });
         loop.runAll();
+    }
+
+    @Override
+    public BodyStore bodies() {
+        throw new UnsupportedOperationException();
     }
 
     @Override

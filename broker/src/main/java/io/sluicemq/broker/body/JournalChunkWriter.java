@@ -1,0 +1,142 @@
+package io.sluicemq.broker.body;
+
+import io.sluicemq.api.message.ChunkedBody;
+import io.sluicemq.base.LoopOwned;
+import io.sluicemq.broker.journal.BrokerJournal;
+import io.sluicemq.broker.journal.HeapBody;
+import io.sluicemq.broker.journal.JournalBody;
+import io.sluicemq.store.ChunkIndex;
+import io.sluicemq.store.ChunkSequence;
+import java.nio.ByteBuffer;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/** Appends a body to the journal as it arrives. */
+@LoopOwned
+final class JournalChunkWriter extends ChunkWriter {
+
+    /** Smaller pieces are collected, because each chunk costs a record, an index entry and a read. */
+    private static final int MIN_CHUNK_BYTES = 16 << 10;
+
+    private final ByteBuffer none = ByteBuffer.allocate(0);
+    private final BrokerJournal journal;
+    private final int maxChunkBytes;
+    private @Nullable ChunkSequence sequence;
+    /** The bytes between position and limit are not yet in the journal. */
+    private ByteBuffer buffer = none;
+    private boolean waiting;
+
+    JournalChunkWriter(LoopBodyStore store, Listener listener, BrokerJournal journal) {
+        super(store, listener);
+        this.journal = journal;
+        this.maxChunkBytes = journal.maxChunkBytes();
+    }
+
+    @Override
+    @Nullable
+    String refusal(long bytes) {
+        return journal.state().isFinal() ? journal.state().reason() : null;
+    }
+
+    @Override
+    boolean append(ByteBuffer piece) {
+        boolean written = appendChunks(piece, Math.min(MIN_CHUNK_BYTES, maxChunkBytes));
+        addToBuffer(piece);
+        if (!written || store.isBacklogged()) {
+            await();
+        }
+        return !waiting;
+    }
+
+    private void await() {
+        waiting = true;
+        store.await(this);
+    }
+
+    /** Writes the buffer and then the piece until fewer than {@code minBytes} remain; returns false without capacity. */
+    private boolean appendChunks(ByteBuffer piece, int minBytes) {
+        int chunks = 0;
+        int bytes = 0;
+        boolean isNew = sequence == null;
+        while ((long) buffer.remaining() + piece.remaining() >= minBytes) {
+            int first = Math.min(buffer.remaining(), maxChunkBytes);
+            int second = Math.min(piece.remaining(), maxChunkBytes - first);
+            ChunkSequence appended = journal.appendChunk(
+                    sequence, buffer.slice(buffer.position(), first), piece.slice(piece.position(), second));
+            if (appended == null) {
+                break;
+            }
+            sequence = appended;
+            buffer.position(buffer.position() + first);
+            piece.position(piece.position() + second);
+            chunks++;
+            bytes += first + second;
+        }
+        boolean written = (long) buffer.remaining() + piece.remaining() < minBytes;
+        if (chunks > 0) {
+            if (!buffer.hasRemaining()) {
+                replaceBuffer(none);
+            }
+            int sequences = isNew ? 1 : 0;
+            store.onIndexChanged(sequences, bytes, ChunkIndex.heapBytes(sequences, chunks));
+        }
+        return written;
+    }
+
+    private void addToBuffer(ByteBuffer piece) {
+        int bytes = piece.remaining();
+        if (bytes == 0) {
+            return;
+        }
+        int needed = buffer.remaining() + bytes;
+        if (buffer.capacity() - buffer.limit() < bytes) {
+            int capacity = Math.max(needed, Math.min(2 * buffer.remaining(), MIN_CHUNK_BYTES));
+            replaceBuffer(ByteBuffer.allocate(capacity).put(buffer).put(piece).flip());
+        } else {
+            int end = buffer.limit();
+            buffer.limit(end + bytes).put(end, piece, piece.position(), bytes);
+        }
+    }
+
+    private void replaceBuffer(ByteBuffer next) {
+        store.memory.adjustLater(next.capacity() - buffer.capacity());
+        buffer = next;
+    }
+
+    /** Ends a wait by writing the buffer; returns false if the journal still has no capacity. */
+    boolean writeBuffered() {
+        waiting = !appendChunks(none, isFinishing() ? 1 : Math.min(MIN_CHUNK_BYTES, maxChunkBytes));
+        return !waiting;
+    }
+
+    @Override
+    public int bufferedBytes() {
+        return buffer.remaining();
+    }
+
+    @Override
+    public void flush() {
+        if (!hasEnded() && !isFinishing()) {
+            appendChunks(none, 1);
+        }
+    }
+
+    @Override
+    @Nullable
+    ChunkedBody complete() {
+        if (!appendChunks(none, 1)) {
+            await();
+            return null;
+        }
+        return sequence == null ? new HeapBody(List.of(), 0) : new JournalBody(sequence, length());
+    }
+
+    @Override
+    void discard() {
+        if (sequence != null) {
+            sequence.release();
+            sequence = null;
+        }
+        replaceBuffer(none);
+    }
+}

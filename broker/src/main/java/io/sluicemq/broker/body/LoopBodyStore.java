@@ -1,0 +1,235 @@
+package io.sluicemq.broker.body;
+
+import static java.util.Objects.requireNonNull;
+
+import io.sluicemq.api.BrokerError;
+import io.sluicemq.api.Callback;
+import io.sluicemq.api.admin.Counter;
+import io.sluicemq.api.message.BodyReader;
+import io.sluicemq.api.message.BodyStore;
+import io.sluicemq.api.message.BodyWriter;
+import io.sluicemq.api.message.ChunkedBody;
+import io.sluicemq.api.message.Message;
+import io.sluicemq.base.Loop;
+import io.sluicemq.base.LoopOwned;
+import io.sluicemq.broker.journal.BrokerJournal;
+import io.sluicemq.broker.journal.HeapBody;
+import io.sluicemq.broker.journal.JournalBody;
+import io.sluicemq.broker.memory.LoopMemoryTracker;
+import io.sluicemq.broker.metrics.LoopCounters;
+import io.sluicemq.store.ChunkIndex;
+import io.sluicemq.store.JournalState;
+import io.sluicemq.store.disk.RecordVersion;
+import java.nio.ByteBuffer;
+import java.util.Arrays;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.SequencedSet;
+import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * One event loop's writers and readers of chunked bodies.
+ *
+ * <p>Writers stop while a quarter of the journal's buffers is not yet durable, and then resume in turn. The rest of the
+ * buffers stays free for small messages, whose confirms wait for at most that much chunk data.
+ */
+@LoopOwned
+public final class LoopBodyStore implements BodyStore {
+
+    /** Each resumed writer brings another piece, so resuming all at once would overflow the journal's buffers. */
+    private static final int WRITERS_PER_ROUND = 32;
+
+    final Loop loop;
+    final LoopCounters counters;
+    final LoopMemoryTracker memory;
+    private final Consumer<Runnable> whenDurable;
+    private final SequencedSet<ChunkWriter> writers = new LinkedHashSet<>();
+    private final SequencedSet<JournalChunkWriter> waiting = new LinkedHashSet<>();
+    private @Nullable BrokerJournal journal;
+    private @Nullable ChunkReadScheduler reads;
+    private boolean resumeScheduled;
+
+    /** @param whenDurable runs a task on this loop once everything in the journal is durable */
+    public LoopBodyStore(Loop loop, LoopCounters counters, LoopMemoryTracker memory, Consumer<Runnable> whenDurable) {
+        this.loop = loop;
+        this.counters = counters;
+        this.memory = memory;
+        this.whenDurable = whenDurable;
+    }
+
+    /** Call once, before the loop has work, unless the broker has no journal. */
+    public void journal(BrokerJournal value) {
+        journal = value;
+        reads = new ChunkReadScheduler(loop, value, memory);
+    }
+
+    /** Accounts for the recovered bodies and for all later deletions. Call once, for one of the loops. */
+    public void trackIndex(ChunkIndex index, Runnable onReclaimable) {
+        index.sequences().forEach(each -> {
+            int length = each.length();
+            long heapBytes = ChunkIndex.heapBytes(1, each.count());
+            loop.execute(() -> onIndexChanged(1, length, heapBytes));
+        });
+        index.setListener((sequences, bytes, heapBytes, reclaimable) -> loop.execute(() -> {
+            onIndexChanged(-sequences, -bytes, -heapBytes);
+            if (reclaimable) {
+                onReclaimable.run();
+            }
+        }));
+    }
+
+    void onIndexChanged(int sequences, long bytes, long heapBytes) {
+        counters.add(Counter.CHUNKED_BODIES, sequences);
+        counters.add(Counter.CHUNKED_BYTES, bytes);
+        memory.adjustLater(heapBytes);
+    }
+
+    @Override
+    public BodyWriter openWriter(BodyWriter.Listener listener) {
+        ChunkWriter writer = journal != null && journal.canWrite(RecordVersion.V2)
+                ? new JournalChunkWriter(this, listener, journal)
+                : new HeapChunkWriter(this, listener);
+        writers.add(writer);
+        counters.increment(Counter.PARTIAL_BODIES);
+        memory.budget().partialBodies().add(1);
+        return writer;
+    }
+
+    void onEnded(ChunkWriter writer) {
+        writers.remove(writer);
+        waiting.remove(writer);
+        counters.decrement(Counter.PARTIAL_BODIES);
+        memory.budget().partialBodies().add(-1);
+        onPartialBytes(-writer.length());
+    }
+
+    void onPartialBytes(int deltaBytes) {
+        counters.add(Counter.PARTIAL_BODY_BYTES, deltaBytes);
+        memory.budget().partialBodyBytes().add(deltaBytes);
+    }
+
+    /** Returns whether a writer must wait for its turn after the piece that it has just written. */
+    boolean isBacklogged() {
+        return !waiting.isEmpty() || requireNonNull(journal).isBacklogged();
+    }
+
+    void await(JournalChunkWriter writer) {
+        waiting.add(writer);
+        scheduleResume();
+    }
+
+    private void scheduleResume() {
+        if (!resumeScheduled) {
+            resumeScheduled = true;
+            whenDurable.accept(() -> loop.execute(() -> {
+                resumeScheduled = false;
+                resumeWriters();
+            }));
+        }
+    }
+
+    /** Call when the journal may have capacity again. */
+    public void resumeWriters() {
+        for (int resumed = 0; !waiting.isEmpty(); resumed++) {
+            if (resumed == WRITERS_PER_ROUND || requireNonNull(journal).isBacklogged()) {
+                scheduleResume();
+                return;
+            }
+            JournalChunkWriter writer = waiting.getFirst();
+            if (!writer.writeBuffered()) {
+                return;
+            }
+            waiting.remove(writer);
+            writer.onResumed();
+        }
+    }
+
+    /**
+     * Fails the writers that would wait forever. If partial bodies are what fills the journal, no consumer can free space,
+     * so the larger ones are discarded.
+     */
+    public void onJournalState(JournalState state) {
+        if (state.kind() == JournalState.Kind.OPEN) {
+            return;
+        }
+        long partialBytes = memory.budget().partialBodyBytes().sum();
+        if (state.isFinal() || requireNonNull(journal).isMostlyFilledBy(partialBytes)) {
+            long average = state.isFinal() ? 0 : partialBytes / Math.max(1, memory.budget().partialBodies().sum());
+            List.copyOf(writers).stream().filter(each -> each.length() >= average).forEach(
+                    each -> each.fail(new BrokerError.Unavailable("cannot store the message body: " + state.reason())));
+        }
+    }
+
+    @Override
+    public BodyReader openReader(ChunkedBody body, BodyReader.Listener listener) {
+        return body instanceof JournalBody stored
+                ? new JournalChunkReader(requireNonNull(reads), stored, listener)
+                : new HeapChunkReader((HeapBody) body);
+    }
+
+    @Override
+    public BodyWriter spill(Message message, Callback<Message> callback) {
+        BodyWriter writer = openWriter(new BodyWriter.Listener() {
+            @Override
+            public void onWritable() {
+                // The writer is already finishing.
+            }
+
+            @Override
+            public void onFailed(BrokerError error) {
+                // The callback receives the error.
+            }
+        });
+        Message empty = message.withBody(new byte[0]);
+        writer.write(ByteBuffer.wrap(message.body()));
+        writer.finish(Callback.of(body -> callback.onSuccess(empty.withBody(body, writer.prefix())), callback::onFailure));
+        return writer;
+    }
+
+    @Override
+    public void load(Message message, int maxBytes, Callback<Message> callback) {
+        int bytes = Math.min(maxBytes, message.bodyBytes());
+        if (!(message.chunks() instanceof ChunkedBody body)) {
+            callback.onSuccess(message);
+        } else if (bytes <= message.bodyPrefix().length) {
+            callback.onSuccess(message.withBody(Arrays.copyOf(message.bodyPrefix(), bytes)));
+        } else {
+            new BodyLoader(message, body, bytes, callback).onReadable();
+        }
+    }
+
+    private final class BodyLoader implements BodyReader.Listener {
+
+        private final Message message;
+        private final ByteBuffer target;
+        private final Callback<Message> callback;
+        private final BodyReader reader;
+
+        BodyLoader(Message message, ChunkedBody body, int bytes, Callback<Message> callback) {
+            this.message = message;
+            this.target = ByteBuffer.allocate(bytes);
+            this.callback = callback;
+            this.reader = openReader(body, this);
+        }
+
+        @Override
+        public void onReadable() {
+            while (target.hasRemaining()) {
+                ByteBuffer piece = reader.read(target.remaining());
+                if (piece == null) {
+                    return;
+                }
+                target.put(piece);
+            }
+            reader.close();
+            callback.onSuccess(message.withBody(target.array()));
+        }
+
+        @Override
+        public void onFailed(BrokerError error) {
+            reader.close();
+            callback.onFailure(error);
+        }
+    }
+}
