@@ -21,7 +21,7 @@ storage:
   # Size of a journal segment file. Disk space is reclaimed one segment at a time.
   #segment-size: 64MiB
   # Maximum total size of the journal segments. At the limit producers are blocked, as on a full disk. Must
-  # fit three segments plus the largest message, rounded up to whole segments.
+  # fit four segments. A message that does not fit beside three segments is rejected.
   #max-size: none
 
 # Listeners for client connections, by a name that appears in logs. Defaults to one listener, `amqp`.
@@ -162,8 +162,8 @@ limits:
   # Heartbeat interval proposed to clients, which may override it; 0 proposes none. A peer that is silent for
   # two intervals is disconnected. For AMQP 1.0 this is the idle timeout.
   #heartbeat: 60s
-  # Maximum size of a message body. The broker lowers it to 45% of the heap, or 25% for Core.
-  #max-message-size: 128MiB
+  # Maximum size of a message body. Without a data directory, a body must also fit in 45% of the heap.
+  #max-message-size: 1GiB
   # Maximum total size of the messages published in one transaction. A larger one fails at commit.
   #max-transaction-size: 1GiB
   # Maximum time that a transaction with publishes or acknowledgements may be idle before it is rolled back.
