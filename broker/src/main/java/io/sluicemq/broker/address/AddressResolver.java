@@ -125,6 +125,9 @@ final class AddressResolver {
 
     private @Nullable PublishDestination toQueue(String name) {
         QueueProxy queue = host.table().queue(name);
+        if (queue == null ? host.rules().replacesQueue(name) : host.rules().diverts(name)) {
+            return new PublishDestination("", name, UnroutableOutcome.ACCEPTED); // the filters may select no target
+        }
         return queue == null ? null : new PublishDestination("", name, outcomeOf(List.of(queue)));
     }
 

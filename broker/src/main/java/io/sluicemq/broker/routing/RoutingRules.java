@@ -1,6 +1,7 @@
 package io.sluicemq.broker.routing;
 
 import io.sluicemq.base.WildcardPattern;
+import io.sluicemq.broker.routing.Divert.Side;
 import java.util.Arrays;
 import java.util.List;
 import java.util.stream.Stream;
@@ -56,11 +57,22 @@ public record RoutingRules(List<Divert> diverts, List<VirtualTopic> virtualTopic
         return null;
     }
 
+    /** Returns whether a divert takes every message for a queue, which therefore need not exist. */
+    public boolean replacesQueue(String name) {
+        return !diverts.isEmpty() && diverts.stream()
+                .anyMatch(divert -> divert.exclusive() && divert.filter() == null && divert.matches(name, Side.QUEUE));
+    }
+
+    /** Returns whether a divert may send the messages of an address elsewhere. */
+    public boolean diverts(String address) {
+        return !diverts.isEmpty() && diverts.stream().anyMatch(divert -> divert.match().matches(address));
+    }
+
     /** Returns the names of the queues that the diverts send to. */
     public Stream<String> targetQueues() {
         return diverts.stream()
                 .flatMap(divert -> divert.targets().stream())
-                .filter(target -> target.side() == Divert.Side.QUEUE)
+                .filter(target -> target.side() == Side.QUEUE)
                 .map(Divert.Target::name);
     }
 }

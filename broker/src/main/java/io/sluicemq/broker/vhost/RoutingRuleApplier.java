@@ -49,7 +49,7 @@ final class RoutingRuleApplier {
     }
 
     void createTargetQueues() {
-        host.rules().targetQueues().forEach(queues::create);
+        host.rules().targetQueues().filter(name -> !host.table().hasDefaultRoute(name)).forEach(queues::create);
     }
 
     /** Creates a divert's target again after a client has deleted it. */

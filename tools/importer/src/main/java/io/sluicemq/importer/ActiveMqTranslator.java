@@ -3,6 +3,7 @@ package io.sluicemq.importer;
 import static io.sluicemq.importer.ImportedConfig.QUEUES;
 import static io.sluicemq.importer.ImportedConfig.TOPICS;
 
+import io.sluicemq.base.WildcardPattern;
 import io.sluicemq.importer.ImportNote.Kind;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -157,6 +158,9 @@ final class ActiveMqTranslator {
     private void composite(SourceNode composite, String type) {
         String name = composite.get("name").resourceName();
         String match = patterns(composite.get("name")).getFirst();
+        if (type.equals("topic") && !WildcardPattern.hasWildcardCharacter(match)) {
+            config.address(name); // otherwise a client that names no routing type would create a queue
+        }
         OutputNode divert =
                 config.divert(composite, type + "-" + name, match, type, composite.flag("forwardOnly", true));
         for (String kind : List.of("queue", "topic")) {

@@ -61,6 +61,7 @@ class ActiveMqTranslatorTest extends ImportFixture {
                 """);
 
         assertOutput("""
+                declarations: [{virtual-host: /, addresses: [{name: events}]}]
                 diverts:
                   - {name: topic-events, match: events, type: topic, targets: [{name: audit, type: queue}]}
                   - name: queue-orders

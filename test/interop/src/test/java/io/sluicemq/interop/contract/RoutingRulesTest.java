@@ -133,6 +133,17 @@ class RoutingRulesTest {
         receiver.take("1", "2", "3");
     }
 
+    @ParameterizedTest
+    @CsvSource({"QPID_JMS", "ACTIVEMQ_6"}) // the Artemis client creates a missing queue itself
+    void shouldSendToACompositeQueueThatDoesNotExist(ContractClient producer) throws Exception {
+        start("diverts: [{name: d, match: orders.new, exclusive: true, targets: [{name: a, filter: n = 1}]}]");
+        ContractSession sender = session(producer, "limited");
+        sender.send(queue("orders.new"), ContractMessage.of("no target", Map.of("n", 0)));
+        sender.send(queue("orders.new"), ContractMessage.of("selected", Map.of("n", 1)));
+
+        session(producer, "app").consume(queue("a")).take("selected");
+    }
+
     @Test
     void shouldNeedReadPermissionForTheTopicToCreateItsQueue() throws Exception {
         start("");
