@@ -230,16 +230,18 @@ declarations:
         #routing-key: created
         # Arguments, as in an AMQP 0-9-1 declaration.
         #arguments: {}
-    # Topics and their queues. A topic without queues needs no declaration.
+    # Addresses, with their routing types and queues.
     #addresses:
-      # Name of the topic or Artemis address.
+      # Address name.
       #- name: news
+        # Adds to the routing types of the address's queues. An address without either is multicast.
+        #routing-type: both
         # Named queues of the address, with the JMS priorities.
         #queues:
           # Queue name; also reachable as `address::queue`.
           #- name: archive
-            # `multicast`: the queue receives every message of the topic. `anycast`: Core producers send to
-            # the address's anycast queues in turn.
+            # `multicast`: the queue receives every message of the address. `anycast`: the address's anycast
+            # queues receive its messages in turn.
             #routing-type: multicast
             # Store it in the journal. Otherwise every start creates it anew.
             #durable: true

@@ -188,7 +188,8 @@ final class RouteReceiver extends RouteLink implements PeerReceiver.Handler {
         } else if (!resolveOnly
                 && peer.session().producers().checkPublishAccess("", route.queue()) instanceof BrokerError denied) {
             fail(Amqp10Error.of(denied).toCondition());
-        } else if (sources == null && !resolveOnly && !route.queueExists()) {
+        } else if (sources == null && !resolveOnly && !route.queueExists()
+                && peer.session().addresses().anycastQueues(route.queue()).isEmpty()) {
             createQueue(remote());
         } else {
             peer.operations().receive(

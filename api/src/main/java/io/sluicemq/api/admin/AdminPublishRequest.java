@@ -15,4 +15,11 @@ import org.jspecify.annotations.Nullable;
 public record AdminPublishRequest(
         String exchange, String routingKey, boolean durable, @Nullable Integer priority, @Nullable Long ttlMillis,
         @Nullable String appId,
-        Map<Property, Object> properties, Map<String, @Nullable Object> headers, byte[] body) {}
+        Map<Property, Object> properties, Map<String, @Nullable Object> headers, byte[] body) {
+
+    /** Returns the same message for another exchange and routing key. */
+    public AdminPublishRequest to(String otherExchange, String key) {
+        return new AdminPublishRequest(
+                otherExchange, key, durable, priority, ttlMillis, appId, properties, headers, body);
+    }
+}

@@ -3,6 +3,8 @@ package io.sluicemq.api.admin;
 import io.sluicemq.api.blocking.BlockingHistory;
 import io.sluicemq.api.session.XaId;
 import io.sluicemq.api.session.XaResult;
+import io.sluicemq.api.topology.AddressSpec;
+import io.sluicemq.api.topology.Destination;
 import io.sluicemq.api.topology.TopologyOperations.BindingSpec;
 import io.sluicemq.api.topology.TopologyOperations.ExchangeSpec;
 import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
@@ -38,6 +40,10 @@ public interface BrokerAdmin {
     List<String> virtualHosts();
 
     CompletableFuture<Optional<VirtualHostView>> virtualHost(String name);
+
+    List<AddressSpec> declaredAddresses(String virtualHost);
+
+    Optional<AddressDescriptor> address(String virtualHost, String name);
 
     List<ExchangeView> exchanges(String virtualHost);
 
@@ -131,6 +137,10 @@ public interface BrokerAdmin {
     /** Removes all ready messages from a queue; the result is the number removed. */
     CompletableFuture<Long> purge(AdminCaller caller, String virtualHost, String queue);
 
+    CompletableFuture<@Nullable Void> declareAddress(AdminCaller caller, String virtualHost, AddressSpec spec);
+
+    CompletableFuture<@Nullable Void> deleteAddress(AdminCaller caller, String virtualHost, String name);
+
     CompletableFuture<@Nullable Void> declareExchange(AdminCaller caller, String virtualHost, ExchangeSpec spec);
 
     CompletableFuture<@Nullable Void> deleteExchange(AdminCaller caller, String virtualHost, String name,
@@ -145,6 +155,13 @@ public interface BrokerAdmin {
      * the address is full; cancelling the future drops the message.
      */
     CompletableFuture<Integer> publish(AdminCaller caller, String virtualHost, AdminPublishRequest publication);
+
+    /**
+     * Publishes to an address, which determines the request's exchange and, unless it is an exchange, its routing key.
+     * A missing queue is not created.
+     */
+    CompletableFuture<Integer> publish(
+            AdminCaller caller, String virtualHost, Destination destination, AdminPublishRequest publication);
 
     /** Fetches and settles up to {@code max} (at least 1) messages from a queue's head; fewer if they are large. */
     CompletableFuture<List<MessageView>> get(

@@ -257,7 +257,7 @@ public sealed class Message {
         return this;
     }
 
-    /** Returns the scope for routing. It is not stored, and copies of the message do not have it. */
+    /** Returns the scope for routing. It is not stored, and a forwarded or dead-lettered copy does not have it. */
     public AddressScope scope() {
         return SCOPES[scope];
     }

@@ -8,6 +8,7 @@ import io.sluicemq.api.Completion;
 import io.sluicemq.api.admin.AdminCaller;
 import io.sluicemq.api.admin.AdminPublishRequest;
 import io.sluicemq.api.admin.OperationRejectedException;
+import io.sluicemq.api.message.AddressScope;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.message.MessageFilter;
 import io.sluicemq.api.producer.PublishRefusal;
@@ -153,39 +154,38 @@ record AdminActions(Broker engine, LoopContext[] contexts, AdminMessageFactory m
         session.close(Callback.always(() -> {}));
     }
 
-    CompletableFuture<Integer> publish(AdminCaller actor, String virtualHost, AdminPublishRequest publication) {
-        return begin(actor, virtualHost, action -> {
-            Message message = messageFactory.message(publication);
-            // Routing applies the alarms to the message. A request fails instead of waiting for them to clear.
-            if (action.session().producers().isResourceAlarmActive()
-                    && action.session().producers().route(message) instanceof RoutingResult
-                    && action.failIfAlarm()) {
-                return;
-            }
-            long max = action.session().producers().maxMessageBytes();
-            if (message.bodyBytes() > max) {
-                action.session().producers().onMessageTooLarge();
-                action.failed(
-                        new BrokerError.LimitReached("bytes of a message", actor.user().name(), virtualHost, max));
-                return;
-            }
-            int[] reached = new int[1];
-            Loop.Timer timeout = action.loop().schedule(BLOCK_TIMEOUT_NANOS,
-                    () -> action.session().producers().admission().rejectBlocked(BLOCK_TIMEOUT_NANOS));
-            Completion stored = Completion.of(action.loop(), rejection -> {
-                timeout.cancel();
-                action.complete(rejection, reached[0]);
-            });
-            PublishResult result = action.session().producers().publish(message, stored, null);
-            reached[0] = result.queueCount();
-            if (result instanceof PublishRefusal refusal) {
-                action.failed(refusal == PublishRefusal.NO_ACCESS
-                        ? requireNonNull(action.session().producers()
-                                .checkPublishAccess(publication.exchange(), publication.routingKey()))
-                        : publishError(publication.exchange(), virtualHost, refusal));
-            }
-            stored.seal();
+    void publish(AdminAction<Integer> action, AdminPublishRequest publication, AddressScope scope) {
+        String virtualHost = action.session().virtualHost();
+        Message message = messageFactory.message(publication).scope(scope);
+        // Routing applies the alarms to the message. A request fails instead of waiting for them to clear.
+        if (action.session().producers().isResourceAlarmActive()
+                && action.session().producers().route(message) instanceof RoutingResult
+                && action.failIfAlarm()) {
+            return;
+        }
+        long max = action.session().producers().maxMessageBytes();
+        if (message.bodyBytes() > max) {
+            action.session().producers().onMessageTooLarge();
+            action.failed(
+                    new BrokerError.LimitReached("bytes of a message", action.session().user(), virtualHost, max));
+            return;
+        }
+        int[] reached = new int[1];
+        Loop.Timer timeout = action.loop().schedule(BLOCK_TIMEOUT_NANOS,
+                () -> action.session().producers().admission().rejectBlocked(BLOCK_TIMEOUT_NANOS));
+        Completion stored = Completion.of(action.loop(), rejection -> {
+            timeout.cancel();
+            action.complete(rejection, reached[0]);
         });
+        PublishResult result = action.session().producers().publish(message, stored, null);
+        reached[0] = result.queueCount();
+        if (result instanceof PublishRefusal refusal) {
+            action.failed(refusal == PublishRefusal.NO_ACCESS
+                    ? requireNonNull(action.session().producers()
+                            .checkPublishAccess(publication.exchange(), publication.routingKey()))
+                    : publishError(publication.exchange(), virtualHost, refusal));
+        }
+        stored.seal();
     }
 
     private static BrokerError publishError(String exchange, String virtualHost, PublishRefusal refusal) {

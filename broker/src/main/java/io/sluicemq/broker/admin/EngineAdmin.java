@@ -1,6 +1,7 @@
 package io.sluicemq.broker.admin;
 
 import io.sluicemq.api.BrokerError;
+import io.sluicemq.api.admin.AddressDescriptor;
 import io.sluicemq.api.admin.AddressView;
 import io.sluicemq.api.admin.AdminCaller;
 import io.sluicemq.api.admin.AdminPublishRequest;
@@ -29,10 +30,15 @@ import io.sluicemq.api.admin.UnroutedView;
 import io.sluicemq.api.admin.VirtualHostView;
 import io.sluicemq.api.admin.XaBranchView;
 import io.sluicemq.api.blocking.BlockingHistory;
+import io.sluicemq.api.message.AddressScope;
 import io.sluicemq.api.message.MessageFilter;
 import io.sluicemq.api.session.Broker;
 import io.sluicemq.api.session.XaId;
 import io.sluicemq.api.session.XaResult;
+import io.sluicemq.api.topology.AddressSpec;
+import io.sluicemq.api.topology.Destination;
+import io.sluicemq.api.topology.PublishDestination;
+import io.sluicemq.api.topology.Route;
 import io.sluicemq.api.topology.TopologyOperations.BindingSpec;
 import io.sluicemq.api.topology.TopologyOperations.ExchangeSpec;
 import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
@@ -47,6 +53,7 @@ import io.sluicemq.broker.history.TrafficHistory;
 import io.sluicemq.broker.memory.LargestHolders;
 import io.sluicemq.broker.metrics.BrokerCounters;
 import io.sluicemq.broker.queue.Queue;
+import io.sluicemq.broker.routing.Address;
 import io.sluicemq.broker.routing.Binding;
 import io.sluicemq.broker.routing.RoutingTable;
 import io.sluicemq.broker.session.SessionRegistry;
@@ -59,6 +66,7 @@ import java.util.Collections;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.BiFunction;
@@ -181,6 +189,17 @@ public final class EngineAdmin implements BrokerAdmin {
             unsettled += queue.unsettledMessages();
             consumers += queue.consumers();
         }
+    }
+
+    @Override
+    public List<AddressSpec> declaredAddresses(String virtualHost) {
+        return host(virtualHost).table().addresses().stream().filter(Address::isDeclared).map(Address::toSpec).toList();
+    }
+
+    @Override
+    public Optional<AddressDescriptor> address(String virtualHost, String name) {
+        return Optional.ofNullable(host(virtualHost).table().address(name)).map(address -> new AddressDescriptor(
+                address.toSpec(), address.isDeclared(), address.queues().map(QueueProxy::spec).toList()));
     }
 
     @Override
@@ -399,6 +418,18 @@ public final class EngineAdmin implements BrokerAdmin {
     }
 
     @Override
+    public CompletableFuture<@Nullable Void> declareAddress(AdminCaller actor, String virtualHost, AddressSpec spec) {
+        return audited(actor, virtualHost, spec.name(), "declared the address",
+                actions.runAs(actor, virtualHost, (topology, callback) -> topology.declareAddress(spec, callback)));
+    }
+
+    @Override
+    public CompletableFuture<@Nullable Void> deleteAddress(AdminCaller actor, String virtualHost, String name) {
+        return audited(actor, virtualHost, name, "deleted the address",
+                actions.runAs(actor, virtualHost, (topology, callback) -> topology.deleteAddress(name, callback)));
+    }
+
+    @Override
     public CompletableFuture<@Nullable Void> declareExchange(AdminCaller actor, String virtualHost, ExchangeSpec spec) {
         return audited(actor, virtualHost, spec.name(), "declared the exchange",
                 actions.runAs(actor, virtualHost, (topology, callback) -> topology.declareExchange(spec, callback)));
@@ -426,7 +457,18 @@ public final class EngineAdmin implements BrokerAdmin {
 
     @Override
     public CompletableFuture<Integer> publish(AdminCaller actor, String virtualHost, AdminPublishRequest publication) {
-        return actions.publish(actor, virtualHost, publication);
+        return actions.begin(actor, virtualHost, action -> actions.publish(action, publication, AddressScope.NONE));
+    }
+
+    @Override
+    public CompletableFuture<Integer> publish(
+            AdminCaller actor, String virtualHost, Destination destination, AdminPublishRequest publication) {
+        return actions.begin(actor, virtualHost, action -> action.session().addresses().openRoute(
+                destination, false, action.<Route>then(route -> {
+                    PublishDestination to = route.current();
+                    String key = Objects.requireNonNullElse(to.routingKey(), publication.routingKey());
+                    actions.publish(action, publication.to(to.exchange(), key), to.scope());
+                })));
     }
 
     @Override

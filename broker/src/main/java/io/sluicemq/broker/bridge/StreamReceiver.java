@@ -25,6 +25,9 @@ import io.sluicemq.broker.journal.StreamSequence;
 import io.sluicemq.broker.queue.Queue;
 import io.sluicemq.broker.queue.entry.PromisedMessage;
 import io.sluicemq.broker.queue.options.QueueOptions;
+import io.sluicemq.broker.routing.MessageHeaderSupplier;
+import io.sluicemq.broker.routing.RoutingTable;
+import io.sluicemq.broker.routing.TargetQueueSet;
 import io.sluicemq.broker.settings.AddressFullPolicy;
 import io.sluicemq.broker.settings.AddressLimits;
 import io.sluicemq.broker.vhost.StreamMarkRegistry;
@@ -132,14 +135,26 @@ final class StreamReceiver implements InboundStream, StreamMarkRegistry.Receiver
 
     @Override
     public boolean mayReject() {
-        QueueProxy found = queue == null ? null : host.table().queue(queue);
-        if (found == null) {
-            return false;
-        }
-        AddressLimits limits = found.queue().account().limits();
-        return found.queue().options().rejectsOverflow()
+        return queue != null && route(queue) instanceof RoutingResult found
+                && Arrays.stream(found.targets()).map(QueueProxy::queue).anyMatch(StreamReceiver::mayReject);
+    }
+
+    private static boolean mayReject(Queue target) {
+        AddressLimits limits = target.account().limits();
+        return target.options().rejectsOverflow()
                 || limits.policy() == AddressFullPolicy.FAIL
                 || limits.blockTimeoutNanos() != AddressLimits.NONE;
+    }
+
+    /** Returns the route to a queue or, if there is none, to the anycast address with its name. Otherwise null. */
+    private @Nullable RoutingResult route(String name) {
+        RoutingTable<QueueProxy> table = host.table();
+        if (table.queue(name) instanceof QueueProxy found) {
+            return RoutingResult.of(found);
+        }
+        TargetQueueSet<QueueProxy> targets = new TargetQueueSet<>();
+        table.route(requireNonNull(table.exchange("")), name, MessageHeaderSupplier.NONE, targets);
+        return targets.anycast().isEmpty() ? null : RoutingResult.of(targets);
     }
 
     @Override
@@ -150,7 +165,8 @@ final class StreamReceiver implements InboundStream, StreamMarkRegistry.Receiver
         InboundMessage next = new InboundMessage(message, mark == null ? 0 : number, completion, producer);
         next.refusal = stopped != null ? stopped : next.checkAndRoute();
         boolean needsPromise =
-                next.refusal == null && queue != null && next.target().queue().needsPromise();
+                next.refusal == null && queue != null && requireNonNull(next.route).size() > 0
+                        && next.target().queue().needsPromise();
         if (next.refusal == null && !needsPromise && admitting == null && waiting.isEmpty()) {
             next.submit(true);
             return;
@@ -277,11 +293,11 @@ final class StreamReceiver implements InboundStream, StreamMarkRegistry.Receiver
 
         private @Nullable BrokerError routeToQueue(String queue) {
             BrokerError denied = session.producers().checkPublishAccess("", queue);
-            QueueProxy found = host.table().queue(queue);
+            RoutingResult found = route(queue);
             if (denied != null || found == null) {
                 return denied != null ? denied : host.noQueue(queue);
             }
-            route = RoutingResult.of(found);
+            route = found.anycast() == null ? found : found.forMessage(message, "");
             return null;
         }
 
@@ -360,8 +376,9 @@ final class StreamReceiver implements InboundStream, StreamMarkRegistry.Receiver
                 return;
             }
             admitting = this;
-            CapacityAccount multicast =
-                    queue == null ? host.multicastAccount(message.exchange(), message.routingKey()) : null;
+            CapacityAccount multicast = queue == null
+                    ? host.multicastAccount(message.exchange(), message.routingKey())
+                    : host.multicastAccount("", queue);
             RoutingResult all = requireNonNull(route);
             RoutingResult matching = queue != null && all.isSelective() ? all.forMessage(message, "") : all;
             session.producers().publishRouted(message, matching, multicast, this, producer, onCredit);

@@ -1,11 +1,13 @@
 package io.sluicemq.broker.routing;
 
+import io.sluicemq.api.topology.AddressSpec;
 import io.sluicemq.api.topology.RoutingType;
 import io.sluicemq.base.ConcurrentCounter;
 import io.vavr.collection.HashSet;
 import java.util.List;
 import java.util.Set;
 import java.util.function.Predicate;
+import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
@@ -42,6 +44,16 @@ public record Address<Q>(
     public boolean supports(RoutingType type) {
         return declaredTypes.contains(type)
                 || !(type == RoutingType.ANYCAST ? anycastQueues.isEmpty() : multicastQueues.isEmpty());
+    }
+
+    public Stream<Q> queues() {
+        return Stream.concat(anycastQueues.stream(), multicastQueues.toJavaStream());
+    }
+
+    /** Returns a declaration with all the types that the address {@link #supports}. */
+    public AddressSpec toSpec() {
+        return new AddressSpec(
+                name, Stream.of(RoutingType.values()).filter(this::supports).collect(Collectors.toSet()));
     }
 
     /** Returns the next anycast queue in turn that accepts a message, or null if none does. Call on any loop. */

@@ -8,6 +8,8 @@ import io.sluicemq.api.Callback;
 import io.sluicemq.api.admin.TopologyDeclarations;
 import io.sluicemq.api.admin.TopologyDeclarations.Rejection;
 import io.sluicemq.api.message.MessageFilter;
+import io.sluicemq.api.topology.AddressSpec;
+import io.sluicemq.api.topology.RoutingType;
 import io.sluicemq.api.topology.TopologyOperations.BindingSpec;
 import io.sluicemq.api.topology.TopologyOperations.ExchangeSpec;
 import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
@@ -16,6 +18,7 @@ import io.sluicemq.broker.eventloop.CrossLoopCallback;
 import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.queue.options.ArgumentValidator;
 import io.sluicemq.broker.queue.options.QueueOptions;
+import io.sluicemq.broker.routing.Address;
 import io.sluicemq.broker.routing.Binding;
 import io.sluicemq.broker.routing.BindingFilter;
 import io.sluicemq.broker.routing.Exchange;
@@ -52,6 +55,10 @@ public final class DeclarationPlan {
     private final List<Rejection> rejections = new ArrayList<>();
     private final Set<String> rejectedExchanges = new HashSet<>();
     private final Set<String> rejectedQueues = new HashSet<>();
+    private final Set<String> addedAddresses = new HashSet<>();
+    /** The addresses for which anycast queues with other names are declared. */
+    private final Set<String> sharedAddresses = new HashSet<>();
+
     private final List<PlannedChange> changes = new ArrayList<>();
     /** The resources that the declarations refer to, as they will be. */
     private RoutingTable<QueueSpec> planned = RoutingTable.withDefaults();
@@ -67,9 +74,15 @@ public final class DeclarationPlan {
         this.defaults = new VirtualHostPolicies(List.of(), defaultQueueType);
         this.filters = filters;
         wanted.exchanges().forEach(each -> reject(each, plan(each), () -> rejectedExchanges.add(each.name())));
+        wanted.addresses().forEach(each -> reject(each, plan(each), () -> {}));
+        wanted.queues().stream()
+                .filter(each -> each.routingType() == RoutingType.ANYCAST && !each.address().equals(each.name()))
+                .forEach(each -> sharedAddresses.add(each.address()));
         // A queue's declaration auto-creates its dead-letter queue, which would then lack the declared arguments.
         wanted.queues().stream()
-                .sorted(Comparator.comparing(each -> host == null || !host.isDeadLetterAddress(each.name())))
+                .sorted(Comparator.comparing((QueueSpec each) -> host == null
+                        || !(host.isDeadLetterAddress(each.name()) || host.isDeadLetterAddress(each.address())))
+                        .thenComparing(each -> !each.address().equals(each.name())))
                 .forEach(each -> reject(each, plan(each), () -> rejectedQueues.add(each.name())));
         wanted.bindings().forEach(each -> reject(each, plan(each), () -> {}));
     }
@@ -86,6 +99,20 @@ public final class DeclarationPlan {
         }
     }
 
+    private @Nullable BrokerError plan(AddressSpec spec) {
+        if (AddressWriter.check(spec, hostName) instanceof BrokerError error) {
+            return error;
+        }
+        addExistingAddress(spec.name());
+        Set<RoutingType> types = AddressWriter.typesAfter(spec, planned);
+        if (!types.equals(AddressWriter.declaredTypes(spec.name(), planned))) {
+            planned = planned.withAddress(spec.name(), types);
+            changes.add(new PlannedChange(
+                    spec, (owner, done) -> host().topology().addresses().declare(owner, spec, crossLoop(done))));
+        }
+        return null;
+    }
+
     private @Nullable BrokerError plan(ExchangeSpec spec) {
         BrokerError error = TopologyErrors.check(spec, hostName);
         error = error != null ? error : ArgumentValidator.EXCHANGE.check(spec.name(), hostName, spec.arguments());
@@ -96,6 +123,10 @@ public final class DeclarationPlan {
         if (planned.exchange(spec.name()) == null && spec.name().startsWith("amq.")) {
             return reserved(Kind.EXCHANGE, spec.name());
         }
+        if (existing.declareExchange(TopologyWriter.routingSpec(spec)) instanceof
+                RoutingTableUpdateResult.Rejected<QueueProxy> rejected) {
+            return TopologyErrors.of(rejected.reason(), Kind.EXCHANGE, spec.name(), hostName);
+        }
         return plan(spec, planned.declareExchange(TopologyWriter.routingSpec(spec)), Kind.EXCHANGE, spec.name(),
                 (owner, done) -> host().topology().declareExchange(owner, spec, crossLoop(done)));
     }
@@ -104,7 +135,12 @@ public final class DeclarationPlan {
         String name = declared.name();
         addExistingQueue(name);
         QueueSpec current = planned.queue(name);
-        QueueSpec spec = defaults.withDefaultType(declared, current);
+        addExistingAddress(name);
+        addExistingAddress(declared.address());
+        // Declared together with the other anycast queues of its address, a queue is meant to join them.
+        boolean joins = current == null && sharedAddresses.contains(name) && planned.hasAnycastMembers(name)
+                && declared.address().equals(name) && declared.routingType() == RoutingType.ANYCAST;
+        QueueSpec spec = defaults.withDefaultType(joins ? declared.with(QueueSpec.ANYCAST, true) : declared, current);
         QueueOptions options;
         try {
             QueueOptions.checkDeadLetterStrategy(spec, hostName);
@@ -122,6 +158,8 @@ public final class DeclarationPlan {
             return current.exclusive()
                     ? new BrokerError.Locked(name, hostName)
                     : QueueRedeclarationCheck.mismatch(current, spec, hostName);
+        } else if (planned.clashOf(spec) instanceof String clash) {
+            return TopologyErrors.clash(Kind.QUEUE, name, hostName, clash);
         }
         return plan(declared, planned.addQueue(name, spec), Kind.QUEUE, name,
                 (owner, done) -> host().topology().declareQueue(owner, spec, options, null, crossLoop(done)));
@@ -172,6 +210,17 @@ public final class DeclarationPlan {
             return true;
         }
         return false;
+    }
+
+    private void addExistingAddress(String name) {
+        if (addedAddresses.add(name)) {
+            addExistingExchange(name);
+            addExistingQueue(name);
+            if (existing.address(name) instanceof Address<QueueProxy> found) {
+                planned = planned.withAddress(name, found.declaredTypes());
+                found.anycastQueues().forEach(queue -> addExistingQueue(queue.spec().name()));
+            }
+        }
     }
 
     private void addExistingExchange(String name) {

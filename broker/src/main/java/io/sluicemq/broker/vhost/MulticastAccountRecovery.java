@@ -65,7 +65,8 @@ public final class MulticastAccountRecovery {
             return;
         }
         List<RecoveredQueue> bound =
-                queues.stream().filter(queue -> !host.table().bindingsToQueue(queue.spec().name()).isEmpty()).toList();
+                queues.stream().filter(queue -> host.table().hasBindingsToQueue(queue.spec().name())
+                        || host.table().hasAnycastMembers(queue.spec().address())).toList();
         LongBuffer positions =
                 LongBuffer.allocate(Math.toIntExact(bound.stream().mapToLong(queue -> queue.messages().size()).sum()));
         bound.forEach(queue -> queue.messages().forEachPosition(positions::put));

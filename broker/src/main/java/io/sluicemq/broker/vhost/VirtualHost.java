@@ -296,8 +296,10 @@ public final class VirtualHost implements RoutingView {
 
     @Override
     public @Nullable CapacityAccount multicastAccount(String exchange, String routingKey) {
-        CapacityAccount topic =
-                exchange.equals(AddressOperations.TOPIC_EXCHANGE) ? topicAccounts.accountOf(routingKey) : null;
+        boolean byKey = exchange.isEmpty()
+                ? table.get().hasAnycastMembers(routingKey)
+                : exchange.equals(AddressOperations.TOPIC_EXCHANGE);
+        CapacityAccount topic = byKey ? topicAccounts.accountOf(routingKey) : null;
         return topic != null ? topic : exchangeAccount(exchange);
     }
 
@@ -329,6 +331,10 @@ public final class VirtualHost implements RoutingView {
             routes.route(topics, address.name(), MessageHeaderSupplier.NONE, targets);
             for (int i = 0; i < targets.size(); i++) {
                 names.add(targets.get(i).queue().name());
+            }
+            if (routes.hasAnycastMembers(address.name())) {
+                requireNonNull(routes.address(address.name())).anycastQueues()
+                        .forEach(queue -> names.add(queue.queue().name()));
             }
             return names;
         }

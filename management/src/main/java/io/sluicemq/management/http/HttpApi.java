@@ -22,6 +22,7 @@ import io.sluicemq.management.http.flow.BridgeHttpRoutes;
 import io.sluicemq.management.http.flow.FlowControlHttpRoutes;
 import io.sluicemq.management.http.flow.FlowMapHttpRoutes;
 import io.sluicemq.management.http.flow.HistoryHttpRoutes;
+import io.sluicemq.management.http.resource.AddressHttpRoutes;
 import io.sluicemq.management.http.resource.BindingHttpRoutes;
 import io.sluicemq.management.http.resource.ConnectionHttpRoutes;
 import io.sluicemq.management.http.resource.ExchangeHttpRoutes;
@@ -97,6 +98,7 @@ public final class HttpApi {
         routes.addAll(new PolicyHttpRoutes(server, true).routes());
         routes.addAll(new LimitHttpRoutes(broker, server).routes());
         routes.addAll(new QueueHttpRoutes(broker, snapshots, server).routes());
+        routes.addAll(new AddressHttpRoutes(broker).routes());
         routes.addAll(new ExchangeHttpRoutes(broker, server.provisioning()).routes());
         routes.addAll(new BindingHttpRoutes(broker).routes());
         routes.addAll(new ConnectionHttpRoutes(broker, snapshots, server.nodeName()).routes());

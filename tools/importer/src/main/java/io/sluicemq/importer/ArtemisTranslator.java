@@ -195,10 +195,14 @@ final class ArtemisTranslator {
         boolean onlyQueue = address.all("anycast/queue").size() == 1;
         address.each("anycast/queue", queue -> queue(queue, name, "anycast", onlyQueue));
         address.each("multicast/queue", queue -> queue(queue, name, "multicast", false));
-        if (address.has("anycast") && address.all("anycast/queue").isEmpty()) {
-            config.queue(new OutputNode(address).put("name", name));
-            address.approximated("an anycast address without queues becomes a queue");
-        } else if (!address.has("anycast")) {
+        // The queues imply their routing types, and an address without any is multicast.
+        boolean anycast = address.has("anycast");
+        boolean multicast = address.has("multicast");
+        if (anycast && multicast) {
+            config.address(name).put("routing-type", "both");
+        } else if (anycast && address.all("anycast/queue").isEmpty()) {
+            config.address(name).put("routing-type", "anycast");
+        } else if (!anycast) {
             config.address(name);
         }
     }
@@ -244,12 +248,7 @@ final class ArtemisTranslator {
             config.queue(queue);
         } else {
             config.address(address).at("queues").append(name, queue.put("routing-type", routingType));
-            if (routingType.equals("anycast")) {
-                source.approximated(
-                        "only Core producers reach the queue through its address; others must name the queue");
-            } else if (source.has("address")) {
-                source.approximated("the queue subscribes to its address, so producers must send to that as a topic");
-            } else if (name.contains(".")) {
+            if (routingType.equals("multicast") && !source.has("address") && name.contains(".")) {
                 source.approximated("if this is a JMS durable subscription, declare it under 'subscriptions' instead");
             }
         }

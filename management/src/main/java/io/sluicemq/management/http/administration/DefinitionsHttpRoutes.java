@@ -9,6 +9,7 @@ import io.sluicemq.api.topology.TopologyOperations.BindingSpec;
 import io.sluicemq.api.topology.TopologyOperations.ExchangeSpec;
 import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
 import io.sluicemq.api.users.AdminRole;
+import io.sluicemq.management.http.resource.AddressHttpRoutes;
 import io.sluicemq.management.http.resource.ExchangeHttpRoutes;
 import io.sluicemq.management.http.route.ApiJson;
 import io.sluicemq.management.http.route.ApiRequest;
@@ -141,6 +142,7 @@ public final class DefinitionsHttpRoutes {
     private ObjectNode contents(List<String> hosts) {
         ObjectNode json = ApiJson.object().set("parameters", parameters(hosts));
         ArrayNode policies = json.putArray("policies");
+        ArrayNode addresses = json.putArray("addresses");
         ArrayNode queues = json.putArray("queues");
         ArrayNode exchanges = json.putArray("exchanges");
         ArrayNode bindings = json.putArray("bindings");
@@ -158,6 +160,8 @@ public final class DefinitionsHttpRoutes {
                     .filter(each -> each.durable()
                             || !each.name().startsWith(TopologyOperations.TEMPORARY_TOPIC_PREFIX))
                     .collect(Collectors.toMap(ExchangeSpec::name, exchange -> exchange));
+            addresses.addAll(
+                    sorted(broker.declaredAddresses(host).stream().map(each -> AddressHttpRoutes.json(host, each))));
             queues.addAll(sorted(queuesByName.values().stream().map(queue -> json(host, queue))));
             exchanges.addAll(sorted(exchangesByName.values().stream()
                     .filter(exchange -> !ExchangeHttpRoutes.isPredeclared(exchange.name()))

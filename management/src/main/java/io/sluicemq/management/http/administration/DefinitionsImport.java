@@ -14,6 +14,7 @@ import io.sluicemq.api.users.UserLimit;
 import io.sluicemq.base.AuditLogger;
 import io.sluicemq.base.LogEvent;
 import io.sluicemq.base.Quota;
+import io.sluicemq.management.http.resource.AddressHttpRoutes;
 import io.sluicemq.management.http.resource.ExchangeHttpRoutes;
 import io.sluicemq.management.http.resource.QueueHttpRoutes;
 import io.sluicemq.management.http.route.ApiException;
@@ -196,6 +197,7 @@ final class DefinitionsImport {
         each("parameters", this::parameter);
         each("policies",
                 item -> settings.policies().add(PolicyHttpRoutes.read(item, host(item), item.text("name"), false)));
+        each("addresses", item -> declarations(item).addresses().add(AddressHttpRoutes.read(item, name(item, "name"))));
         each("exchanges", this::exchange);
         each("queues", item -> declarations(item).queues().add(QueueHttpRoutes.read(item, name(item, "name"))));
         each("bindings", this::binding);
@@ -256,7 +258,8 @@ final class DefinitionsImport {
     private TopologyDeclarations declarations(ApiRequest item) {
         return topology.computeIfAbsent(
                 host(item),
-                host -> new TopologyDeclarations(host, new ArrayList<>(), new ArrayList<>(), new ArrayList<>()));
+                host -> new TopologyDeclarations(
+                        host, new ArrayList<>(), new ArrayList<>(), new ArrayList<>(), new ArrayList<>()));
     }
 
     private void virtualHost(ApiRequest item) {

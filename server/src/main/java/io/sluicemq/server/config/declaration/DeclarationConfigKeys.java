@@ -27,7 +27,7 @@ public final class DeclarationConfigKeys {
 
     static final Option<String> EXCHANGE_NAME = name("Exchange name.", "events");
     static final Option<String> QUEUE_NAME = name("Queue name.", "orders");
-    static final Option<String> ADDRESS_NAME = name("Name of the topic or Artemis address.", "news");
+    static final Option<String> ADDRESS_NAME = name("Address name.", "news");
     static final Option<String> ADDRESS_QUEUE_NAME = name("Queue name; also reachable as `address::queue`.", "archive");
     static final Option<String> SUBSCRIPTION_NAME = name("Subscription name.", "audit");
     static final Option<String> POLICY_NAME = name("Policy name.", "limit");
@@ -73,9 +73,14 @@ public final class DeclarationConfigKeys {
 
     static final Option<String> ROUTING_TYPE = Option.of(
             "routing-type", OptionType.oneOf(List.of("multicast", "anycast")),
-            "`multicast`: the queue receives every message of the topic. `anycast`: Core producers send to the"
-                    + " address's anycast queues in turn.")
+            "`multicast`: the queue receives every message of the address. `anycast`: the address's anycast queues"
+                    + " receive its messages in turn.")
             .defaultsTo("multicast");
+
+    static final Option<String> ADDRESS_ROUTING_TYPE = Option.of(
+            "routing-type", OptionType.oneOf(List.of("multicast", "anycast", "both")),
+            "Adds to the routing types of the address's queues. An address without either is multicast.")
+            .example("both");
 
     static final Option<String> CLIENT_ID = Option.of(
             "client-id", NameOptionType.NAME, "The subscriber's client ID, if it has one.").example("billing");
@@ -121,8 +126,8 @@ public final class DeclarationConfigKeys {
             false);
 
     static final ConfigSectionList ADDRESSES = list(
-            "addresses", "Topics and their queues. A topic without queues needs no declaration.",
-            ADDRESS_NAME, ADDRESS_QUEUES, SUBSCRIPTIONS);
+            "addresses", "Addresses, with their routing types and queues.",
+            ADDRESS_NAME, ADDRESS_ROUTING_TYPE, ADDRESS_QUEUES, SUBSCRIPTIONS);
 
     static final ConfigSectionList POLICIES = list(
             "policies", "RabbitMQ policies.", POLICY_NAME, PATTERN, APPLY_TO, PRIORITY, DEFINITION);

@@ -4,6 +4,7 @@ import static io.sluicemq.server.config.declaration.DeclarationConfigKeys.ADDRES
 import static io.sluicemq.server.config.declaration.DeclarationConfigKeys.ADDRESS_NAME;
 import static io.sluicemq.server.config.declaration.DeclarationConfigKeys.ADDRESS_QUEUES;
 import static io.sluicemq.server.config.declaration.DeclarationConfigKeys.ADDRESS_QUEUE_NAME;
+import static io.sluicemq.server.config.declaration.DeclarationConfigKeys.ADDRESS_ROUTING_TYPE;
 import static io.sluicemq.server.config.declaration.DeclarationConfigKeys.APPLY_TO;
 import static io.sluicemq.server.config.declaration.DeclarationConfigKeys.ARGUMENTS;
 import static io.sluicemq.server.config.declaration.DeclarationConfigKeys.AUTO_DELETE;
@@ -39,6 +40,8 @@ import io.sluicemq.api.admin.PolicyDefinition;
 import io.sluicemq.api.admin.TopologyDeclarations;
 import io.sluicemq.api.admin.VirtualHostMetadata;
 import io.sluicemq.api.topology.AddressOperations;
+import io.sluicemq.api.topology.AddressSpec;
+import io.sluicemq.api.topology.RoutingType;
 import io.sluicemq.api.topology.SubscriptionInfo;
 import io.sluicemq.api.topology.SubscriptionQueueName;
 import io.sluicemq.api.topology.TopologyOperations.BindingSpec;
@@ -51,11 +54,13 @@ import io.sluicemq.base.option.ConfigValues;
 import io.sluicemq.base.option.Option;
 import io.sluicemq.broker.vhost.DeclarationPlan;
 import java.util.ArrayList;
+import java.util.EnumSet;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /** Validates one entry of {@code declarations}, and translates its addresses to queues and bindings. */
@@ -63,6 +68,7 @@ public final class DeclarationReader {
 
     private final String host;
     private final List<ConfigProblem> problems;
+    private final List<AddressSpec> addresses = new ArrayList<>();
     private final List<ExchangeSpec> exchanges = new ArrayList<>();
     private final Map<String, QueueSpec> queues = new LinkedHashMap<>();
     private final List<BindingSpec> bindings = new ArrayList<>();
@@ -104,6 +110,7 @@ public final class DeclarationReader {
             String topic = address.get(ADDRESS_NAME);
             complete(address, ADDRESS_QUEUES).forEach(each -> addressQueue(topic, each));
             complete(address, SUBSCRIPTIONS).forEach(each -> subscription(topic, each));
+            address(topic, address);
         }
         complete(entry, POLICIES).forEach(each -> policy(each, false));
         complete(entry, OPERATOR_POLICIES).forEach(each -> policy(each, true));
@@ -113,11 +120,27 @@ public final class DeclarationReader {
             report(entry.location(), Objects.requireNonNull(e.getMessage()));
         }
         TopologyDeclarations resources =
-                new TopologyDeclarations(host, exchanges, List.copyOf(queues.values()), bindings);
+                new TopologyDeclarations(host, addresses, exchanges, List.copyOf(queues.values()), bindings);
         DeclaredTopology declared = new DeclaredTopology(resources, policies, locations);
         new DeclarationPlan(resources, null, VirtualHostMetadata.CLASSIC, SelectorFilters::parse).rejections()
                 .forEach(rejection -> problems.add(declared.problem(rejection)));
         return declared;
+    }
+
+    /** Call after the address's queues have been read. */
+    private void address(String name, ConfigValues item) {
+        String declared = item.find(ADDRESS_ROUTING_TYPE).orElse("");
+        Set<RoutingType> types = EnumSet.allOf(RoutingType.class);
+        types.removeIf(type -> !declared.equals("both") && !declared.equals(type.label()));
+        complete(item, ADDRESS_QUEUES).forEach(queue -> types.add(
+                queue.get(ROUTING_TYPE).equals("anycast") ? RoutingType.ANYCAST : RoutingType.MULTICAST));
+        if (types.isEmpty() || !complete(item, SUBSCRIPTIONS).isEmpty()) {
+            types.add(RoutingType.MULTICAST);
+        }
+        if (queues.get(name) instanceof QueueSpec queue && queue.address().equals(name)) {
+            types.add(queue.routingType());
+        }
+        addresses.add(located(item, new AddressSpec(name, types)));
     }
 
     private void exchange(ConfigValues item) {
@@ -161,7 +184,7 @@ public final class DeclarationReader {
             arguments.put(QueueSpec.ANYCAST, true);
         }
         add(item, new QueueSpec(name, item.get(DURABLE), false, false, arguments));
-        if (!standalone) {
+        if (!anycast) {
             subscribe(item, topic, name);
         }
     }

@@ -12,7 +12,7 @@ import java.util.Objects;
 /**
  * One virtual host's entry in {@code declarations}.
  *
- * @param locations the source of each exchange, queue and binding
+ * @param locations the source of each address, exchange, queue and binding
  */
 public record DeclaredTopology(TopologyDeclarations resources, List<PolicyDefinition> policies,
         Map<Object, ConfigLocation> locations) {
