@@ -17,6 +17,7 @@ import io.sluicemq.base.LoopOwned;
 import io.sluicemq.protocol.amqp10.message.Amqp10MessageParser;
 import io.sluicemq.protocol.amqp10.message.ForeignMessageCodec;
 import io.sluicemq.protocol.amqp10.message.MalformedMessageException;
+import io.sluicemq.protocol.amqp10.message.StoredMessageCodec;
 import io.sluicemq.protocol.amqp10.peer.PeerReceiver;
 import io.sluicemq.protocol.amqp10.terminus.Amqp10Error;
 import java.util.List;
@@ -354,6 +355,11 @@ final class RouteReceiver extends RouteLink implements PeerReceiver.Handler {
     }
 
     // ---- messages
+
+    @Override
+    public boolean unwrapsBody(Amqp10MessageParser sections) {
+        return !peer.isForeign() && StoredMessageCodec.wrapsBody(sections);
+    }
 
     @Override
     public Message decode(Amqp10MessageParser parsed) throws MalformedMessageException {

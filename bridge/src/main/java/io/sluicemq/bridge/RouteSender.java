@@ -17,6 +17,7 @@ import io.sluicemq.protocol.amqp10.message.Amqp10MessageEncoder;
 import io.sluicemq.protocol.amqp10.message.ForeignMessageCodec;
 import io.sluicemq.protocol.amqp10.message.StoredMessageCodec;
 import io.sluicemq.protocol.amqp10.peer.PeerSender;
+import io.sluicemq.protocol.common.consumer.LargeMessageConverter;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
@@ -290,6 +291,15 @@ final class RouteSender extends RouteLink implements PeerSender.Handler, BridgeC
         link().deliver(delivery);
     }
 
+    private static BridgeDelivery bridged(Delivery delivery) {
+        return (BridgeDelivery) LargeMessageConverter.unwrap(delivery);
+    }
+
+    @Override
+    public boolean convertsMessages() {
+        return peer.isForeign();
+    }
+
     @Override
     public boolean presettles(Delivery delivery) {
         if (peerMayReject) {
@@ -305,13 +315,13 @@ final class RouteSender extends RouteLink implements PeerSender.Handler, BridgeC
     /** A positive tag is a sequence number. */
     @Override
     public long tag(Delivery delivery) {
-        long number = ((BridgeDelivery) delivery).number();
+        long number = bridged(delivery).number();
         return number > 0 ? number : --tags;
     }
 
     @Override
     public void encode(Delivery delivery, Amqp10MessageEncoder encoder) {
-        List<String> path = ((BridgeDelivery) delivery).path();
+        List<String> path = bridged(delivery).path();
         long now = loop.currentTimeMillis();
         if (peer.isForeign()) {
             ForeignMessageCodec.encode(delivery, path, peer.dialect().acceptsOtherUserIds(), now, encoder);
@@ -328,7 +338,7 @@ final class RouteSender extends RouteLink implements PeerSender.Handler, BridgeC
             settleLater(delivery, Outcome.ACCEPTED);
         } else if (cause != null && MESSAGE_ERRORS.contains(cause.getCondition())) {
             route.onMessageRefused(describe(cause));
-            ((BridgeDelivery) delivery).setRefusal(describe(cause));
+            bridged(delivery).setRefusal(describe(cause));
             settleLater(delivery, Outcome.REJECTED);
         } else {
             if (cause != null) {
@@ -345,7 +355,7 @@ final class RouteSender extends RouteLink implements PeerSender.Handler, BridgeC
     /** A numbered delivery is unsent only when the link ends, and then becomes in doubt with the others. */
     @Override
     public void onUnsent(Delivery delivery) {
-        if (((BridgeDelivery) delivery).number() == 0) {
+        if (bridged(delivery).number() == 0) {
             settleLater(delivery, Outcome.RELEASED);
         }
     }

@@ -17,7 +17,6 @@ import io.netty.handler.ssl.SslHandler;
 import io.netty.handler.ssl.SslHandshakeCompletionEvent;
 import io.sluicemq.api.auth.Authenticator;
 import io.sluicemq.api.bridge.OutboundConnector;
-import io.sluicemq.api.transport.ChunkedOutput;
 import io.sluicemq.api.transport.Protocol;
 import io.sluicemq.api.transport.ProtocolEngine;
 import io.sluicemq.api.transport.TransportConnection;
@@ -99,7 +98,6 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Tran
     private boolean transferring;
     /** Bytes written since the last flush. Reaching {@link #MAX_ITERATION_BYTES} schedules another flush. */
     private long iterationBytes;
-    private final PendingOutput pending = new PendingOutput();
     private boolean lastWritable = true;
 
     private long receivedBytes;
@@ -407,40 +405,10 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Tran
     }
 
     @Override
-    public void write(ChunkedOutput bytes) {
-        loop.assertCurrent();
-        if (out != null) {
-            transfer();
-        }
-        scheduleFlush();
-        if (lastBytesSent) {
-            return;
-        }
-        if (bytes.length() > 0) {
-            pending.add(bytes);
-            writePending();
-            checkOutputLimit();
-        }
-    }
-
-    /** Writes pending output until the channel is unwritable or the iteration limit is reached. */
-    private void writePending() {
-        while (!pending.isEmpty() && channel.isWritable() && iterationBytes < MAX_ITERATION_BYTES) {
-            send(pending.poll(channel.alloc(), CHUNK_BYTES));
-        }
-    }
-
-    @Override
     public boolean isWritable() {
         loop.assertCurrent();
         int buffered = out == null ? 0 : out.readableBytes();
-        return pending.isEmpty()
-                && iterationBytes + buffered < MAX_ITERATION_BYTES
-                && channel.bytesBeforeUnwritable() > buffered;
-    }
-
-    private boolean canWrite() {
-        return pending.isEmpty() && channel.isWritable();
+        return iterationBytes + buffered < MAX_ITERATION_BYTES && channel.bytesBeforeUnwritable() > buffered;
     }
 
     private void scheduleFlush() {
@@ -450,7 +418,7 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Tran
         }
     }
 
-    /** Writes and flushes the current buffer, or queues it behind pending output. */
+    /** Writes and flushes the current buffer. */
     private void transfer() {
         ByteBuf bytes = requireNonNull(out);
         out = null;
@@ -458,11 +426,8 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Tran
         outBytesExpected = nextBufferSize(length);
         if (length == 0 || lastBytesSent) {
             bytes.release();
-        } else if (pending.isEmpty()) {
-            send(bytes);
         } else {
-            pending.add(bytes);
-            checkOutputLimit();
+            send(bytes);
         }
     }
 
@@ -489,7 +454,6 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Tran
         flushScheduled = false;
         iterationBytes = 0;
         try {
-            writePending();
             if (out != null) {
                 transfer();
             }
@@ -505,11 +469,10 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Tran
         if (transferring) {
             return;
         }
-        writePending();
         resumeOutput();
     }
 
-    /** Also called after each flush, because pending output can drain without a writability event. */
+    /** Also called after each flush, because output can drain without a writability event. */
     private void resumeOutput() {
         if (closing) {
             if (!flushScheduled) {
@@ -518,7 +481,7 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Tran
             return;
         }
         notifyWritability();
-        if (canWrite()) {
+        if (channel.isWritable()) {
             notifyEngine(ProtocolEngine::flushed);
             if (outputBlocked) {
                 outputBlocked = false;
@@ -528,7 +491,7 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Tran
     }
 
     private void notifyWritability() {
-        if (lastWritable != canWrite()) {
+        if (lastWritable != channel.isWritable()) {
             lastWritable = !lastWritable;
             notifyEngine(ProtocolEngine::writabilityChanged);
         }
@@ -536,8 +499,8 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Tran
 
     /** Stops reading from a peer that is not reading its responses. */
     private void checkOutputLimit() {
-        if (!outputBlocked && !canWrite()
-                && pending.bytes() + channel.bytesBeforeWritable()
+        if (!outputBlocked && !channel.isWritable()
+                && channel.bytesBeforeWritable()
                         > options.outputLimitBytes() - options.lowWaterBytes()) {
             outputBlocked = true;
             adjustReading();
@@ -583,14 +546,13 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Tran
     private void onCloseTimeout() {
         if (!closed) {
             LOG.debug("{}: Timeout waiting for the peer to close the socket after {}", name, options.closeTimeout());
-            pending.release();
             closeSocket();
         }
     }
 
     /** Flushes the remaining output, half-closes the socket and waits for the peer to close. */
     private void finish() {
-        if (finishing || lastBytesSent || !pending.isEmpty()) {
+        if (finishing || lastBytesSent) {
             return;
         }
         finishing = true;
@@ -615,7 +577,6 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Tran
         lastBytesSent = true;
         timeout.cancel();
         releaseInput();
-        pending.release();
         closeSocket();
     }
 
@@ -645,7 +606,6 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Tran
         closed = true;
         timeout.cancel();
         releaseInput();
-        pending.release();
         connections.unregister(this);
         if (engine != null) {
             failures.runGuarded(engine::closed);

@@ -6,13 +6,11 @@ import io.netty.buffer.ByteBuf;
 import io.netty.buffer.Unpooled;
 import io.netty.buffer.UnpooledByteBufAllocator;
 import io.netty.channel.WriteBufferWaterMark;
-import io.sluicemq.api.transport.ChunkedOutput;
 import io.sluicemq.api.transport.ProtocolEngine;
 import io.sluicemq.api.transport.TransportConnection;
 import io.sluicemq.testkit.LogCapture;
 import io.sluicemq.testkit.ManualLoop;
 import java.io.IOException;
-import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -339,63 +337,6 @@ class NettyConnectionTest {
         assertThat(all).isEqualTo(1 + 5 * NettyConnection.MAX_ITERATION_BYTES / 1000 * 1000);
         assertThat(turns).isGreaterThanOrEqualTo(5);
         assertThat(left[0]).isZero();
-    }
-
-    @Test
-    void shouldLimitChunkedOutputPerIterationAndThenClose() {
-        connect();
-        receive("ECHO");
-        loop.run(() -> {
-            wire.write(new ChunkedOutput() {
-                @Override
-                public long length() {
-                    return 5L * NettyConnection.MAX_ITERATION_BYTES;
-                }
-
-                @Override
-                public void copy(long position, ByteBuffer target) {
-                    target.put(new byte[target.remaining()]);
-                }
-            });
-            wire.out().writeByte('.');
-            wire.close();
-        });
-        int all = sentBytes();
-        while (loop.isReady()) {
-            assertThat(channel.isOutputShutdown()).isFalse();
-            loop.runIteration();
-            int sent = sentBytes();
-            assertThat(sent).isLessThan(NettyConnection.MAX_ITERATION_BYTES + 128 * 1024);
-            all += sent;
-        }
-        assertThat(all).isEqualTo(5 * NettyConnection.MAX_ITERATION_BYTES + 1);
-        assertThat(channel.isOutputShutdown()).isTrue();
-    }
-
-    @Test
-    void shouldAbortWhenChunkedOutputFailsLater() {
-        connect();
-        receive("ECHO");
-        loop.loops().expectFailures(1);
-        loop.run(() -> wire.write(new ChunkedOutput() {
-            @Override
-            public long length() {
-                return 5L * NettyConnection.MAX_ITERATION_BYTES;
-            }
-
-            @Override
-            public void copy(long position, ByteBuffer target) {
-                if (position > NettyConnection.MAX_ITERATION_BYTES) {
-                    throw new IllegalStateException("on purpose");
-                }
-                target.put(new byte[target.remaining()]);
-            }
-        }));
-        while (loop.isReady()) {
-            sentBytes();
-            loop.runIteration();
-        }
-        assertThat(channel.isOpen()).isFalse();
     }
 
     private int sentBytes() {

@@ -8,7 +8,6 @@ import static org.awaitility.Awaitility.await;
 import ch.qos.logback.classic.Level;
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.UnpooledByteBufAllocator;
-import io.sluicemq.api.transport.ChunkedOutput;
 import io.sluicemq.api.transport.Protocol;
 import io.sluicemq.api.transport.TransportConnection;
 import io.sluicemq.base.TaskFailureHandler;
@@ -306,39 +305,6 @@ class TcpListenerIT {
         assertThat(produced.get()).isEqualTo(TOTAL);
     }
 
-    /** Chunked output is produced only when it can be sent, and stays in order with other output. */
-    @Test
-    void shouldProduceChunkedOutputOnDemand() throws Exception {
-        var produced = new AtomicLong();
-        listen(OPTIONS.withTimeouts(Duration.ofSeconds(10), Duration.ofSeconds(30)),
-                new StubProtocol("LATE", wire -> new IdleSession(wire) {
-                    @Override
-                    public void input(ByteBuf in) {
-                        in.skipBytes(in.readableBytes());
-                        wire.out().writeInt(1);
-                        wire.write(new CountingBytes(TOTAL, produced));
-                        wire.out().writeInt(2);
-                        assertThat(wire.isWritable()).isFalse();
-                        wire.write(new CountingBytes(TOTAL, produced));
-                        wire.out().writeInt(3);
-                        wire.close();
-                    }
-                }));
-        Socket socket = connect();
-        send(socket, "LATE");
-        assertThat(awaitStall(produced::get)).isLessThan(TOTAL);
-        assertThat(allocator.metric().usedDirectMemory()).isLessThan(MEBIBYTE);
-        assertThat(allocator.metric().usedHeapMemory()).isLessThan(MEBIBYTE);
-
-        var in = new DataInputStream(new BufferedInputStream(socket.getInputStream()));
-        assertThat(in.readInt()).isEqualTo(1);
-        expectCounting(in);
-        assertThat(in.readInt()).isEqualTo(2);
-        expectCounting(in);
-        assertThat(in.readInt()).isEqualTo(3);
-        assertThat(in.read()).isEqualTo(-1);
-    }
-
     private static void expectCounting(DataInputStream in) throws IOException {
         ByteBuffer block = ByteBuffer.allocate(64 * 1024).limit(0);
         for (long i = 0; i < TOTAL / 8; i++) {
@@ -358,7 +324,7 @@ class TcpListenerIT {
             @Override
             protected void frame(ByteBuf frame) {
                 frame.release();
-                wire.write(new CountingBytes(2 * MEBIBYTE, new AtomicLong()));
+                wire.out().writeZero(2 * MEBIBYTE);
             }
         }));
         Socket socket = connect();
@@ -370,31 +336,14 @@ class TcpListenerIT {
         }
     }
 
-    /** Produces consecutive numbers and tracks its progress. */
-    private record CountingBytes(long length, AtomicLong produced) implements ChunkedOutput {
-
-        @Override
-        public void copy(long position, ByteBuffer target) {
-            long at = position;
-            for (; at % 8 == 0 && target.remaining() >= 8 && at + 8 <= length; at += 8) {
-                target.putLong(at / 8);
-            }
-            while (target.hasRemaining() && at < length) {
-                target.put((byte) (at / 8 >>> 8 * (7 - at % 8)));
-                at++;
-            }
-            produced.accumulateAndGet(at, Math::max);
-        }
-    }
-
     @Test
-    void shouldTimeOutCloseWithUnreadChunkedOutput() throws Exception {
+    void shouldTimeOutCloseWithUnreadOutput() throws Exception {
         listen(OPTIONS.withTimeouts(Duration.ofSeconds(10), Duration.ofMillis(100)),
                 new StubProtocol("LATE", wire -> new IdleSession(wire) {
                     @Override
                     public void input(ByteBuf in) {
                         in.skipBytes(in.readableBytes());
-                        wire.write(new CountingBytes(TOTAL, new AtomicLong()));
+                        wire.out().writeZero(TOTAL);
                         wire.out().writeInt(3);
                         wire.close();
                     }

@@ -83,21 +83,6 @@ public interface ProducerOperations {
     long fairShareBytes();
 
     /**
-     * Reserves memory for a large incoming message. Requests are granted in order, when usage is within the budget and
-     * earlier reservations leave enough capacity.
-     *
-     * @param granted runs on this loop, possibly immediately; never after the reservation is released
-     */
-    Reservation reserve(long bytes, Runnable granted);
-
-    /** A pending or granted memory reservation. */
-    interface Reservation {
-
-        /** Releases the memory or cancels the request. Call exactly once. */
-        void release();
-    }
-
-    /**
      * Starts credit-based flow control for a producer's publishes to an exchange and routing key. Every publish by the
      * producer spends one message of credit, regardless of its destination.
      *

@@ -18,8 +18,7 @@ public enum WaitReason {
     FULL_ADDRESS("capacity in a full address"),
     OUTPUT("the client to read pending output"),
     ALARM("a resource alarm to clear"),
-    INPUT_MEMORY("memory for incoming data"),
-    LARGE_MESSAGE("memory for a large message");
+    INPUT_MEMORY("memory for incoming data");
 
     private final String description;
 

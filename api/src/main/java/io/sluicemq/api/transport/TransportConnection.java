@@ -4,7 +4,6 @@ import io.netty.buffer.ByteBuf;
 import io.sluicemq.api.auth.Authenticator;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
-import java.nio.ByteBuffer;
 import org.jspecify.annotations.Nullable;
 
 /** A protocol's view of a network connection, owned by the connection's event loop. */
@@ -15,16 +14,6 @@ public interface TransportConnection {
 
     /** Returns the output buffer, which is flushed at the end of this iteration and must not be retained. */
     ByteBuf out();
-
-    /** Appends large output. Its full length counts as pending for {@link #isWritable}. */
-    default void write(ChunkedOutput bytes) {
-        ByteBuffer chunk = ByteBuffer.allocate(64 * 1024);
-        for (long offset = 0; offset < bytes.length(); offset += chunk.limit()) {
-            bytes.copy(offset, chunk.clear());
-            out().writeBytes(chunk.flip());
-            chunk.rewind();
-        }
-    }
 
     /**
      * Returns whether pending output is below the high-water mark and this iteration may write more. If only the

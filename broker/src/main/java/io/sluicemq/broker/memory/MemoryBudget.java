@@ -3,7 +3,6 @@ package io.sluicemq.broker.memory;
 import static io.sluicemq.broker.memory.MessageMemoryLimits.ALARM_PERCENT;
 import static java.util.Objects.requireNonNull;
 
-import io.sluicemq.api.producer.ProducerOperations.Reservation;
 import io.sluicemq.base.ConcurrentCounter;
 import io.sluicemq.base.LogEvent;
 import io.sluicemq.base.LogRateLimiter;
@@ -12,7 +11,6 @@ import io.sluicemq.base.LoopOwned;
 import io.sluicemq.base.SharedBudget;
 import io.sluicemq.broker.metrics.LoopCounters;
 import io.sluicemq.broker.queue.Queue;
-import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.EnumMap;
@@ -35,9 +33,6 @@ import org.slf4j.LoggerFactory;
  * <p>The alarm blocks only the largest holders' producers (see {@link MemoryHolderTracker}). The rest of the budget is
  * a reserve for the others; when that is exhausted too, all producers are blocked.
  *
- * <p>A large message reserves memory before its body is read, so that concurrent ones can all complete. Nothing is
- * granted above the budget, which bounds the overshoot to half the budget or one message.
- *
  * <p>The alarm can toggle many times per second, so it is logged at most every {@value #LOG_SECONDS} seconds. A lasting
  * alarm is always logged eventually.
  */
@@ -46,7 +41,7 @@ public final class MemoryBudget {
 
     private static final Logger LOG = LoggerFactory.getLogger(MemoryBudget.class);
 
-    /** The 1 MiB body size above which memory is reserved, plus a margin for long headers. */
+    /** The size above which a message on the heap counts as large: 1 MiB, plus a margin for long headers. */
     static final long LARGE_BYTES = (1 << 20) + (128 << 10);
 
     /** Loops learn the free part of the reserve in this many steps. */
@@ -63,10 +58,8 @@ public final class MemoryBudget {
     private final Map<Budget, SharedBudget> shared = new EnumMap<>(Budget.class);
     private final Loop home;
     private final List<LoopMemoryTracker> loops = new ArrayList<>();
-    private final ArrayDeque<MemoryReservation> waiting = new ArrayDeque<>();
     private final UnackedEntryBudget unackedEntries = new UnackedEntryBudget();
     private @Nullable UnsentMessageBudget unsent;
-    private long reservedBytes;
     private long usedBytes;
     private long largeBytes;
     /** Whether queues must page out. */
@@ -116,7 +109,7 @@ public final class MemoryBudget {
     }
 
     boolean delaysPublishers() {
-        return blocking || low && !waiting.isEmpty();
+        return blocking;
     }
 
     /** Returns one loop's part of a broker-wide share. */
@@ -155,7 +148,6 @@ public final class MemoryBudget {
             unsent().startReads();
         }
         if (low == wasLow && blocking == wasBlocking && freeSteps == previousSteps) {
-            grantNext();
             return;
         }
         if (blocking && !wasBlocking) {
@@ -170,7 +162,6 @@ public final class MemoryBudget {
         }
         // Last, because resumed producers re-enter this method.
         notifyLoops();
-        grantNext();
     }
 
     private int freeSteps(long freeBytes) {
@@ -237,72 +228,6 @@ public final class MemoryBudget {
                 "Memory alarm cleared; producers resume. Usage: {} MiB, blocked for {} ms",
                 usedBytes >> 20,
                 TimeUnit.NANOSECONDS.toMillis(home.nanoTime() - blockingSinceNanos));
-    }
-
-    // ---- large message reservations; "here" is the caller's loop
-
-    /** Reservations are granted in request order. */
-    public Reservation reserve(Loop here, long bytes, Runnable granted) {
-        MemoryReservation reservation = new MemoryReservation(this, here, bytes, granted);
-        here.send(home, () -> {
-            waiting.add(reservation);
-            grantNext();
-            unsent().startReads();
-        });
-        return reservation;
-    }
-
-    /** Cancels a reservation that has not been granted. */
-    void cancel(Loop here, MemoryReservation reservation) {
-        here.send(home, () -> {
-            waiting.remove(reservation);
-            grantNext();
-        });
-    }
-
-    /**
-     * Releases granted memory, which is now free or charged to the message. The release passes through every loop,
-     * so that it arrives after the charge of a message that is still in flight to its queue.
-     */
-    void release(Loop here, long bytes) {
-        int[] pendingLoops = {loops.size()};
-        Runnable onPassed = () -> {
-            if (--pendingLoops[0] == 0) {
-                reservedBytes -= bytes;
-                unsent().startReads();
-                grantNext();
-            }
-        };
-        for (LoopMemoryTracker memory : loops) {
-            here.send(memory.loop, () -> memory.loop.send(home, onPassed));
-        }
-    }
-
-    /** Whether a journal read must wait for incoming messages. A slow publisher does not delay smaller reads. */
-    boolean delaysRead(long bytes) {
-        return reservedBytes > 0 && bytes > limits.journalReadBytes() && exceedsOvershoot(bytes);
-    }
-
-    private boolean exceedsOvershoot(long bytes) {
-        return usedBytes + reservedBytes + unsent().hugeReadBytes() + bytes > limits.maxUsedBytes();
-    }
-
-    /** Grants up to half the budget in total (the free part of it while memory is low), or a single larger reservation. */
-    void grantNext() {
-        while (usedBytes <= budgetBytes && !waiting.isEmpty()) {
-            MemoryReservation next = waiting.peek();
-            long maxReservedBytes = low ? budgetBytes - usedBytes : limits.overshootBytes();
-            if (reservedBytes > 0 && reservedBytes + next.bytes() > maxReservedBytes) {
-                return;
-            }
-            boolean willShrink = unsent().hugeReadBytes() > 0 || isExceededByLargeMessages();
-            if ((willShrink && exceedsOvershoot(next.bytes())) || unsent().isDelayedByReservations()) {
-                return;
-            }
-            waiting.poll();
-            reservedBytes += next.bytes();
-            home.send(next.loop(), next::grant);
-        }
     }
 
     private void notifyLoops() {

@@ -29,7 +29,7 @@ public record MessageMemoryLimits(long budgetBytes) {
         return alarmBytes() - alarmBytes() / 10;
     }
 
-    /** How far large messages may exceed the budget, whether they are stored, arriving or being read. */
+    /** How far large messages on the heap may exceed the budget, in a broker without a journal or from an old one. */
     long overshootBytes() {
         return budgetBytes / 2;
     }
@@ -50,7 +50,7 @@ public record MessageMemoryLimits(long budgetBytes) {
         return budgetBytes / 8;
     }
 
-    /** Concurrent journal reads. A larger read runs alone, and takes turns with arriving large messages. */
+    /** Concurrent journal reads. A larger read runs alone. */
     long journalReadBytes() {
         return budgetBytes / 8;
     }

@@ -48,8 +48,6 @@ public final class UnsentMessageBudget {
         final long maxBytes;
         final ArrayDeque<PendingRead> waiting = new ArrayDeque<>();
         long usedBytes;
-        /** The part of {@link #usedBytes} that is being read. */
-        long readBytes;
         int checksWithoutRead;
 
         SizeClass(long maxBytes) {
@@ -159,18 +157,8 @@ public final class UnsentMessageBudget {
     public void onReadCompleted(long bytes) {
         home.execute(() -> {
             sizeClass(bytes).usedBytes -= bytes;
-            sizeClass(bytes).readBytes -= bytes;
-            memory.budget().grantNext(); // first, so that reads and incoming messages take turns
             startReads();
         });
-    }
-
-    long hugeReadBytes() {
-        return huge.readBytes;
-    }
-
-    boolean isDelayedByReservations() {
-        return !huge.waiting.isEmpty() && memory.budget().delaysRead(huge.waiting.peek().bytes);
     }
 
     /** Admits the reads that fit, and starts the stall timeout if anyone waits. */
@@ -187,13 +175,11 @@ public final class UnsentMessageBudget {
 
     private void startReads(SizeClass size) {
         while (!size.waiting.isEmpty()
-                && !(size == huge && isDelayedByReservations())
                 && (size.usedBytes == 0 || size.usedBytes + size.waiting.peek().bytes <= size.maxBytes)) {
             PendingRead next = size.waiting.poll();
             counters.decrement(Counter.WAITING_READS);
             size.checksWithoutRead = 0;
             size.usedBytes += next.bytes;
-            size.readBytes += next.bytes;
             next.start.run();
         }
     }

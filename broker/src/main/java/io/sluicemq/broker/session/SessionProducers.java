@@ -377,11 +377,6 @@ public final class SessionProducers
     }
 
     @Override
-    public Reservation reserve(long bytes, Runnable granted) {
-        return context.memory.budget().reserve(context.loop, bytes, granted);
-    }
-
-    @Override
     public long transactionTimeoutMillis() {
         return host.config().transactionTimeoutMillis();
     }

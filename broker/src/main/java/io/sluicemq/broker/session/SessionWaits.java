@@ -54,7 +54,6 @@ final class SessionWaits {
             case REPLICATION -> "the cluster's followers or the leader's disk";
             case THROTTLED, FULL_ADDRESS -> "the consumers of " + latestQueues(session);
             case INPUT_MEMORY -> session.producers().input().describeHolder();
-            case LARGE_MESSAGE -> "the incomplete messages of other connections";
         };
     }
 

@@ -8,8 +8,6 @@ import io.sluicemq.api.consumer.Delivery;
 import io.sluicemq.api.session.BrokerSession;
 import io.sluicemq.broker.engine.TestBroker.TestClient;
 import io.sluicemq.broker.engine.TestBroker.TestConsumer;
-import java.util.ArrayList;
-import java.util.List;
 import java.util.Map;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -78,18 +76,6 @@ class LargeMessageMemoryTest {
     }
 
     @Test
-    void shouldDelayAReservationThatWouldOvershootBesideLargeMessages() {
-        client.publishes(message("", "large", "x".repeat(9 * MIB)));
-        boolean[] granted = {false};
-
-        client.does(() -> client.client.producers().reserve(9 * MIB, () -> granted[0] = true));
-        assertThat(granted[0]).isFalse();
-
-        purge("large");
-        assertThat(granted[0]).isTrue();
-    }
-
-    @Test
     void shouldBlockForTooManyLargeMessages() {
         for (int i = 0; i < 5; i++) {
             assertThat(client.lowCalls).isZero();
@@ -100,25 +86,14 @@ class LargeMessageMemoryTest {
         assertThat(client.recoveredCalls).isEqualTo(1);
     }
 
-    /** These messages need no reservation, so only the alarm limits them. */
     @Test
-    void shouldNotExemptMessagesBelowTheReservationThreshold() {
+    void shouldNotExemptMessagesOfOneMebibyte() {
         int count = 0;
         while (client.lowCalls == 0) {
             client.publishes(message("", "large", "x".repeat(MIB)));
             count++;
         }
         assertThat(count).isEqualTo(8);
-    }
-
-    @Test
-    void shouldGrantNoReservationAboveTheBudget() {
-        client.publishes(message("", "large", LARGE));
-        List<String> granted = new ArrayList<>();
-        client.does(() -> client.client.producers().reserve(2 * MIB, () -> granted.add("next")));
-        assertThat(granted).isEmpty();
-        purge("large");
-        assertThat(granted).containsExactly("next");
     }
 
     @Test

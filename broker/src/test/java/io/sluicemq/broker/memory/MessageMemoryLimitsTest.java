@@ -2,9 +2,6 @@ package io.sluicemq.broker.memory;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.sluicemq.base.Loop;
-import io.sluicemq.broker.metrics.LoopCounters;
-import io.sluicemq.testkit.ManualLoopGroup;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.Parameter;
@@ -46,34 +43,5 @@ class MessageMemoryLimitsTest {
                 limits.unpageableTransactionBytes(), limits.xaBytes(), limits.unackedEntryBytes(),
                 limits.unsentModerateBytes(), limits.unsentHugeBytes() - limits.overshootBytes()))
                 .allMatch(bytes -> bytes < limits.resumeBytes());
-    }
-
-    /** Fills the budget to each sixteenth, and then asks for as many large bodies as the budget grants. */
-    @Test
-    void shouldBoundTheWorstCase() {
-        long worstBytes = 0;
-        for (int sixteenths = 0; sixteenths <= 17; sixteenths++) {
-            worstBytes = Math.max(worstBytes, usageWithReservations(budgetBytes / 16 * sixteenths));
-        }
-        assertThat(worstBytes).isBetween(limits().maxUsedBytes() - budgetBytes / 16, limits().maxUsedBytes());
-        assertThat(worstBytes + 2 * limits().duplicateIdCacheBytes())
-                .isLessThanOrEqualTo(budgetBytes * 3 / 2 + Math.min(budgetBytes / 4, 32L << 20));
-    }
-
-    private long usageWithReservations(long usedBytes) {
-        ManualLoopGroup loops = new ManualLoopGroup(1);
-        Loop loop = loops.get(0);
-        MemoryBudget budget = new MemoryBudget(budgetBytes, loop);
-        budget.addLoop(loop, List.of(), new LoopCounters(), new ResourceAlarmMonitor(loop, null, null));
-        long bodyBytes = budgetBytes / 32;
-        long[] totalBytes = {Math.max(usedBytes, budgetBytes)}; // small messages may fill the rest afterwards
-        loop.execute(() -> {
-            budget.changed(loop, usedBytes, usedBytes);
-            for (int i = 0; i < 64; i++) {
-                budget.reserve(loop, bodyBytes, () -> totalBytes[0] += bodyBytes);
-            }
-        });
-        loops.runAll();
-        return totalBytes[0];
     }
 }

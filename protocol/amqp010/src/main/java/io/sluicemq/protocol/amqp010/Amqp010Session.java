@@ -390,8 +390,8 @@ final class Amqp010Session implements ProtocolChannel, CommandQueue.Handler<Sess
         Body.Data body = content.body();
         frames.write(out, SegmentFrames.COMMAND, SegmentFrames.FIRST_SEGMENT, command);
         frames.write(out, SegmentFrames.HEADER, 0, content.header());
-        if (body.length() >= FramedBody.MIN_BYTES) {
-            connection.write(frames.largeBody(body));
+        if (FramedBody.isLarge(content.chunks(), body)) {
+            connection.write(frames.largeBody(), content.chunks(), body);
         } else {
             frames.write(out, SegmentFrames.BODY, SegmentFrames.LAST_SEGMENT, body.bytes(), body.from(), body.length());
         }

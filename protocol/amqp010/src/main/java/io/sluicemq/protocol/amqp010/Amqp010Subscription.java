@@ -4,6 +4,7 @@ import io.sluicemq.api.consumer.ConsumerSpec;
 import io.sluicemq.api.consumer.Delivery;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.protocol.amqp010.codec.StructType;
+import io.sluicemq.protocol.amqp010.message.Amqp010MessageFormat;
 import io.sluicemq.protocol.amqp010.message.TransferContent;
 import io.sluicemq.protocol.common.consumer.CreditedConsumer;
 import org.jspecify.annotations.Nullable;
@@ -43,7 +44,7 @@ final class Amqp010Subscription extends CreditedConsumer {
     private int measuredBytes;
 
     Amqp010Subscription(Amqp010Session session, OutgoingTransfers outgoing, ConsumerSpec spec, boolean requiresAccept) {
-        super(session.connection());
+        super(session.connection(), Amqp010MessageFormat.INSTANCE);
         this.session = session;
         this.outgoing = outgoing;
         this.queue = spec.queue();
@@ -159,6 +160,11 @@ final class Amqp010Subscription extends CreditedConsumer {
         if (!session.topology().isDeleting(queue)) {
             endSession(ExecutionError.RESOURCE_DELETED, reason);
         }
+    }
+
+    @Override
+    protected void onDeliveryFailed(String reason) {
+        endSession(ExecutionError.INTERNAL_ERROR, reason);
     }
 
     @Override

@@ -20,6 +20,7 @@ import io.sluicemq.protocol.common.ClientError;
 import io.sluicemq.protocol.common.connection.ParkingProducer;
 import io.sluicemq.protocol.common.jms.JmsRules;
 import io.sluicemq.protocol.common.producer.BodyAssembler;
+import io.sluicemq.protocol.common.producer.StoredBody;
 import java.util.List;
 import java.util.Objects;
 import org.jspecify.annotations.Nullable;
@@ -103,7 +104,7 @@ final class IncomingTransfers extends ParkingProducer implements BodyAssembler.L
     void begin(SessionInput.Transfer transfer) {
         long length = transfer.header().properties().number("content-length");
         if (!transfer.hasBody()) {
-            publishTransfer(transfer, EMPTY);
+            publishTransfer(transfer, EMPTY, StoredBody.NONE);
         } else if (checkSize(transfer, length)) {
             current = transfer;
             if (session.addPartialBytes(transfer.header().bytes().length)) {
@@ -115,9 +116,14 @@ final class IncomingTransfers extends ParkingProducer implements BodyAssembler.L
     void append(ByteBuf in, int index, int length, boolean last) {
         SessionInput.Transfer transfer = Objects.requireNonNull(current);
         if (checkSize(transfer, (long) body.receivedBytes() + length) && body.append(in, index, length) && last) {
-            publishTransfer(transfer, body.take());
-            endBody();
+            body.finish();
         }
+    }
+
+    @Override
+    public void onComplete(byte[] bytes, StoredBody stored) {
+        publishTransfer(Objects.requireNonNull(current), bytes, stored);
+        endBody();
     }
 
     private void endBody() {
@@ -139,11 +145,12 @@ final class IncomingTransfers extends ParkingProducer implements BodyAssembler.L
         return limit < 0;
     }
 
-    private void publishTransfer(SessionInput.Transfer transfer, byte[] content) {
+    private void publishTransfer(SessionInput.Transfer transfer, byte[] content, StoredBody stored) {
         Message message = toMessage(transfer, content);
         if (message == null) {
             return;
         }
+        message = stored.attachTo(message);
         if (qpidJms && ++creditUsed >= CREDIT / 2 && isFlowActive()) {
             grant(creditUsed);
         }
@@ -298,16 +305,6 @@ final class IncomingTransfers extends ParkingProducer implements BodyAssembler.L
     @Override
     public void onRejected(BrokerError error) {
         close(error);
-    }
-
-    @Override
-    public void onWaiting() {
-        session.commands().beginRequest();
-    }
-
-    @Override
-    public void onWaitEnded() {
-        session.commands().endRequest();
     }
 
     @Override

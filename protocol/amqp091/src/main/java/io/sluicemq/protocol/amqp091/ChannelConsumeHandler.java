@@ -20,10 +20,12 @@ import io.sluicemq.protocol.amqp091.codec.ReplyCode;
 import io.sluicemq.protocol.amqp091.codec.ShortString;
 import io.sluicemq.protocol.amqp091.codec.WireVersion;
 import io.sluicemq.protocol.common.connection.OutputScheduler;
+import io.sluicemq.protocol.common.consumer.LargeMessageConverter;
 import io.sluicemq.protocol.common.consumer.SessionTransaction;
 import io.sluicemq.protocol.common.consumer.UnackedDeliveries;
 import java.util.LinkedHashMap;
 import java.util.Map;
+import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -183,7 +185,8 @@ final class ChannelConsumeHandler {
         connection.loop().execute(() -> {
             if (!browser.ended()) {
                 browser.handle().limit(Long.MAX_VALUE);
-                browser.handle().drain(Callback.always(() -> connection.loop().execute(() -> endBrowser(browser))));
+                browser.handle().drain(
+                        browser.inOrder(Callback.always(() -> connection.loop().execute(() -> endBrowser(browser)))));
             }
         });
     }
@@ -201,10 +204,10 @@ final class ChannelConsumeHandler {
         ChannelConsumer consumer = consumers.get(tag);
         if (consumer != null) {
             consumer.handle()
-                    .cancel(channel.<@Nullable Void>request(MethodId.BASIC_CANCEL, done -> {
+                    .cancel(consumer.inOrder(channel.<@Nullable Void>request(MethodId.BASIC_CANCEL, done -> {
                         end(consumer);
                         cancelOk(method);
-                    }));
+                    })));
             return;
         }
         if (replies != null && replies.tag().value().equals(tag)) {
@@ -354,6 +357,11 @@ final class ChannelConsumeHandler {
         }
     }
 
+    LargeMessageConverter newConverter(Consumer<Delivery> receiver) {
+        return new LargeMessageConverter(
+                connection, Amqp091MessageFormat.INSTANCE, receiver, reason -> precondition(0, reason));
+    }
+
     OutputScheduler output() {
         return connection.output();
     }
@@ -421,7 +429,7 @@ final class ChannelConsumeHandler {
 
     private void writeContent(byte[] header, Message message, @Nullable ConvertedMessageContent converted) {
         if (converted == null) {
-            ContentFrameWriter.write(connection, channel.number(), header, message.body());
+            ContentFrameWriter.write(connection, channel.number(), header, message);
         } else {
             converted.write(connection, channel.number());
         }
@@ -457,18 +465,27 @@ final class ChannelConsumeHandler {
                         constraint(),
                         this::onAckTimeout,
                         channel.<@Nullable Delivery>request(MethodId.BASIC_GET, this::onGetResult)
-                                .onLateResult(delivery -> {
-                                    if (delivery != null && !delivery.settled()) {
-                                        delivery.settle(Outcome.RELEASED);
-                                    }
-                                }));
+                                .onLateResult(ChannelConsumeHandler::returnUnsent));
     }
 
     private void onGetResult(@Nullable Delivery delivery) {
         if (delivery == null) {
             FrameEncoder.basicGetEmpty(connection.out(), channel.number());
-            return;
+        } else if (LargeMessageConverter.isNeeded(delivery.message(), Amqp091MessageFormat.INSTANCE)) {
+            newConverter(channel.<Delivery>request(MethodId.BASIC_GET, this::sendGetOk)
+                    .onLateResult(ChannelConsumeHandler::returnUnsent)::onSuccess).deliver(delivery);
+        } else {
+            sendGetOk(delivery);
         }
+    }
+
+    private static void returnUnsent(@Nullable Delivery delivery) {
+        if (delivery != null && !delivery.settled()) {
+            delivery.settle(Outcome.RELEASED);
+        }
+    }
+
+    private void sendGetOk(Delivery delivery) {
         ConvertedMessageContent converted = converted(delivery);
         byte[] header = converted == null ? DeliveryHeaderEncoder.of(delivery) : converted.header();
         if (releaseIfOversized(header, delivery)) {

@@ -2,6 +2,7 @@ package io.sluicemq.protocol.amqp091;
 
 import static java.util.Objects.requireNonNull;
 
+import io.sluicemq.api.Callback;
 import io.sluicemq.api.consumer.ConsumerHandle;
 import io.sluicemq.api.consumer.ConsumerSpec.CreditMode;
 import io.sluicemq.api.consumer.ConsumerTarget;
@@ -10,6 +11,7 @@ import io.sluicemq.api.consumer.DeliveryConstraint;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.protocol.amqp091.codec.ShortString;
 import io.sluicemq.protocol.common.connection.OutputScheduler;
+import io.sluicemq.protocol.common.consumer.LargeMessageConverter;
 import org.jspecify.annotations.Nullable;
 
 /** A consumer on a channel: its tag, granted credit and window usage. */
@@ -17,6 +19,7 @@ import org.jspecify.annotations.Nullable;
 final class ChannelConsumer implements ConsumerTarget {
 
     private final ChannelConsumeHandler consumeHandler;
+    private final LargeMessageConverter converter;
     private final ShortString tag;
     private final CreditMode credit;
     private final boolean browses;
@@ -32,6 +35,7 @@ final class ChannelConsumer implements ConsumerTarget {
         this.consumeHandler = consumeHandler;
         this.tag = tag;
         this.window = consumeHandler.output().newWindow(this::onWritten);
+        this.converter = consumeHandler.newConverter(delivery -> consumeHandler.deliver(this, delivery));
         this.credit = credit;
         this.browses = browses;
     }
@@ -59,6 +63,11 @@ final class ChannelConsumer implements ConsumerTarget {
     /** Returns the broker's consumer. Must not be called until the subscription has succeeded. */
     ConsumerHandle handle() {
         return requireNonNull(handle);
+    }
+
+    /** Returns a callback for a drain or cancellation, which runs after the earlier deliveries. */
+    Callback<@Nullable Void> inOrder(Callback<@Nullable Void> callback) {
+        return converter.inOrder(callback);
     }
 
     /** Stops all further deliveries to the client. */
@@ -113,7 +122,7 @@ final class ChannelConsumer implements ConsumerTarget {
 
     @Override
     public void deliver(Delivery delivery) {
-        consumeHandler.deliver(this, delivery);
+        converter.deliver(delivery);
     }
 
     @Override
@@ -123,7 +132,7 @@ final class ChannelConsumer implements ConsumerTarget {
 
     @Override
     public void onCancelled(String reason) {
-        consumeHandler.cancelled(this, reason);
+        inOrder(Callback.always(() -> consumeHandler.cancelled(this, reason))).onSuccess(null);
     }
 
     @Override

@@ -3,11 +3,13 @@ package io.sluicemq.protocol.amqp091;
 import io.sluicemq.api.consumer.ConsumerHandle;
 import io.sluicemq.api.consumer.Delivery;
 import io.sluicemq.api.consumer.Delivery.Outcome;
+import io.sluicemq.api.message.ChunkedBody;
 import io.sluicemq.base.LoopOwned;
 import java.util.ArrayDeque;
 import java.util.Collection;
 import java.util.Iterator;
 import java.util.List;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Limits a channel's deliveries by the shared prefetch limit (global basic.qos, with RabbitMQ's semantics) and by the
@@ -26,7 +28,14 @@ final class ChannelDeliveryLimiter {
     /** The credit granted at a time when there is no limit, in messages. */
     private static final int UNLIMITED_GRANT = 1000;
 
-    private record PendingDelivery(ChannelConsumer consumer, Delivery delivery) {}
+    /** @param chunks the retained body of a pre-settled delivery, which is sent even after its consumer's cancellation */
+    private record PendingDelivery(ChannelConsumer consumer, Delivery delivery, @Nullable ChunkedBody chunks) {
+        void release() {
+            if (chunks != null) {
+                chunks.release();
+            }
+        }
+    }
 
     private final Collection<ChannelConsumer> consumers;
     private final ChannelConsumeHandler handler;
@@ -93,7 +102,9 @@ final class ChannelDeliveryLimiter {
         if (sendNow) {
             send(consumer, delivery);
         } else {
-            (settled ? pendingSettled : pending).add(new PendingDelivery(consumer, delivery));
+            ChunkedBody chunks = settled ? delivery.message().chunks() : null;
+            (settled ? pendingSettled : pending)
+                    .add(new PendingDelivery(consumer, delivery, chunks != null && chunks.retain() ? chunks : null));
             if (flowing) {
                 awaitWritable();
             }
@@ -140,6 +151,7 @@ final class ChannelDeliveryLimiter {
         while (flowing && !pendingSettled.isEmpty() && handler.output().isWritable()) {
             PendingDelivery next = pendingSettled.remove();
             send(next.consumer, next.delivery);
+            next.release();
         }
         while (flowing && !pending.isEmpty() && belowLimit() && handler.output().isWritable()
                 && handler.load(pending.element().delivery)) {
@@ -214,12 +226,14 @@ final class ChannelDeliveryLimiter {
         List<PendingDelivery> own = pendingSettled.stream().filter(each -> each.consumer == consumer).toList();
         pendingSettled.removeIf(each -> each.consumer == consumer);
         own.forEach(each -> send(consumer, each.delivery));
+        own.forEach(PendingDelivery::release);
     }
 
     /** Returns the consumer's pending deliveries to their queue and redistributes its credit. */
     void removeConsumer(ChannelConsumer consumer, Amqp091Connection connection) {
         granted -= consumer.consumeCredit(Integer.MAX_VALUE);
         awaitingCredit.remove(consumer);
+        pendingSettled.stream().filter(each -> each.consumer == consumer).forEach(PendingDelivery::release);
         pendingSettled.removeIf(each -> each.consumer == consumer);
         for (Iterator<PendingDelivery> each = pending.iterator(); each.hasNext();) {
             PendingDelivery next = each.next();
@@ -234,6 +248,7 @@ final class ChannelDeliveryLimiter {
     /** Returns all pending deliveries to their queues when the channel closes. */
     void release(Amqp091Connection connection) {
         awaitingCredit.clear();
+        pendingSettled.forEach(PendingDelivery::release);
         pendingSettled.clear();
         while (!pending.isEmpty()) {
             connection.settleLater(pending.remove().delivery, Outcome.RELEASED);

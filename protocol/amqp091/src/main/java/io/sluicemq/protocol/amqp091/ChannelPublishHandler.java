@@ -21,6 +21,7 @@ import io.sluicemq.protocol.amqp091.codec.ShortString;
 import io.sluicemq.protocol.common.consumer.SessionTransaction;
 import io.sluicemq.protocol.common.conversion.QpidAddressConverter;
 import io.sluicemq.protocol.common.producer.BodyAssembler;
+import io.sluicemq.protocol.common.producer.StoredBody;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
@@ -103,7 +104,7 @@ final class ChannelPublishHandler implements BodyAssembler.Listener {
         expecting = ExpectedFrame.BODY;
         body.begin((int) bodySize);
         if (bodySize == 0) {
-            complete();
+            body.finish();
         }
     }
 
@@ -114,18 +115,8 @@ final class ChannelPublishHandler implements BodyAssembler.Listener {
     }
 
     @Override
-    public void onWaiting() {
-        channel.commands().beginRequest();
-    }
-
-    @Override
-    public void onWaitEnded() {
-        channel.commands().endRequest();
-    }
-
-    @Override
     public void onFailed(String reason) {
-        channel.failConnection(ReplyCode.RESOURCE_ERROR, MethodId.BASIC_PUBLISH, reason);
+        fail(ReplyCode.RESOURCE_ERROR, reason);
     }
 
     void onBody(ByteBuf in, int index, int length) {
@@ -137,8 +128,7 @@ final class ChannelPublishHandler implements BodyAssembler.Listener {
             int declared = body.receivedBytes() + body.remainingBytes();
             unexpected("content body exceeds the declared size of " + declared + " bytes");
         } else if (body.append(in, index, length) && body.remainingBytes() == 0) {
-            complete();
-            body.release();
+            body.finish();
         }
     }
 
@@ -152,9 +142,14 @@ final class ChannelPublishHandler implements BodyAssembler.Listener {
 
     // ---- messages
 
-    private void complete() {
+    @Override
+    public void onComplete(byte[] bytes, StoredBody stored) {
+        complete(bytes, stored);
+        stored.release();
+    }
+
+    private void complete(byte[] complete, StoredBody stored) {
         PublishMetadata metadata = requireNonNull(this.metadata);
-        byte[] complete = body.take();
         expecting = ExpectedFrame.METHOD;
         if (metadata.error() != null) {
             fail(ReplyCode.PRECONDITION_FAILED, metadata.error());
@@ -185,12 +180,13 @@ final class ChannelPublishHandler implements BodyAssembler.Listener {
             message.hiddenKeys(metadata.bccKeys());
         }
         message.group(metadata.group()).notBefore(metadata.notBeforeMillis()).duplicateId(metadata.duplicateId());
-        publish(message);
+        publish(stored.attachTo(message), stored);
     }
 
-    private void publish(Message message) {
+    private void publish(Message message, StoredBody stored) {
         if (mandatory && channel.transaction() == null && isReply(message)) {
             // Only the requester's event loop knows whether the reply consumer still exists.
+            StoredBody held = stored.share();
             connection.session().consumers().findReplyAddress(
                     message.routingKey(), channel.<Boolean>request(MethodId.BASIC_PUBLISH, open -> {
                         if (open) {
@@ -199,7 +195,8 @@ final class ChannelPublishHandler implements BodyAssembler.Listener {
                             confirmImmediately(PublishResult.UNROUTABLE);
                             writeReturn(message);
                         }
-                    }));
+                        held.release();
+                    }).onLateResult(_ -> held.release()));
             return;
         }
         send(message);
@@ -272,7 +269,7 @@ final class ChannelPublishHandler implements BodyAssembler.Listener {
                 ReplyCode.NO_ROUTE.name(),
                 connection.strings().of(message.exchange()),
                 connection.strings().of(message.routingKey()));
-        ContentFrameWriter.write(connection, channel.number(), message.header(), message.body());
+        ContentFrameWriter.write(connection, channel.number(), message.header(), message);
     }
 
     // ---- confirms

@@ -11,8 +11,8 @@ final class ChunkedBodyFrames extends FramedBody {
 
     private final short channel;
 
-    ChunkedBodyFrames(int channel, byte[] body, int from, int bodyLength, int chunk) {
-        super(body, from, bodyLength, chunk, FrameFormat.OVERHEAD);
+    ChunkedBodyFrames(int channel, int chunk) {
+        super(chunk);
         this.channel = (short) channel;
     }
 

@@ -1,29 +1,36 @@
 package io.sluicemq.protocol.amqp091;
 
 import io.netty.buffer.ByteBuf;
+import io.sluicemq.api.message.ChunkedBody;
+import io.sluicemq.api.message.Message;
+import io.sluicemq.api.message.PortableMessage.Body;
 import io.sluicemq.protocol.amqp091.codec.FrameEncoder;
 import io.sluicemq.protocol.amqp091.codec.FrameFormat;
 import io.sluicemq.protocol.common.connection.FramedBody;
+import org.jspecify.annotations.Nullable;
 
 /** Writes the content header and body frames that follow basic.deliver, basic.get-ok or basic.return. */
 final class ContentFrameWriter {
 
     private ContentFrameWriter() {}
 
-    static void write(Amqp091Connection connection, int channel, byte[] properties, byte[] body) {
-        write(connection, channel, properties, body, 0, body.length);
+    /** Writes the body of an AMQP 0-9-1 message. */
+    static void write(Amqp091Connection connection, int channel, byte[] properties, Message message) {
+        byte[] body = message.bodyPrefix();
+        write(connection, channel, properties, message.chunks(), body, 0, message.bodyBytes());
     }
 
-    /** Writes a header frame and the frames for {@code body[from, from + bodyLength)}. */
+    /** Writes a header frame and the frames for the chunks or else {@code body[from, from + bodyLength)}. */
     static void write(
-            Amqp091Connection connection, int channel, byte[] properties, byte[] body, int from, int bodyLength) {
+            Amqp091Connection connection, int channel, byte[] properties, @Nullable ChunkedBody chunks, byte[] body,
+            int from, int bodyLength) {
         int chunk = Math.min(connection.frameMax() - FrameFormat.OVERHEAD, Math.max(1, bodyLength));
-        boolean chunked = bodyLength >= FramedBody.MIN_BYTES;
+        boolean chunked = chunks != null || bodyLength >= FramedBody.MIN_BYTES;
         ByteBuf out = connection.out();
         out.ensureWritable(FrameEncoder.contentHeaderLength(properties) + (chunked ? 0 : FrameFormat.OVERHEAD + chunk));
         FrameEncoder.contentHeader(out, channel, bodyLength, properties);
         if (chunked) {
-            connection.write(new ChunkedBodyFrames(channel, body, from, bodyLength, chunk));
+            connection.write(new ChunkedBodyFrames(channel, chunk), chunks, new Body.Data(body, from, bodyLength));
             return;
         }
         for (int at = 0; at < bodyLength; at += chunk) {

@@ -74,6 +74,6 @@ record ConvertedMessageContent(byte[] header, PortableMessage.Body.Data body) {
     }
 
     void write(Amqp091Connection connection, int channel) {
-        ContentFrameWriter.write(connection, channel, header, body.bytes(), body.from(), body.length());
+        ContentFrameWriter.write(connection, channel, header, null, body.bytes(), body.from(), body.length());
     }
 }

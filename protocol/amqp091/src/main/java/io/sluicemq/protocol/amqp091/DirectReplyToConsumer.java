@@ -6,6 +6,7 @@ import io.sluicemq.api.consumer.Delivery;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.protocol.amqp091.codec.ShortString;
 import io.sluicemq.protocol.common.connection.OutputScheduler;
+import io.sluicemq.protocol.common.consumer.LargeMessageConverter;
 import java.util.ArrayDeque;
 
 /** A channel's direct reply-to consumer (RabbitMQ extension), which receives replies without a queue. */
@@ -16,6 +17,7 @@ final class DirectReplyToConsumer implements ConsumerTarget {
     static final String PSEUDO_QUEUE = "amq.rabbitmq.reply-to";
 
     private final ChannelConsumeHandler consumeHandler;
+    private final LargeMessageConverter converter;
     private final ShortString tag;
     private final ConsumerOperations.ReplyAddress address;
     private boolean closed;
@@ -29,6 +31,7 @@ final class DirectReplyToConsumer implements ConsumerTarget {
         this.consumeHandler = consumeHandler;
         this.tag = tag;
         this.window = consumeHandler.output().newWindow(this::onWritten);
+        this.converter = consumeHandler.newConverter(this::enqueue);
         this.address = session.openReplyAddress(this);
     }
 
@@ -53,6 +56,10 @@ final class DirectReplyToConsumer implements ConsumerTarget {
 
     @Override
     public void deliver(Delivery delivery) {
+        converter.deliver(delivery);
+    }
+
+    private void enqueue(Delivery delivery) {
         if (!closed) {
             waiting.add(delivery);
             deliverWaiting();

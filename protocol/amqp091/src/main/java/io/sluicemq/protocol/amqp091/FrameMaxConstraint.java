@@ -26,7 +26,8 @@ record FrameMaxConstraint(int frameMax, boolean absoluteExpiry) implements Deliv
         boolean converts = message.format() != Amqp091MessageFormat.INSTANCE;
         long header = message.headerBytes();
         long bound = converts ? header * CONVERSION_FACTOR + CONVERSION_BYTES : header + ADDED_BYTES;
-        if (bound <= frameMax && message.deaths().isEmpty()) {
+        // The channel checks a chunked message after its conversion.
+        if ((bound <= frameMax && message.deaths().isEmpty()) || (converts && message.chunks() != null)) {
             return 0;
         }
         return converts ? message.sizeBytes() : bound;

@@ -2,6 +2,7 @@ package io.sluicemq.protocol.amqp091;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.sluicemq.api.Callback;
 import io.sluicemq.api.auth.UserAccess;
 import io.sluicemq.api.auth.UserPrincipal;
 import io.sluicemq.api.message.Message;
@@ -17,6 +18,7 @@ import io.sluicemq.testkit.ManualLoop;
 import java.nio.ByteBuffer;
 import java.util.Arrays;
 import java.util.List;
+import java.util.concurrent.CompletableFuture;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -83,7 +85,10 @@ class ChannelPublishHandlerTest {
         byte[] body = new byte[700_000];
         new java.util.Random(1).nextBytes(body);
         peer.send(RawFrames.message(1, "", "q", body, 10_007));
-        assertThat(published().body()).isEqualTo(body);
+        CompletableFuture<Message> loaded = new CompletableFuture<>();
+        loop.run(() -> broker.bodies().load(published(), body.length, Callback.of(loaded::complete, _ -> {})));
+        loop.runAll();
+        assertThat(loaded.resultNow().body()).isEqualTo(body);
     }
 
     @Test
@@ -168,7 +173,7 @@ class ChannelPublishHandlerTest {
         peer = Amqp091TestPeer.connected(loop, broker, withMaxMessageBytes(10 << 20),
                 Amqp091TestPeer.capabilities());
         byte[] piece = RawFrames.body(1, new byte[100_000]);
-        for (int channel = 1; channel <= 300 && !peer.wire.ended(); channel++) {
+        for (int channel = 1; channel <= 400 && !peer.wire.ended(); channel++) {
             if (channel > 1) {
                 peer.send(RawFrames.channelOpen(channel));
             }

@@ -26,6 +26,10 @@ import io.sluicemq.api.topology.AddressOperations;
 import io.sluicemq.api.topology.AddressSpec;
 import io.sluicemq.api.topology.TopologyOperations;
 import io.sluicemq.base.Loop;
+import io.sluicemq.broker.body.LoopBodyStore;
+import io.sluicemq.broker.memory.MemoryBudget;
+import io.sluicemq.broker.memory.ResourceAlarmMonitor;
+import io.sluicemq.broker.metrics.LoopCounters;
 import io.sluicemq.testkit.ManualLoop;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
@@ -47,6 +51,7 @@ final class StubBrokerSession
     record PendingRequest(Object request, Callback<Object> reply) {}
 
     private final ManualLoop loop;
+    private BodyStore bodies;
     SessionSpec spec;
     SessionListener events;
     BrokerError refuseConnect;
@@ -329,7 +334,7 @@ final class StubBrokerSession
 
     record Parked(Message message, Completion completion, Producer producer) {
         int bytes() {
-            return message.body().length;
+            return message.bodyBytes();
         }
     }
 
@@ -403,9 +408,16 @@ final class StubBrokerSession
         loop.runAll();
     }
 
+    /** The real store of a broker without a journal. */
     @Override
     public BodyStore bodies() {
-        throw new UnsupportedOperationException();
+        if (bodies == null) {
+            LoopCounters counters = new LoopCounters();
+            var memory = new MemoryBudget(64 << 20, loop)
+                    .addLoop(loop, List.of(), counters, new ResourceAlarmMonitor(loop, null, null));
+            bodies = new LoopBodyStore(loop, counters, memory, Runnable::run);
+        }
+        return bodies;
     }
 
     @Override
@@ -434,12 +446,6 @@ final class StubBrokerSession
 
     @Override
     public void addBufferedBytes(long deltaBytes) {}
-
-    @Override
-    public Reservation reserve(long bytes, Runnable granted) {
-        granted.run();
-        return () -> {};
-    }
 
     @Override
     public boolean isResourceAlarmActive() {

@@ -59,7 +59,6 @@ final class Amqp10Connection extends ProtocolConnection {
     private final ConnectionHandshake handshake;
     private final SuspendedProducerLinks suspendedLinks = new SuspendedProducerLinks(this);
     private final DetachedTermini detachedTermini = new DetachedTermini(this);
-    private final LargeTransferTracker largeMessages = new LargeTransferTracker(this);
     private final Map<LinkKey, Amqp10Link> linkNames = new HashMap<>();
     private final Amqp10TransactionRegistry transactions = new Amqp10TransactionRegistry(this);
     private final Amqp10MessageParser parser = new Amqp10MessageParser();
@@ -76,7 +75,6 @@ final class Amqp10Connection extends ProtocolConnection {
     /** The number of performatives in the current input batch. */
     private int commands;
 
-    private long partialBytes;
     private long linkBytes;
 
     /** A begin frame for a channel whose previous session is still ending. */
@@ -394,26 +392,11 @@ final class Amqp10Connection extends ProtocolConnection {
         addLinkBytes(-bytes);
     }
 
-    /** Adjusts the memory used by incomplete messages; the delta may be negative. */
-    void addPartialBytes(long deltaBytes) {
-        partialBytes += deltaBytes;
-        session().producers().addBufferedBytes(deltaBytes);
-    }
-
-    /** Adjusts the memory used by other state, such as messages awaiting address lookup and uncommitted outcomes. */
+    /** Adjusts the memory used by state such as messages awaiting address lookup and uncommitted outcomes. */
     void addMemoryBytes(long deltaBytes) {
         if (hasSession()) {
             session().producers().addBufferedBytes(deltaBytes);
         }
-    }
-
-    /** Returns the size of the incomplete messages that have no memory reservation. */
-    long partialBytes() {
-        return partialBytes;
-    }
-
-    LargeTransferTracker largeMessages() {
-        return largeMessages;
     }
 
     SuspendedProducerLinks suspendedLinks() {

@@ -102,7 +102,6 @@ final class Amqp10Session implements ProtocolChannel {
     private int unreleasedLinks;
     private boolean releasing;
     private boolean releaseReported;
-    private int windowPauses;
     private @Nullable ErrorCondition endError;
 
     Amqp10Session(Amqp10Connection connection, int channel, int remoteChannel, Begin begin) {
@@ -387,15 +386,10 @@ final class Amqp10Session implements ProtocolChannel {
     }
 
     private void openWindow() {
-        if (incomingWindow <= INCOMING_WINDOW - REPLENISH_AFTER_FRAMES && windowPauses == 0 && isOpen()) {
+        if (incomingWindow <= INCOMING_WINDOW - REPLENISH_AFTER_FRAMES && isOpen()) {
             incomingWindow = INCOMING_WINDOW;
             sendFlow();
         }
-    }
-
-    /** Stops replenishing the incoming window while a large message waits for memory. */
-    void pauseWindow() {
-        windowPauses++;
     }
 
     boolean hasProducers() {
@@ -405,11 +399,6 @@ final class Amqp10Session implements ProtocolChannel {
     @Override
     public boolean consumes() {
         return links.values().stream().anyMatch(ConsumerLink.class::isInstance);
-    }
-
-    void resumeWindow() {
-        windowPauses--;
-        openWindow();
     }
 
     private void disposition(Disposition disposition) {

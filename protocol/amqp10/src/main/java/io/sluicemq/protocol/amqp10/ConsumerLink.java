@@ -14,6 +14,7 @@ import io.sluicemq.base.LoopOwned;
 import io.sluicemq.protocol.amqp10.codec.Amqp10Exception;
 import io.sluicemq.protocol.amqp10.codec.Amqp10FrameReader;
 import io.sluicemq.protocol.amqp10.message.Amqp10MessageEncoder;
+import io.sluicemq.protocol.amqp10.message.Amqp10MessageFormat;
 import io.sluicemq.protocol.amqp10.message.MessageSizeConstraint;
 import io.sluicemq.protocol.amqp10.terminus.Amqp10Error;
 import io.sluicemq.protocol.amqp10.terminus.LinkEndCause;
@@ -21,6 +22,7 @@ import io.sluicemq.protocol.amqp10.terminus.LinkRetention;
 import io.sluicemq.protocol.amqp10.terminus.ResolvedSource;
 import io.sluicemq.protocol.amqp10.terminus.TerminusCallback;
 import io.sluicemq.protocol.common.connection.OutputScheduler;
+import io.sluicemq.protocol.common.consumer.LargeMessageConverter;
 import java.util.ArrayDeque;
 import java.util.Map;
 import org.apache.qpid.protonj2.types.Symbol;
@@ -60,6 +62,9 @@ sealed class ConsumerLink extends TerminusLink implements ConsumerTarget, Output
     private final ArrayDeque<Delivery> pending = new ArrayDeque<>(0);
     /** Writes the head of {@link #resuming}, or of {@link #pending} if nothing is being resumed. */
     private final DeliveryFrameWriter current = new DeliveryFrameWriter(this);
+
+    private final LargeMessageConverter converter =
+            new LargeMessageConverter(connection(), Amqp10MessageFormat.INSTANCE, this::enqueue, this::fail);
 
     private final ConsumerDispositionHandler outcomes = new ConsumerDispositionHandler(this);
 
@@ -304,7 +309,7 @@ sealed class ConsumerLink extends TerminusLink implements ConsumerTarget, Output
         }
         drainInFlight = true;
         drainAgain = false;
-        requireNonNull(consumer).drain(Callback.always(this::onDrained));
+        requireNonNull(consumer).drain(converter.inOrder(Callback.always(this::onDrained)));
     }
 
     private void onDrained() {
@@ -355,6 +360,10 @@ sealed class ConsumerLink extends TerminusLink implements ConsumerTarget, Output
 
     @Override
     public void deliver(Delivery delivery) {
+        converter.deliver(delivery);
+    }
+
+    void enqueue(Delivery delivery) {
         if (!attached() && !pending()) {
             requeue(delivery);
             return;
@@ -409,7 +418,11 @@ sealed class ConsumerLink extends TerminusLink implements ConsumerTarget, Output
                 return true;
             }
             if (current.isInProgress()) {
-                slice += sendFrame();
+                int bytes = sendFrame();
+                if (bytes == DeliveryFrameWriter.READING) {
+                    return false;
+                }
+                slice += bytes;
             } else if (resuming.isEmpty()) {
                 if (tryBegin(pending.peek())) {
                     slice += sendFrame();
@@ -444,7 +457,7 @@ sealed class ConsumerLink extends TerminusLink implements ConsumerTarget, Output
         return maxMessageBytes > 0 ? new MessageSizeConstraint(maxMessageBytes) : null;
     }
 
-    /** Sends a frame of the first delivery; returns its size in bytes. */
+    /** Sends a frame of the first delivery; returns its size in bytes or {@link DeliveryFrameWriter#READING}. */
     private int sendFrame() {
         if (!current.isInProgress()) {
             begin();
@@ -460,7 +473,7 @@ sealed class ConsumerLink extends TerminusLink implements ConsumerTarget, Output
                 onSent(pending.poll(), current.isSettled());
             }
         }
-        return length + Amqp10FrameReader.HEADER_BYTES;
+        return length == DeliveryFrameWriter.READING ? length : length + Amqp10FrameReader.HEADER_BYTES;
     }
 
     private void begin() {
@@ -511,6 +524,11 @@ sealed class ConsumerLink extends TerminusLink implements ConsumerTarget, Output
     @Override
     public void onAccessRevoked(String reason) {
         ended(AmqpError.UNAUTHORIZED_ACCESS, reason);
+    }
+
+    /** Ends the link because a message cannot be converted or read. */
+    final void fail(String reason) {
+        terminate(AmqpError.INTERNAL_ERROR, reason);
     }
 
     private void ended(Symbol condition, String reason) {

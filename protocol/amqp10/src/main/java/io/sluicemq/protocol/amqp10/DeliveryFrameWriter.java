@@ -2,10 +2,14 @@ package io.sluicemq.protocol.amqp10;
 
 import io.netty.buffer.ByteBuf;
 import io.sluicemq.api.consumer.Delivery;
+import io.sluicemq.api.message.PortableMessage.Body;
 import io.sluicemq.api.session.OutputHold;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.protocol.amqp10.codec.Amqp10FrameWriter;
 import io.sluicemq.protocol.amqp10.message.Amqp10MessageEncoder;
+import io.sluicemq.protocol.common.connection.OutgoingBody;
+import java.nio.ByteBuffer;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Writes one outgoing delivery at a time, split into transfer frames of the peer's frame size (part 2, §2.6.14). A
@@ -14,8 +18,16 @@ import io.sluicemq.protocol.amqp10.message.Amqp10MessageEncoder;
 @LoopOwned
 final class DeliveryFrameWriter {
 
+    /** The result of {@link #writeFrame} while the next chunk is being read. */
+    static final int READING = -1;
+
+    private static final Body.Data NO_DATA = new Body.Data(new byte[0]);
+
     private final ConsumerLink link;
     private final Amqp10MessageEncoder message = new Amqp10MessageEncoder();
+
+    /** The body of the delivery in progress, if it is in chunks. */
+    private @Nullable OutgoingBody chunks;
 
     private OutputHold hold = OutputHold.NONE;
     private boolean inProgress;
@@ -64,6 +76,9 @@ final class DeliveryFrameWriter {
     void begin(Delivery delivery, int deliveryId, long deliveryTag, boolean resumes, boolean sentSettled) {
         link.encode(delivery, message);
         hold = link.connection().session().holdOutput(message.largestArray());
+        if (message.chunks() != null) {
+            chunks = new OutgoingBody(link.connection(), message.chunks(), NO_DATA, link::sendIfPossible, link::fail);
+        }
         inProgress = true;
         first = true;
         resumed = resumes;
@@ -74,17 +89,29 @@ final class DeliveryFrameWriter {
         position = 0;
     }
 
-    /** Writes the next transfer frame and returns its payload size in bytes. */
+    /** Writes the next transfer frame and returns its payload size in bytes, or {@link #READING}. */
     int writeFrame() {
         Amqp10Connection connection = link.connection();
         long remaining = message.length() - position;
         int max = connection.peerFrameMax() - Amqp10FrameWriter.TRANSFER_BYTES;
-        int length = (int) Math.min(remaining, max);
+        int length = (int) Math.min(message.heapLength() - position, max);
+        ByteBuffer part = null;
+        if (chunks != null && length <= 0) {
+            part = chunks.next(max);
+            if (part == null) {
+                return READING;
+            }
+            length = part.remaining();
+        }
         boolean more = length < remaining;
         ByteBuf out = connection.out();
         int start = Amqp10FrameWriter.beginTransfer(
                 out, link.session().channel(), link.handle(), id, tag, first, resumed, settled, more);
-        message.write(position, length, out);
+        if (part == null) {
+            message.write(position, length, out);
+        } else {
+            out.writeBytes(part);
+        }
         Amqp10FrameWriter.endTransfer(out, start);
         link.session().frameSent();
         first = false;
@@ -103,6 +130,10 @@ final class DeliveryFrameWriter {
 
     void stop() {
         message.clear();
+        if (chunks != null) {
+            chunks.close();
+            chunks = null;
+        }
         inProgress = false;
         OutputHold released = hold;
         hold = OutputHold.NONE;

@@ -25,9 +25,6 @@ final class PeerConsumerLink extends ConsumerLink implements PeerSender {
     private String queue = "";
     private long unsettledBytes;
 
-    /** The gate that this link holds or waits for, or null. */
-    private @Nullable PeerTransferGate gate;
-
     /** @param handler null if the peer initiates the link */
     PeerConsumerLink(Amqp10Session session, Attach remote, int handle, PeerSender.@Nullable Handler handler) {
         super(session, remote, handle);
@@ -76,10 +73,19 @@ final class PeerConsumerLink extends ConsumerLink implements PeerSender {
         return handler().dispatchLimit();
     }
 
-    /** Also returns a delivery that was dispatched while the peer revoked its credit. */
     @Override
     public void deliver(Delivery delivery) {
-        super.deliver(delivery);
+        if (handler().convertsMessages()) {
+            super.deliver(delivery);
+        } else {
+            enqueue(delivery);
+        }
+    }
+
+    /** Also returns a delivery that was dispatched while the peer revoked its credit. */
+    @Override
+    void enqueue(Delivery delivery) {
+        super.enqueue(delivery);
         if (attached()) {
             requeueSurplus();
         }
@@ -92,26 +98,11 @@ final class PeerConsumerLink extends ConsumerLink implements PeerSender {
 
     @Override
     boolean tryBegin(Delivery delivery) {
-        if (handler().sendsAllDispatched()) {
-            if (unsettledBytes >= MAX_UNSETTLED_BYTES) {
-                return false;
-            }
-            if (delivery.windowBytes() > connection().peerFrameMax()) {
-                gate = requireNonNull(connection().initiator()).transferGate(delivery.windowBytes());
-                if (!gate.tryAcquire(this)) {
-                    return false;
-                }
-            }
+        if (handler().sendsAllDispatched() && unsettledBytes >= MAX_UNSETTLED_BYTES) {
+            return false;
         }
         unsettledBytes += presettles(delivery) ? 0 : delivery.windowBytes();
         return true;
-    }
-
-    private void releaseGate() {
-        if (gate != null) {
-            gate.release(this);
-            gate = null;
-        }
     }
 
     @Override
@@ -143,7 +134,6 @@ final class PeerConsumerLink extends ConsumerLink implements PeerSender {
 
     @Override
     void onSent(Delivery delivery, boolean settled) {
-        releaseGate();
         if (settled) {
             handler().onOutcome(delivery, Accepted.getInstance());
         }
@@ -175,7 +165,6 @@ final class PeerConsumerLink extends ConsumerLink implements PeerSender {
             }
         });
         requeueUnsent();
-        releaseGate();
         if (handler != null) {
             handler.onEnded(endError());
         }

@@ -6,7 +6,6 @@ import io.sluicemq.protocol.amqp10.peer.PeerConnection;
 import io.sluicemq.protocol.amqp10.peer.PeerLink;
 import io.sluicemq.protocol.amqp10.peer.PeerReceiver;
 import io.sluicemq.protocol.amqp10.peer.PeerSender;
-import io.sluicemq.protocol.common.producer.LargeMessageReservation;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.BitSet;
@@ -44,8 +43,6 @@ final class PeerLinkInitiator implements PeerConnection {
     private final List<Amqp10Session> sessions = new ArrayList<>();
     private final ArrayDeque<Request> unsent = new ArrayDeque<>();
     private final Map<String, Request> sent = new LinkedHashMap<>();
-    private final PeerTransferGate mediumTransfers = new PeerTransferGate();
-    private final PeerTransferGate largeTransfers = new PeerTransferGate();
     private int beginningChannel = NONE;
     private @Nullable String closeReason;
     private boolean refused;
@@ -129,11 +126,6 @@ final class PeerLinkInitiator implements PeerConnection {
     }
 
     // ---- links
-
-    /** Messages that need no memory reservation on the peer never wait for those that do. */
-    PeerTransferGate transferGate(int messageBytes) {
-        return messageBytes > LargeMessageReservation.THRESHOLD_BYTES ? largeTransfers : mediumTransfers;
-    }
 
     /** Returns the request that the attach responds to, or null if the peer initiates the link. */
     @Nullable

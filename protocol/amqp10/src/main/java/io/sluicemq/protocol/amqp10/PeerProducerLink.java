@@ -191,6 +191,11 @@ final class PeerProducerLink extends ProducerLink implements PeerReceiver {
     }
 
     @Override
+    boolean unwrapsBody(Amqp10MessageParser sections) {
+        return handler().unwrapsBody(sections);
+    }
+
+    @Override
     void checkSize(long bytes) throws Amqp10Exception {
         super.checkSize(bytes - METADATA_BYTES);
     }

@@ -2,6 +2,7 @@ package io.sluicemq.protocol.amqp10;
 
 import static java.util.Objects.requireNonNull;
 
+import io.netty.buffer.Unpooled;
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.producer.Producer;
@@ -26,6 +27,9 @@ import io.sluicemq.protocol.amqp10.terminus.OutcomeNegotiator;
 import io.sluicemq.protocol.amqp10.terminus.ResolvedTarget;
 import io.sluicemq.protocol.amqp10.terminus.TerminusCallback;
 import io.sluicemq.protocol.common.connection.ConnectionReport;
+import io.sluicemq.protocol.common.connection.InboundFlowControl;
+import io.sluicemq.protocol.common.producer.BodyAssembler;
+import io.sluicemq.protocol.common.producer.StoredBody;
 import java.nio.ByteBuffer;
 import java.util.Map;
 import org.apache.qpid.protonj2.types.Binary;
@@ -73,8 +77,11 @@ sealed class ProducerLink extends TerminusLink permits PeerProducerLink {
     private @Nullable PartialDelivery partial;
     /** The payload of {@link #partial}. */
     private @Nullable TransferAssembler assembly;
-    /** Null unless {@link #assembly} is a large message. */
-    private @Nullable LargeTransferReservation reservation;
+    /** Null until the first multi-frame delivery. */
+    private @Nullable BodyAssembler body;
+    /** The memory that is charged for {@link #assembly}. */
+    private int headBytes;
+
     private boolean echoDue;
     private long receivedMessages;
     private int unsettledCount;
@@ -261,12 +268,12 @@ sealed class ProducerLink extends TerminusLink permits PeerProducerLink {
                 routingTag = tag;
                 complete(
                         track(transfer, tag), (int) transfer.getMessageFormat(), transfer.getState(), null, bytes, at,
-                        length);
+                        length, StoredBody.NONE);
                 return;
             }
             partial = new PartialDelivery(transfer, tag);
             partial.received = track(transfer, tag);
-            assembly = new TransferAssembler();
+            assembly = beginAssembly();
         } else {
             partial.checkContinuation(transfer);
         }
@@ -288,36 +295,65 @@ sealed class ProducerLink extends TerminusLink permits PeerProducerLink {
         if (transfer.getState() != null) {
             partial.state = transfer.getState();
         }
-        checkSize((long) requireNonNull(assembly).length() + length);
-        int grown = assembly.add(bytes, at, length, connection().options().maxMessageBytes());
-        if (reservation != null) {
-            reservation.onGrown(grown);
-        } else {
-            connection().addPartialBytes(grown);
-            if (connection().largeMessages().isLarge(assembly.length(), assembly.announcedBytes())) {
-                reservation = connection().largeMessages().newReservation(this, assembly);
-                reservation.request();
-            }
-        }
-        if (partial == null) {
-            return; // the reservation failed and detached the link
-        }
+        addPayload(requireNonNull(assembly), bytes, at, length);
         if (!transfer.getMore()) {
-            PartialDelivery assembled = partial;
+            requireNonNull(body).finish();
+        }
+    }
+
+    private TransferAssembler beginAssembly() {
+        BodyAssembler target = body == null ? new BodyAssembler(connection(), new BodyListener()) : body;
+        body = target;
+        target.begin(BodyAssembler.UNKNOWN_LENGTH);
+        return new TransferAssembler(
+                (bytes, at, length) -> target.append(Unpooled.wrappedBuffer(bytes), at, length), this::unwrapsBody);
+    }
+
+    /** See {@link TransferAssembler#TransferAssembler}. */
+    boolean unwrapsBody(Amqp10MessageParser sections) {
+        return false;
+    }
+
+    private void addPayload(TransferAssembler payload, byte[] bytes, int at, int length) throws Amqp10Exception {
+        checkSize(payload.length() + length);
+        InboundFlowControl inbound = connection().inbound();
+        payload.add(bytes, at, length, connection().parser());
+        if (assembly == payload) { // otherwise the body has failed, which ended the link
+            inbound.addPartialBytes(payload.allocatedBytes() - headBytes);
+            headBytes = payload.allocatedBytes();
+        }
+        if (payload.headBytes() > TransferAssembler.MAX_HEAD_BYTES) {
+            throw Amqp10Exception.link(LinkError.MESSAGE_SIZE_EXCEEDED,
+                    "the sections before the message body exceed " + TransferAssembler.MAX_HEAD_BYTES + " bytes");
+        }
+        if (inbound.partialBytes() > inbound.maxPartialBytes()) {
+            throw Amqp10Exception.link(AmqpError.RESOURCE_LIMIT_EXCEEDED,
+                    "partially received messages exceed the limit of " + inbound.maxPartialBytes() + " bytes");
+        }
+    }
+
+    private void endAssembly() {
+        connection().inbound().addPartialBytes(-headBytes);
+        headBytes = 0;
+        partial = null;
+        assembly = null;
+    }
+
+    private final class BodyListener implements BodyAssembler.Listener {
+        @Override
+        public void onComplete(byte[] bytes, StoredBody stored) {
+            PartialDelivery assembled = requireNonNull(partial);
             TransferAssembler payload = assembly;
-            LargeTransferReservation reserved = reservation;
-            if (reserved == null) {
-                connection().addPartialBytes(-payload.allocatedBytes());
-            }
-            reservation = null;
-            partial = null;
-            assembly = null;
+            endAssembly();
             routingTag = assembled.tag;
-            complete(stillUnsettled(assembled), assembled.format, assembled.state, payload, bytes, at, length);
+            complete(stillUnsettled(assembled), assembled.format, assembled.state, payload, bytes, 0, 0, stored);
             connection().parser().clear();
-            if (reserved != null) {
-                reserved.release();
-            }
+            stored.release();
+        }
+
+        @Override
+        public void onFailed(String reason) {
+            detach(Amqp10Exception.link(AmqpError.RESOURCE_LIMIT_EXCEEDED, reason));
         }
     }
 
@@ -368,15 +404,11 @@ sealed class ProducerLink extends TerminusLink permits PeerProducerLink {
     }
 
     final void dropPartial() {
-        if (reservation != null) {
-            reservation.release();
-            reservation = null;
-        } else if (assembly != null) {
-            connection().addPartialBytes(-assembly.allocatedBytes());
+        if (body != null) {
+            body.abort();
         }
         IncomingDelivery unsettled = partial == null ? null : partial.received;
-        partial = null;
-        assembly = null;
+        endAssembly();
         if (unsettled != null && !unsettled.isSettled()) {
             removeUnsettled(unsettled);
         }
@@ -387,11 +419,12 @@ sealed class ProducerLink extends TerminusLink permits PeerProducerLink {
      *
      * @param received null if the delivery is settled
      * @param format the message-format (§2.8.11)
-     * @param payload null if the entire message is in {@code bytes}
+     * @param payload null if the entire message is in the range of {@code bytes}; otherwise those or
+     *     {@code stored} are its body
      */
     private void complete(
             @Nullable IncomingDelivery received, int format, @Nullable DeliveryState state,
-            @Nullable TransferAssembler payload, byte[] bytes, int at, int length) {
+            @Nullable TransferAssembler payload, byte[] bytes, int at, int length, StoredBody stored) {
         credit.spend();
         receivedMessages++;
         Transaction transaction = null;
@@ -416,7 +449,7 @@ sealed class ProducerLink extends TerminusLink permits PeerProducerLink {
             if (payload == null) {
                 message.read(bytes, at, length);
             } else {
-                payload.read(message);
+                payload.read(message, bytes, stored);
             }
         } catch (MalformedMessageException e) {
             rejectUnpublished(received, transaction, AmqpError.DECODE_ERROR, e.getMessage());
@@ -473,6 +506,7 @@ sealed class ProducerLink extends TerminusLink permits PeerProducerLink {
             } else if (connection().running()) {
                 route(received, copy, destination, to, transaction, retried);
             }
+            copy.stored().release();
             if (transaction != null) {
                 transaction.onLookupFinished();
             }
@@ -480,6 +514,7 @@ sealed class ProducerLink extends TerminusLink permits PeerProducerLink {
             credit.addResolvingBytes(-heldBytes);
             routingTag = tag;
             rejectUnpublished(received, transaction, error.condition(), error.description());
+            copy.stored().release();
             if (transaction != null) {
                 transaction.onLookupFinished();
             }
@@ -504,8 +539,7 @@ sealed class ProducerLink extends TerminusLink permits PeerProducerLink {
                 incoming.toMessage(to.exchange(), key, client, connection().loop().currentTimeMillis())
                 .scope(to.scope());
         credit.estimate(message.sizeBytes());
-        // Reserved memory is bounded already, and its message must be able to finish arriving.
-        if (credit.isBlockedByAlarm() && connection().largeMessages().mayPauseReading()) {
+        if (credit.isBlockedByAlarm()) {
             connection().inbound().onPublishedDuringAlarm(message.sizeBytes(), connection().options().windowBytes());
         }
         PublishResult reached = transaction == null

@@ -9,17 +9,18 @@ import java.util.List;
 import java.util.Random;
 import java.util.concurrent.TimeUnit;
 import org.apache.qpid.protonj2.types.messaging.Accepted;
+import org.apache.qpid.protonj2.types.messaging.Rejected;
 import org.apache.qpid.protonj2.types.transport.AmqpError;
 import org.apache.qpid.protonj2.types.transport.Detach;
 import org.apache.qpid.protonj2.types.transport.Disposition;
 import org.apache.qpid.protonj2.types.transport.End;
-import org.apache.qpid.protonj2.types.transport.Flow;
+import org.apache.qpid.protonj2.types.transport.LinkError;
 import org.apache.qpid.protonj2.types.transport.Role;
 import org.apache.qpid.protonj2.types.transport.Transfer;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 
-/** Memory reservations for large messages, with a 64 MiB message memory limit. */
+/** Messages that arrive in chunks, with a 64 MiB message memory limit and no journal. */
 class LargeTransferIT {
 
     private static final int MIB = 1 << 20;
@@ -109,39 +110,56 @@ class LargeTransferIT {
     }
 
     @Test
-    void shouldAdmitLargeMessagesOneAtATime() {
-        Amqp10TestPeer first = connect();
-        first.attachSender(0, "q");
-        Amqp10TestPeer second = connect();
-        second.attachSender(0, "q");
-        begin(first, 0, 0, 20 * MIB);
-        begin(second, 0, 0, 20 * MIB);
-        more(first, 0, 19 * MIB);
-        more(second, 0, 8 * MIB);
-        assertThat(first.wire.paused).isFalse();
-        assertThat(second.wire.paused).isTrue();
-        assertThat(second.wire.unconsumedBytes()).isGreaterThan(3 * MIB);
-        more(first, 0, MIB);
-        last(first, 0);
-        assertThat(settled(first)).isTrue();
-        assertThat(second.wire.paused).isFalse();
-        more(second, 0, 12 * MIB);
-        last(second, 0);
-        assertThat(settled(second)).isTrue();
+    void shouldServeOthersWhileUploadsPause() {
+        Amqp10TestPeer paused = connect();
+        paused.attachSender(0, "q");
+        paused.attachSender(1, "q");
+        for (int link = 0; link < 2; link++) {
+            begin(paused, link, link, 2 * MIB);
+            more(paused, link, MIB);
+        }
+        for (int i = 0; i < 20; i++) {
+            lab.loops.advance(TimeUnit.SECONDS.toNanos(9));
+            paused.send(Amqp10TestFrames.empty());
+        }
+        Amqp10TestPeer other = connect();
+        other.attachSender(0, "q");
+        begin(other, 0, 0, 2 * MIB);
+        more(other, 0, 2 * MIB);
+        last(other, 0);
+        assertThat(settled(other)).isTrue();
+        for (int link = 1; link >= 0; link--) {
+            more(paused, link, MIB);
+            last(paused, link);
+            assertThat(settled(paused)).isTrue();
+        }
+        assertThat(lab.counters().readyMessages()).isEqualTo(3);
         consume("q");
     }
 
     @Test
-    void shouldShareTheMemoryForWaitingMessagesBetweenConnections() {
-        for (int i = 0; i < 16; i++) {
-            connect().attachSender(0, "q");
-        }
-        for (Amqp10TestPeer peer : peers) {
-            begin(peer, 0, 0, 30 * MIB);
-            more(peer, 0, MIB);
-        }
+    void shouldRejectABodyThatEndsEarlyAndContinue() {
+        Amqp10TestPeer peer = connect();
+        peer.attachSender(0, "q");
+        begin(peer, 0, 0, 2 * MIB);
+        more(peer, 0, MIB);
+        last(peer, 0);
+        assertThat(peer.frames()).anyMatch(frame -> frame.performative() instanceof Disposition outcome
+                && outcome.getState() instanceof Rejected rejected
+                && rejected.getError().getCondition().equals(AmqpError.DECODE_ERROR));
+        peer.send(Amqp10TestPeer.send(0, 1, "small"));
+        assertThat(settled(peer)).isTrue();
+        consume("q");
+    }
 
-        assertThat(peers).filteredOn(peer -> peer.wire.paused).hasSize(15);
+    @Test
+    void shouldLimitTheSectionsBeforeTheBody() {
+        Amqp10TestPeer peer = connect();
+        peer.attachSender(0, "q");
+        peer.send(Amqp10TestFrames.frame(
+                0, Amqp10TestPeer.transfer(0, 0).setMore(true), new byte[] {0, 0x53, 0x74, (byte) 0xD1, 1, 0, 0, 0}));
+        more(peer, 0, MIB);
+        peer.expectDetach(LinkError.MESSAGE_SIZE_EXCEEDED);
     }
 
     @Test
@@ -160,56 +178,19 @@ class LargeTransferIT {
         assertThat(sender.wire.paused).isFalse();
     }
 
-    /** Only the waiting session is paused, so a compliant peer can use its other sessions. */
     @Test
-    void shouldNotOpenTheWindowOfASessionWhoseMessageWaits() {
-        Amqp10TestPeer first = connect();
-        first.attachSender(0, "q");
-        begin(first, 0, 0, 30 * MIB);
-        Amqp10TestPeer second = connect();
-        second.attachSender(0, "q");
-        begin(second, 0, 0, 30 * MIB);
-        for (int i = 1; i < 1500; i++) {
-            second.send(Amqp10TestFrames.frame(0, new Transfer().setHandle(0).setMore(true), new byte[1000]));
-        }
-        second.expectNothing();
-        second.begin(1);
-        first.dropConnection();
-        assertThat(second.frames()).anyMatch(frame -> frame.performative() instanceof Flow);
-    }
-
-    @Test
-    void shouldDetachSecondLargeMessageWhenMemoryIsShort() {
+    void shouldDetachOnlyTheLinkWhoseBodyCannotBeStored() {
         Amqp10TestPeer peer = connect();
         peer.attachSender(0, "q");
         peer.attachSender(1, "q");
         begin(peer, 0, 0, 20 * MIB);
         begin(peer, 1, 1, 20 * MIB);
-        more(peer, 1, 3 * MIB);
-        more(peer, 0, 3 * MIB);
-        peer.expectNothing();
-        more(peer, 1, 3 * MIB);
+        more(peer, 0, 19 * MIB);
+        more(peer, 1, 19 * MIB);
         peer.expectDetach(AmqpError.RESOURCE_LIMIT_EXCEEDED);
         peer.send(new Detach().setHandle(1).setClosed(true));
-        more(peer, 0, 17 * MIB);
-        last(peer, 0);
-        assertThat(settled(peer)).isTrue();
-        consume("q");
-    }
-
-    @Test
-    void shouldTimeOutSlowLargeMessage() {
-        Amqp10TestPeer peer = connect();
-        peer.attachSender(0, "q");
-        begin(peer, 0, 0, 2 * MIB);
         more(peer, 0, MIB);
-        for (int i = 0; i < 5; i++) {
-            lab.loops.advance(TimeUnit.SECONDS.toNanos(9));
-            peer.send(Amqp10TestFrames.empty());
-        }
-        peer.expectDetach(AmqpError.RESOURCE_LIMIT_EXCEEDED);
-        peer.attachSender(1, "q");
-        peer.send(Amqp10TestPeer.send(1, 1, "small"));
+        last(peer, 0);
         assertThat(settled(peer)).isTrue();
         consume("q");
     }
@@ -239,19 +220,19 @@ class LargeTransferIT {
                 new Detach().setHandle(0),
                 new Transfer().setHandle(0).setAborted(true),
                 new End())) {
-            Amqp10TestPeer granted = connect();
-            granted.attachSender(0, "q");
-            begin(granted, 0, 0, 30 * MIB);
-            more(granted, 0, 2 * MIB);
-            Amqp10TestPeer waits = connect();
-            waits.attachSender(0, "q");
-            begin(waits, 0, 0, 30 * MIB);
-            more(waits, 0, 2 * MIB);
-            waits.send(end);
-            granted.send(end);
+            Amqp10TestPeer first = connect();
+            first.attachSender(0, "q");
+            begin(first, 0, 0, 3 * MIB);
+            more(first, 0, 2 * MIB);
+            Amqp10TestPeer second = connect();
+            second.attachSender(0, "q");
+            begin(second, 0, 0, 3 * MIB);
+            more(second, 0, 2 * MIB);
+            second.send(end);
+            first.send(end);
             assertThat(lab.counters().messageBytes()).isZero();
-            granted.dropConnection();
-            waits.dropConnection();
+            first.dropConnection();
+            second.dropConnection();
         }
     }
 }

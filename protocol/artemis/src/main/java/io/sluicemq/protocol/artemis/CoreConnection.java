@@ -4,9 +4,9 @@ import io.netty.buffer.ByteBuf;
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.Callback;
 import io.sluicemq.api.auth.UserPrincipal;
+import io.sluicemq.api.message.BodyStore;
 import io.sluicemq.api.session.Broker;
 import io.sluicemq.api.session.BrokerSession;
-import io.sluicemq.api.session.WaitReason;
 import io.sluicemq.api.transport.TransportConnection;
 import io.sluicemq.base.LogEvent;
 import io.sluicemq.base.LoopOwned;
@@ -19,7 +19,6 @@ import io.sluicemq.protocol.common.ProtocolContext;
 import io.sluicemq.protocol.common.ProtocolSettings;
 import io.sluicemq.protocol.common.connection.LoginSequence;
 import io.sluicemq.protocol.common.connection.ProtocolConnection;
-import io.sluicemq.protocol.common.producer.BodyAssembler;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
@@ -33,7 +32,7 @@ import org.slf4j.LoggerFactory;
 
 /** A Core connection: splits the input into packets, and serves the two channels that precede the sessions. */
 @LoopOwned
-final class CoreConnection extends ProtocolConnection implements BodyAssembler.Listener {
+final class CoreConnection extends ProtocolConnection {
     private static final Logger LOG = LoggerFactory.getLogger(CoreConnection.class);
 
     private static final long PING_CHANNEL = 0;
@@ -48,7 +47,7 @@ final class CoreConnection extends ProtocolConnection implements BodyAssembler.L
 
     private static final int MAX_HANDSHAKE_PACKET_BYTES = 16 * 1024;
 
-    /** Only messages can be larger. They leave the input buffer as they arrive, so that they count as memory. */
+    /** The limit on a packet without its message body. */
     private static final int MAX_BUFFERED_PACKET_BYTES = 260 * 1024;
 
     /** Below the clients' default call timeout of 30 s, after which a send or commit fails. */
@@ -59,14 +58,13 @@ final class CoreConnection extends ProtocolConnection implements BodyAssembler.L
 
     private final ProtocolContext context;
     private final LoginSequence login;
-    private final BodyAssembler largePacket = new BodyAssembler(this, this);
     private final Map<Long, CoreSession> sessions = new TreeMap<>();
 
     private @Nullable CoreDialect dialect;
     private @Nullable CoreNames names;
+    private @Nullable LargePacket largePacket;
     private int failedLogins;
     private long lastMessageId;
-    private boolean awaitsSessionMemory;
 
     /** Whether the next session replaces one from the client's previous connection. */
     private boolean reattachRefused;
@@ -113,7 +111,7 @@ final class CoreConnection extends ProtocolConnection implements BodyAssembler.L
         }
         int packets = 0;
         try {
-            while (canRead() && (largePacket.remainingBytes() > 0 ? continuePacket(in) : readPacket(in))) {
+            while (canRead() && (largePacket == null ? readPacket(in) : continuePacket(in, largePacket))) {
                 packets++;
             }
         } catch (MalformedPacketException e) {
@@ -132,11 +130,12 @@ final class CoreConnection extends ProtocolConnection implements BodyAssembler.L
         if (length < 0 || length > limit) {
             throw new MalformedPacketException("packet of " + length + " bytes; the limit is " + limit);
         }
-        if (length > MAX_BUFFERED_PACKET_BYTES) {
-            if (!beginLargePacket(length)) {
+        if (length > BodyStore.THRESHOLD_BYTES && hasBody(in.getByte(start))) {
+            if (in.writerIndex() - start < LargePacket.PREFIX_BYTES) {
                 return false;
             }
-            in.readerIndex(start);
+            largePacket = new LargePacket(new PacketReader(in, start, length), dialect(), MAX_BUFFERED_PACKET_BYTES);
+            in.readerIndex(start + LargePacket.PREFIX_BYTES);
         } else if (in.writerIndex() - start >= length) {
             in.readerIndex(start + length);
             onPacket(new PacketReader(in, start, length));
@@ -146,46 +145,28 @@ final class CoreConnection extends ProtocolConnection implements BodyAssembler.L
         return true;
     }
 
-    /** A packet must not wait for the memory of a large message that cannot finish until the packet has been read. */
-    private boolean beginLargePacket(int length) {
-        boolean reserved = hasLargeMessageReservation();
-        awaitsSessionMemory =
-                !reserved && sessions.values().stream().anyMatch(each -> each.sends.largeBody.awaitsReservation());
-        if (awaitsSessionMemory) {
-            onWaiting();
-        } else {
-            largePacket.begin(length, !reserved);
-        }
-        return !awaitsSessionMemory;
-    }
-
-    boolean hasLargeMessageReservation() {
-        return sessions.values().stream().anyMatch(each -> each.sends.largeBody.hasReservation());
-    }
-
-    void onSessionMemoryWaitEnded() {
-        if (awaitsSessionMemory) {
-            awaitsSessionMemory = false;
-            onWaitEnded();
-        }
+    private static boolean hasBody(byte type) {
+        return type == PacketType.SEND || type == PacketType.SEND_CONTINUATION;
     }
 
     private long maxPacketBytes(byte type) {
-        boolean hasBody = type == PacketType.SEND || type == PacketType.SEND_CONTINUATION;
         return running()
-                ? MAX_BUFFERED_PACKET_BYTES + (hasBody ? limits().maxMessageBytes() : 0)
+                ? MAX_BUFFERED_PACKET_BYTES + (hasBody(type) ? limits().maxMessageBytes() : 0)
                 : MAX_HANDSHAKE_PACKET_BYTES;
     }
 
-    private boolean continuePacket(ByteBuf in) {
-        int length = Math.min(in.readableBytes(), largePacket.remainingBytes());
-        boolean complete = largePacket.append(in, in.readerIndex(), length) && largePacket.remainingBytes() == 0;
-        in.skipBytes(length);
-        if (complete) {
-            onPacket(new PacketReader(largePacket.take()));
-            largePacket.release();
+    private boolean continuePacket(ByteBuf in, LargePacket packet) {
+        if (packet.readBody(in) instanceof PacketReader part) {
+            if (sessions.get(packet.channel) instanceof CoreSession session) {
+                session.onBodyPart(packet.type, part);
+            }
+        } else if (packet.readRest(in) instanceof PacketReader rest) {
+            largePacket = null;
+            onPacket(rest);
+        } else {
+            return false;
         }
-        return complete;
+        return true;
     }
 
     private void onPacket(PacketReader in) {
@@ -370,25 +351,5 @@ final class CoreConnection extends ProtocolConnection implements BodyAssembler.L
     @Override
     protected List<CoreSession> channels() {
         return List.copyOf(sessions.values());
-    }
-
-    @Override
-    protected void onChannelsStopped() {
-        largePacket.release();
-    }
-
-    @Override
-    public void onWaiting() {
-        pauses().add(WaitReason.LARGE_MESSAGE);
-    }
-
-    @Override
-    public void onWaitEnded() {
-        pauses().remove(WaitReason.LARGE_MESSAGE);
-    }
-
-    @Override
-    public void onFailed(String reason) {
-        fail(reason);
     }
 }

@@ -7,11 +7,14 @@ import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.protocol.artemis.codec.PacketType;
 import io.sluicemq.protocol.artemis.codec.PacketWriter;
+import io.sluicemq.protocol.artemis.message.CoreMessageFormat;
 import io.sluicemq.protocol.artemis.message.OutgoingCoreMessage;
 import io.sluicemq.protocol.common.address.JmsDestination;
-import io.sluicemq.protocol.common.connection.FramedBody;
+import io.sluicemq.protocol.common.connection.OutgoingBody;
+import io.sluicemq.protocol.common.connection.OutputScheduler;
 import io.sluicemq.protocol.common.consumer.CreditedConsumer;
 import io.sluicemq.protocol.common.consumer.UnackedDeliveries;
+import java.nio.ByteBuffer;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
@@ -21,6 +24,11 @@ import org.jspecify.annotations.Nullable;
 final class CoreConsumer extends CreditedConsumer {
     /** The longest wait of a forced delivery for credit, which the client sends from another thread. */
     private static final long CREDIT_WAIT_NANOS = TimeUnit.SECONDS.toNanos(1);
+
+    private static final int CONTINUATION_BYTES = 100 * 1024;
+
+    /** How far a large message may exceed a smaller window. */
+    private static final int MIN_OVERDRAFT_BYTES = 1 << 20;
 
     final boolean browses;
 
@@ -34,12 +42,21 @@ final class CoreConsumer extends CreditedConsumer {
     private @Nullable String routingKey;
     private byte[] address = {0};
 
+    /** The large message that is being sent. */
+    private @Nullable LargeDelivery large;
+
+    /**
+     * How far a large message may exceed the credit. It is at least the client's window, because messages of a lower
+     * priority may occupy that window until the application has read the large one.
+     */
+    private long overdraftBytes = MIN_OVERDRAFT_BYTES;
+
     private long forcedSequence;
     private boolean forcing;
     private Loop.@Nullable Timer creditWait;
 
     CoreConsumer(CoreSession session, long id, boolean browses) {
-        super(session.connection);
+        super(session.connection, CoreMessageFormat.INSTANCE);
         this.session = session;
         this.connection = session.connection;
         this.id = id;
@@ -53,6 +70,10 @@ final class CoreConsumer extends CreditedConsumer {
             recall(session.begin(CoreSession.NO_RESPONSE));
         } else {
             setCredit(UNLIMITED, bytes < 0 ? UNLIMITED : byteCredit() + bytes);
+        }
+        overdraftBytes = Math.max(overdraftBytes, byteCredit());
+        if (large != null) {
+            large.resume();
         }
         if (creditWait != null && byteCredit() > 0) {
             creditWait.cancel();
@@ -78,7 +99,9 @@ final class CoreConsumer extends CreditedConsumer {
     private void drainForMarker() {
         long sequence = forcedSequence;
         drain(() -> {
-            if (sequence != forcedSequence) {
+            if (large != null) {
+                large.delaysMarker = true;
+            } else if (sequence != forcedSequence) {
                 drainForMarker();
             } else if (byteCredit() > 0 || isEnded()) {
                 sendMarker();
@@ -112,19 +135,67 @@ final class CoreConsumer extends CreditedConsumer {
         int count = 1 + Math.max(delivery.deliveryCount(), delivery.redelivered() ? 1 : 0);
         long bytes = outgoing.write(connection.writer(), session.options.channel(), id, messageId, address, count);
         if (outgoing.large()) {
-            FramedBody chunks = outgoing.continuations(session.options.channel(), id);
-            connection.write(chunks);
-            bytes += chunks.length();
+            beginBody();
+            large = new LargeDelivery(messageId, outgoing);
+            connection.loop().execute(large::resume);
         }
         if (!delivery.settled()) {
             delivery.releaseMessage();
-            if (session.options.preAcknowledge()) {
+            if (session.options.preAcknowledge() && large == null) {
                 connection.settleLater(delivery, Outcome.ACCEPTED);
             } else {
                 unacked.add(messageId, delivery, this);
             }
         }
         return bytes;
+    }
+
+    /** Sends the continuation packets as the client returns credit, because it buffers all that it receives. */
+    private final class LargeDelivery implements OutputScheduler.Source {
+        private final long messageId;
+        private final OutgoingBody body;
+        private boolean scheduled;
+        private boolean delaysMarker;
+
+        LargeDelivery(long messageId, OutgoingCoreMessage message) {
+            this.messageId = messageId;
+            this.body = new OutgoingBody(
+                    connection, message.chunks(), message.body(), this::resume, CoreConsumer.this::fail);
+        }
+
+        void resume() {
+            if (!scheduled && large == this) {
+                scheduled = true;
+                connection.output().add(this);
+            }
+        }
+
+        @Override
+        public boolean sendSlice() {
+            boolean hasCredit = large == this && !isEnded() && byteCredit() > -overdraftBytes;
+            ByteBuffer part = hasCredit ? body.next(CONTINUATION_BYTES) : null;
+            scheduled = part != null && body.remainingBytes() > 0;
+            if (part != null) {
+                PacketWriter out = session.packet(PacketType.RECEIVE_CONTINUATION).int32(part.remaining());
+                chargeBody(out.bytes(part).bool(scheduled).int64(id).end());
+                if (!scheduled) {
+                    if (session.options.preAcknowledge()) {
+                        take(messageId, false, delivery -> connection.settleLater(delivery, Outcome.ACCEPTED));
+                    }
+                    end();
+                }
+            }
+            return scheduled;
+        }
+
+        void end() {
+            large = null;
+            body.close();
+            endBody();
+            if (delaysMarker) {
+                drainForMarker();
+            }
+        }
     }
 
     // ---- settlement
@@ -141,8 +212,11 @@ final class CoreConsumer extends CreditedConsumer {
         }
     }
 
-    /** Returns all unacknowledged deliveries to the queue. */
+    /** Returns all unacknowledged deliveries to the queue, and abandons the large message as the client has. */
     void requeue(Outcome oldest, Outcome others) {
+        if (large != null) {
+            large.end();
+        }
         int afterOldest = unacked.size() - 1;
         unacked.removeUpTo(Long.MAX_VALUE,
                 (_, delivery, _) -> delivery.settle(unacked.size() == afterOldest ? oldest : others));
@@ -153,6 +227,12 @@ final class CoreConsumer extends CreditedConsumer {
     @Override
     protected void onCancelledByBroker(String reason) {
         disconnect(reason);
+    }
+
+    /** Only a closed connection reaches the application. */
+    @Override
+    protected void onDeliveryFailed(String reason) {
+        connection.failLater(reason);
     }
 
     @Override

@@ -1,45 +1,46 @@
 package io.sluicemq.protocol.artemis;
 
+import io.netty.buffer.ByteBuf;
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.Completion;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.producer.PublishRefusal;
 import io.sluicemq.api.topology.PublishDestination;
-import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.protocol.artemis.codec.MalformedPacketException;
 import io.sluicemq.protocol.artemis.codec.PacketReader;
+import io.sluicemq.protocol.artemis.codec.PacketType;
 import io.sluicemq.protocol.artemis.message.CoreHeader;
 import io.sluicemq.protocol.artemis.message.IncomingCoreMessage;
 import io.sluicemq.protocol.common.ClientError;
 import io.sluicemq.protocol.common.producer.BodyAssembler;
-import io.sluicemq.protocol.common.producer.LargeMessageReservation;
+import io.sluicemq.protocol.common.producer.StoredBody;
 import java.util.Collection;
 import java.util.LinkedHashMap;
 import java.util.Map;
 import java.util.Objects;
-import java.util.concurrent.TimeUnit;
+import java.util.function.BiConsumer;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /** Receives a session's messages and credit requests, and responds to each send once its message is stored. */
 @LoopOwned
-final class CoreSendHandler implements BodyAssembler.Listener {
+final class CoreSendHandler {
     /** Idle producers are dropped whenever this many have been added. */
     private static final int EVICTION_INTERVAL = 64;
 
     private static final int PRODUCER_BYTES = 2048;
-    private static final long DEADLOCK_NANOS = TimeUnit.SECONDS.toNanos(10);
 
     private final CoreSession session;
     private final CoreConnection connection;
     private final Map<String, CoreProducer> producers = new LinkedHashMap<>(0);
-    final BodyAssembler largeBody;
+
+    /** The body of the large message, and that of a regular message whose packet is a {@link LargePacket}. */
+    private final Upload largeBody;
+
+    private final Upload regularBody;
 
     private @Nullable IncomingCoreMessage large;
-
-    /** Why the chunks of the current large message are discarded. */
-    private @Nullable CoreError largeFailure;
 
     /** HornetQ omits the address if it is the first to which the session tried to send. */
     private @Nullable String defaultAddress;
@@ -50,7 +51,6 @@ final class CoreSendHandler implements BodyAssembler.Listener {
     /** Whether credit was granted after the first chunk of the current large message. */
     private boolean largeCredited;
 
-    private Loop.@Nullable Timer deadlockTimer;
     private int addedProducers;
     private int incompleteSends;
     private @Nullable Runnable onComplete;
@@ -58,7 +58,8 @@ final class CoreSendHandler implements BodyAssembler.Listener {
     CoreSendHandler(CoreSession session) {
         this.session = session;
         this.connection = session.connection;
-        this.largeBody = new BodyAssembler(connection, this);
+        this.largeBody = new Upload();
+        this.regularBody = new Upload();
         this.defaultAddress = session.options.defaultAddress();
     }
 
@@ -96,26 +97,19 @@ final class CoreSendHandler implements BodyAssembler.Listener {
     }
 
     void onCreditGranted(String address, boolean failsSend) {
-        largeCredited |= large != null && largeBody.receivedBytes() > 0 && address.equals(large.address());
+        largeCredited |= large != null && largeBody.started && address.equals(large.address());
         if (failsSend) {
             failedAddress = address;
         }
     }
 
     /**
-     * Lets a large message finish, because it holds memory. It must first wait for credit once; otherwise credit would
-     * never stop a producer of large messages.
+     * Lets a large message finish, because it holds disk space. It must first wait for credit once; otherwise credit
+     * would never stop a producer of large messages.
      */
     private void creditLargeMessage() {
-        if (large instanceof IncomingCoreMessage message) {
-            long maxWaitingBytes = Math.min(
-                    LargeMessageReservation.THRESHOLD_BYTES,
-                    connection.inbound().hasAlarm()
-                            ? connection.session().producers().fairShareBytes()
-                            : Long.MAX_VALUE);
-            if (largeCredited || largeBody.receivedBytes() > maxWaitingBytes) {
-                producer(message.address()).grant();
-            }
+        if (largeCredited && large != null) {
+            producer(large.address()).grant();
         }
     }
 
@@ -126,13 +120,16 @@ final class CoreSendHandler implements BodyAssembler.Listener {
             defaultAddress = message.address() == null ? failedAddress : message.address();
         }
         CoreProducer producer = producer(message.address() == null ? defaultAddress : message.address());
-        new PendingSend(producer, CoreSession.readCall(in)).start(message, checkSize(message.body().length));
+        PendingSend send = new PendingSend(producer, CoreSession.readCall(in));
+        if (regularBody.started) {
+            regularBody.finish(send, message.address(), message.header());
+        } else {
+            send.start(message, StoredBody.NONE, checkSize(message.body().length));
+        }
     }
 
     private @Nullable CoreError checkSize(long bytes) {
-        long limit = bytes > BodyAssembler.MAX_UNKNOWN_LENGTH_BYTES
-                ? BodyAssembler.MAX_UNKNOWN_LENGTH_BYTES
-                : connection.inbound().exceededSizeLimit(bytes);
+        long limit = connection.inbound().exceededSizeLimit(bytes);
         return limit < 0
                 ? null
                 : new CoreError(CoreError.ILLEGAL_STATE, "message is larger than configured max size " + limit);
@@ -142,13 +139,21 @@ final class CoreSendHandler implements BodyAssembler.Listener {
 
     /** A new header replaces an unfinished message, which the client abandons if its input stream fails. */
     void onLargeHeader(PacketReader in) {
-        endLargeMessage();
+        forgetLargeHeader();
+        largeBody.abort();
         large = IncomingCoreMessage.readHeader(in, connection.dialect(), new byte[0]);
         connection.inbound().addPartialBytes(large.header().bytes().length);
-        largeBody.begin(BodyAssembler.UNKNOWN_LENGTH);
         if (connection.inbound().partialBytes() > connection.inbound().maxPartialBytes()) {
-            onFailed("partially received messages exceed the limit of " + connection.inbound().maxPartialBytes()
-                    + " bytes");
+            connection.fail("partially received messages exceed the limit of "
+                    + connection.inbound().maxPartialBytes() + " bytes");
+        }
+    }
+
+    /** Receives a part of the body of a {@link LargePacket}. */
+    void onBodyPart(byte type, PacketReader part) {
+        session.confirmations.onBodyPart(part.remaining());
+        if (type == PacketType.SEND || large != null) {
+            (type == PacketType.SEND ? regularBody : largeBody).append(part.buffer(), part.position(), part.remaining());
         }
     }
 
@@ -163,66 +168,82 @@ final class CoreSendHandler implements BodyAssembler.Listener {
             session.fail(call, new CoreError(CoreError.ILLEGAL_STATE, "large message was interrupted"));
             return;
         }
-        if (largeFailure == null) {
-            largeFailure = checkSize((long) largeBody.receivedBytes() + length);
-        }
-        if (largeFailure != null) {
-            largeBody.release();
-        } else if (!largeBody.append(in.buffer(), index, length)) {
-            return;
-        }
+        largeBody.append(in.buffer(), index, length);
         if (last) {
             CoreHeader header = first.header().isCompressed() && uncompressedBytes >= 0
                     ? first.header().withProperty(CoreHeader.LARGE_SIZE, uncompressedBytes)
                     : first.header();
-            byte[] body = largeFailure == null ? largeBody.take() : first.body();
-            new PendingSend(producer(first.address()), call)
-                    .start(new IncomingCoreMessage(first.address(), header, body), largeFailure);
-            endLargeMessage();
+            PendingSend send = new PendingSend(producer(first.address()), call);
+            forgetLargeHeader();
+            largeBody.finish(send, first.address(), header);
         } else {
             creditLargeMessage();
             session.respond(call);
         }
     }
 
-    private void endLargeMessage() {
+    private void forgetLargeHeader() {
         if (large != null) {
             connection.inbound().addPartialBytes(-large.header().bytes().length);
         }
         large = null;
         largeCredited = false;
-        largeFailure = null;
-        largeBody.release();
     }
 
-    @Override
-    public void onWaiting() {
-        session.commands.beginRequest();
-        deadlockTimer = connection.loop().schedule(DEADLOCK_NANOS, this::checkDeadlock);
-    }
+    /** A body that arrives in parts. After a failure its parts are discarded, because only the last has a response. */
+    private final class Upload implements BodyAssembler.Listener {
+        private final BodyAssembler body = new BodyAssembler(connection, this);
+        private boolean started;
+        private @Nullable CoreError failure;
 
-    /** Without a window, this session's chunks can pause reading while another session holds the memory. */
-    private void checkDeadlock() {
-        if (connection.inbound().isPausedByParkedCommands() && connection.hasLargeMessageReservation()) {
-            onFailed("concurrent large messages exceed limits.message-memory; use the default producerWindowSize");
-        } else {
-            deadlockTimer = connection.loop().schedule(DEADLOCK_NANOS, this::checkDeadlock);
+        /** Receives the body after its last part. */
+        private @Nullable BiConsumer<byte[], StoredBody> onFinished;
+
+        void append(ByteBuf in, int index, int length) {
+            if (!started) {
+                started = true;
+                failure = null;
+                body.begin(BodyAssembler.UNKNOWN_LENGTH);
+            }
+            if (failure == null) {
+                failure = checkSize((long) body.receivedBytes() + length);
+            }
+            if (failure == null) {
+                body.append(in, index, length);
+            } else {
+                body.abort();
+            }
         }
-    }
 
-    /** Continues in a later task, because the current chunk may still be in progress. */
-    @Override
-    public void onWaitEnded() {
-        Objects.requireNonNull(deadlockTimer).cancel();
-        connection.loop().execute(() -> {
-            session.commands.endRequest();
-            connection.onSessionMemoryWaitEnded();
-        });
-    }
+        void finish(PendingSend send, @Nullable String address, CoreHeader header) {
+            started = false;
+            onFinished = (bytes, stored) -> send.start(new IncomingCoreMessage(address, header, bytes), stored, failure);
+            if (failure == null) {
+                body.finish();
+            } else {
+                onComplete(new byte[0], StoredBody.NONE);
+            }
+        }
 
-    @Override
-    public void onFailed(String reason) {
-        connection.fail(reason);
+        void abort() {
+            started = false;
+            body.abort();
+        }
+
+        @Override
+        public void onComplete(byte[] bytes, StoredBody stored) {
+            BiConsumer<byte[], StoredBody> next = Objects.requireNonNull(onFinished);
+            onFinished = null;
+            next.accept(bytes, stored);
+        }
+
+        @Override
+        public void onFailed(String reason) {
+            failure = new CoreError(CoreError.ADDRESS_FULL, reason);
+            if (onFinished != null) {
+                onComplete(new byte[0], StoredBody.NONE);
+            }
+        }
     }
 
     // ---- completion
@@ -245,7 +266,9 @@ final class CoreSendHandler implements BodyAssembler.Listener {
     }
 
     void release() {
-        endLargeMessage();
+        forgetLargeHeader();
+        largeBody.body.release();
+        regularBody.body.release();
         producers.values().forEach(CoreProducer::end);
         removeProducers(_ -> true);
         checkComplete();
@@ -256,6 +279,7 @@ final class CoreSendHandler implements BodyAssembler.Listener {
         private final long call;
         private final long number = session.confirmations.hold();
 
+        private StoredBody stored = StoredBody.NONE;
         private @Nullable CoreError failure;
 
         PendingSend(CoreProducer producer, long call) {
@@ -265,7 +289,8 @@ final class CoreSendHandler implements BodyAssembler.Listener {
             incompleteSends++;
         }
 
-        void start(IncomingCoreMessage message, @Nullable CoreError refusal) {
+        void start(IncomingCoreMessage message, StoredBody body, @Nullable CoreError refusal) {
+            stored = body;
             if (refusal != null) {
                 reject(refusal);
             } else if (producer.route(message.routingType()) instanceof PublishDestination destination) {
@@ -286,14 +311,16 @@ final class CoreSendHandler implements BodyAssembler.Listener {
             message.scope(to.scope());
             // Tracking a send costs a task from the queue's event loop.
             boolean tracked = call != CoreSession.NO_RESPONSE || message.durable() || session.confirmations.isEnabled();
-            if (producer.send(message, tracked ? this : null) instanceof PublishRefusal refusal) {
+            if (producer.send(stored.attachTo(message), tracked ? this : null) instanceof PublishRefusal refusal) {
                 failure = CoreError.of(producer.explain(refusal, message));
             }
+            stored.release();
             seal();
         }
 
         private void reject(CoreError error) {
             failure = error;
+            stored.release();
             seal();
         }
 

@@ -31,7 +31,8 @@ final class CoreSession implements ProtocolChannel, CommandQueue.Handler<CoreSes
     private static final int PARKED_OVERHEAD_BYTES = 64;
     private static final String CLIENT_ID_KEY = "jms-client-id";
 
-    record ParkedPacket(byte type, byte[] fields) {}
+    /** @param bodyPart whether the fields are a part of the body of a {@link LargePacket} */
+    record ParkedPacket(byte type, byte[] fields, boolean bodyPart) {}
 
     final CoreConnection connection;
     final CoreSessionOptions options;
@@ -71,16 +72,28 @@ final class CoreSession implements ProtocolChannel, CommandQueue.Handler<CoreSes
             return;
         }
         if (commands.mustWait()) {
-            commands.park(new ParkedPacket(type, in.bytes(in.remaining())));
+            commands.park(new ParkedPacket(type, in.bytes(in.remaining()), false));
         } else {
             execute(type, in);
+        }
+    }
+
+    void onBodyPart(byte type, PacketReader part) {
+        if (open && commands.mustWait()) {
+            commands.park(new ParkedPacket(type, part.bytes(part.remaining()), true));
+        } else if (open) {
+            sends.onBodyPart(type, part);
         }
     }
 
     @Override
     public void process(ParkedPacket packet) {
         try {
-            execute(packet.type(), new PacketReader(packet.fields()));
+            if (packet.bodyPart()) {
+                sends.onBodyPart(packet.type(), new PacketReader(packet.fields()));
+            } else {
+                execute(packet.type(), new PacketReader(packet.fields()));
+            }
         } catch (MalformedPacketException e) {
             connection.fail(String.valueOf(e.getMessage()));
         }

@@ -36,6 +36,11 @@ final class PacketConfirmations {
         unconfirmedBytes += bytes;
     }
 
+    /** Counts a part of the next packet's body. */
+    void onBodyPart(int bytes) {
+        unconfirmedBytes += bytes;
+    }
+
     /** Reverses {@link #onPacket} for a packet that the client does not number. */
     void exclude() {
         received--;

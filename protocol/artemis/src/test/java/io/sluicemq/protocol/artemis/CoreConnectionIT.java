@@ -24,6 +24,7 @@ import io.sluicemq.protocol.artemis.codec.PacketWriter;
 import io.sluicemq.protocol.artemis.message.CoreDialect;
 import io.sluicemq.protocol.common.InMemoryBroker;
 import java.time.Duration;
+import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
 import org.junit.jupiter.api.AfterEach;
@@ -140,6 +141,50 @@ class CoreConnectionIT {
         assertThat(client.deliveries.getFirst().properties()).containsEntry("n", 1);
         assertThat(client.acknowledgeAll()).containsExactly(OK);
         assertThat(broker.counters().messageBytes()).isZero();
+    }
+
+    @ParameterizedTest
+    @EnumSource
+    void shouldReceiveALargePacketInPieces(CoreDialect dialect) {
+        CoreWireClient client = new CoreWireClient(broker.connect(), dialect).open(AUTO_COMMIT);
+        client.beginLarge("q", Map.of());
+        client.continueLarge("first", false);
+        PacketWriter send = client.beginSend("q", LARGE).properties(Map.of("n", 1)).bool(true);
+        send.end();
+        byte[] bytes = send.toBytes();
+        for (int at = 0, size; at < bytes.length; at += size) {
+            size = at < 20 || at >= LARGE.length() ? 1 : Math.min(7000, LARGE.length() - at);
+            client.connection.deliver(Arrays.copyOfRange(bytes, at, at + size));
+        }
+        assertThat(client.continueLarge(" and last", true)).containsExactly(OK, OK);
+        assertThat(client.consume("q", UNLIMITED).bodies()).containsExactly(LARGE, "first and last");
+        assertThat(client.deliveries.getFirst().properties()).containsEntry("n", 1);
+    }
+
+    /** The message stops about 1 MiB beyond the credit. */
+    private CoreWireClient consumerInALargeMessage(SessionMode mode) {
+        fill("x".repeat(MAX_MESSAGE_BYTES), "next");
+        CoreWireClient client = open(mode).consume("q", 1);
+        assertThat(client.bodies()).hasSize(1);
+        return client;
+    }
+
+    @Test
+    void shouldSendALargeMessageAsCreditReturnsEvenAfterItsAcknowledgement() {
+        CoreWireClient client = consumerInALargeMessage(AUTO_COMMIT);
+        assertThat(client.bodies().getFirst()).hasSizeLessThan(MAX_MESSAGE_BYTES);
+        client.acknowledgeAll();
+        client.grant(2 * MAX_MESSAGE_BYTES);
+        assertThat(client.bodies()).extracting(String::length).containsExactly(MAX_MESSAGE_BYTES, 4);
+    }
+
+    @Test
+    void shouldRestartALargeMessageAfterARollback() {
+        CoreWireClient client = consumerInALargeMessage(TRANSACTED);
+        int received = client.bodies().getFirst().length();
+        assertThat(client.rollback()).containsExactly(OK);
+        client.grant(UNLIMITED);
+        assertThat(client.bodies()).extracting(String::length).containsExactly(received, MAX_MESSAGE_BYTES, 4);
     }
 
     @Test

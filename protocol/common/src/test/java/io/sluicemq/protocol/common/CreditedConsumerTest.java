@@ -125,7 +125,7 @@ class CreditedConsumerTest {
     private final class RecordingConsumer extends CreditedConsumer {
 
         RecordingConsumer() {
-            super(client);
+            super(client, client);
         }
 
         @Override

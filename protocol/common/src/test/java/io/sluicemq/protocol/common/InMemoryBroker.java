@@ -37,7 +37,7 @@ public final class InMemoryBroker implements AutoCloseable {
     /** A queue that blocks its producers while it holds a message. */
     public static final String SMALL_QUEUE = "small";
 
-    public static final int MAX_MESSAGE_BYTES = 1 << 20;
+    public static final int MAX_MESSAGE_BYTES = 3 << 19;
     public static final Duration HANDSHAKE_TIMEOUT = Duration.ofSeconds(10);
 
     private static final Duration TRANSACTION_TIMEOUT = Duration.ofMinutes(10);

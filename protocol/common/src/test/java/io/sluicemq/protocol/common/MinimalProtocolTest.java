@@ -2,9 +2,11 @@ package io.sluicemq.protocol.common;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.netty.buffer.ByteBuf;
 import io.netty.buffer.Unpooled;
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.auth.UserPrincipal;
+import io.sluicemq.api.message.BodyStore;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.session.WaitReason;
 import io.sluicemq.api.topology.Route;
@@ -12,16 +14,15 @@ import io.sluicemq.api.transport.Protocol;
 import io.sluicemq.protocol.common.address.JmsDestination;
 import io.sluicemq.protocol.common.address.SubscriptionIdentity;
 import io.sluicemq.protocol.common.producer.BodyAssembler;
+import io.sluicemq.protocol.common.producer.StoredBody;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
-import java.util.Arrays;
 import java.util.Collections;
 import java.util.List;
 import java.util.Map;
-import java.util.SplittableRandom;
 import java.util.function.Function;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
@@ -118,17 +119,12 @@ class MinimalProtocolTest {
     }
 
     @Test
-    void shouldReserveMemoryForABodyOfUnknownLengthAndLimitIt() {
-        List<String> events = new ArrayList<>();
+    void shouldKeepOnlyAShortBodyOnTheHeapAndLimitItsLength() {
+        List<Object> events = new ArrayList<>();
         BodyAssembler body = new BodyAssembler(client, new BodyAssembler.Listener() {
             @Override
-            public void onWaiting() {
-                events.add("waiting");
-            }
-
-            @Override
-            public void onWaitEnded() {
-                events.add("granted");
+            public void onComplete(byte[] bytes, StoredBody stored) {
+                events.add(List.of(bytes.length, stored.length()));
             }
 
             @Override
@@ -136,15 +132,27 @@ class MinimalProtocolTest {
                 events.add(reason);
             }
         });
-        byte[] sent = new byte[4_000_000];
-        new SplittableRandom(1).nextBytes(sent);
-        body.begin(BodyAssembler.UNKNOWN_LENGTH);
-        for (int part = 0; part < 9; part++) {
-            client.run(() -> body.append(Unpooled.wrappedBuffer(sent), body.receivedBytes(), 500_000));
+        ByteBuf part = Unpooled.wrappedBuffer(new byte[BodyStore.THRESHOLD_BYTES]);
+        for (int more = 0; more < 2; more++) {
+            int extra = more;
+            client.run(() -> {
+                body.begin(BodyAssembler.UNKNOWN_LENGTH);
+                body.append(part, 0, part.capacity());
+                body.append(part, 0, extra);
+                assertThat(client.inbound().partialBytes()).isEqualTo(extra == 0 ? part.capacity() : 0);
+                body.finish();
+            });
         }
-        assertThat(events).containsExactly("waiting", "granted", "message body exceeds 4194304 bytes");
+        client.run(() -> {
+            body.begin(5);
+            body.append(part, 0, 3);
+            body.append(part, 0, 3);
+            body.finish();
+            body.release();
+        });
+        assertThat(events).containsExactly(
+                List.of(part.capacity(), 0), List.of(0, part.capacity() + 1), "message body exceeds 5 bytes");
         assertThat(client.inbound().partialBytes()).isZero();
-        assertThat(Arrays.mismatch(body.take(), sent)).isEqualTo(-1);
     }
 
     @Test

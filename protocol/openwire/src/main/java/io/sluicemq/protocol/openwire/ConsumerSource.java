@@ -6,6 +6,7 @@ import io.sluicemq.api.Callback;
 import io.sluicemq.api.consumer.ConsumerHandle;
 import io.sluicemq.api.consumer.ConsumerSpec;
 import io.sluicemq.api.consumer.Delivery;
+import io.sluicemq.api.message.ChunkedBody;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.message.PortableMessage.Body;
 import io.sluicemq.api.session.ConnectionDetails;
@@ -14,6 +15,7 @@ import io.sluicemq.base.LoopOwned;
 import io.sluicemq.protocol.common.address.JmsDestination;
 import io.sluicemq.protocol.common.address.JmsSourceResolver;
 import io.sluicemq.protocol.common.connection.FramedBody;
+import io.sluicemq.protocol.common.connection.OutgoingBody;
 import io.sluicemq.protocol.common.consumer.CreditedConsumer;
 import io.sluicemq.protocol.common.conversion.ForeignMessageCache;
 import io.sluicemq.protocol.openwire.codec.OpenWireHeader;
@@ -48,7 +50,7 @@ final class ConsumerSource extends CreditedConsumer {
             JmsDestination part,
             JmsSourceResolver.Source source,
             boolean optional) {
-        super(connection);
+        super(connection, OpenWireMessageFormat.INSTANCE);
         this.connection = connection;
         this.consumer = consumer;
         this.source = source;
@@ -152,18 +154,19 @@ final class ConsumerSource extends CreditedConsumer {
         OpenWireWriter out = new OpenWireWriter(buffer).int32(0).command(OpenWireType.MESSAGE_DISPATCH);
         header.writeHead(out.raw(consumer.encodedId()).raw(target).bool(true), target, id,
                 expiration(delivery, header));
-        int length = header.hasContent() ? body.length() : 0;
+        ChunkedBody chunks = delivery.message().chunks();
+        int length = header.hasContent() ? OutgoingBody.length(chunks, body) : 0;
         if (header.hasContent()) {
             out.int32(length);
         }
-        if (length < FramedBody.MIN_BYTES) {
+        if (length == 0 || !FramedBody.isLarge(chunks, body)) {
             header.writeTail(out.raw(body.bytes(), body.from(), body.from() + length), redeliveries)
                     .int32(redeliveries);
             buffer.setInt(start, buffer.writerIndex() - start - Integer.BYTES);
         } else {
             byte[] tail = header.writeTail(new OpenWireWriter(), redeliveries).int32(redeliveries).toBytes();
             buffer.setInt(start, buffer.writerIndex() - start - Integer.BYTES + length + tail.length);
-            connection.write(new LargeContent(body, tail));
+            connection.write(new LargeContent(tail), chunks, body);
         }
     }
 
@@ -186,8 +189,8 @@ final class ConsumerSource extends CreditedConsumer {
     private static final class LargeContent extends FramedBody {
         private final byte[] tail;
 
-        LargeContent(Body.Data body, byte[] tail) {
-            super(body.bytes(), body.from(), body.length(), body.length(), tail.length);
+        LargeContent(byte[] tail) {
+            super(Integer.MAX_VALUE);
             this.tail = tail;
         }
 
@@ -211,6 +214,11 @@ final class ConsumerSource extends CreditedConsumer {
         } else {
             consumer.disconnect(OpenWireError.general(reason));
         }
+    }
+
+    @Override
+    protected void onDeliveryFailed(String reason) {
+        consumer.disconnect(OpenWireError.general(reason));
     }
 
     @Override

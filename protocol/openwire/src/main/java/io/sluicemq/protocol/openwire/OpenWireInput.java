@@ -1,9 +1,9 @@
 package io.sluicemq.protocol.openwire;
 
 import io.netty.buffer.ByteBuf;
-import io.sluicemq.api.session.WaitReason;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.protocol.common.producer.BodyAssembler;
+import io.sluicemq.protocol.common.producer.StoredBody;
 import io.sluicemq.protocol.openwire.codec.OpenWireCommand.CommandEnvelope;
 import io.sluicemq.protocol.openwire.codec.OpenWireCommand.SendMessage;
 import io.sluicemq.protocol.openwire.codec.OpenWireDecoder;
@@ -12,6 +12,7 @@ import io.sluicemq.protocol.openwire.codec.OpenWireHeader;
 import io.sluicemq.protocol.openwire.codec.OpenWireReader;
 import io.sluicemq.protocol.openwire.codec.OpenWireType;
 import java.util.Arrays;
+import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -33,6 +34,9 @@ final class OpenWireInput implements BodyAssembler.Listener {
 
     // The large message that is arriving.
     private byte @Nullable [] head;
+    /** The whole header, while the end of the content waits for the journal. */
+    private byte @Nullable [] finishing;
+
     private int contentBytes;
     private int missingBytes;
     private int tailBytes;
@@ -96,7 +100,7 @@ final class OpenWireInput implements BodyAssembler.Listener {
         if (length <= frame.length) {
             byte[] header = Arrays.copyOf(frame, headBytes + tailBytes);
             System.arraycopy(frame, length - tailBytes, header, headBytes, tailBytes);
-            submit(header, Arrays.copyOfRange(frame, from, from + contentBytes));
+            submit(header, Arrays.copyOfRange(frame, from, from + contentBytes), StoredBody.NONE);
             return;
         }
         in.readerIndex(in.readerIndex() - frame.length + from);
@@ -110,9 +114,7 @@ final class OpenWireInput implements BodyAssembler.Listener {
 
     private boolean continueLarge(ByteBuf in, byte[] start) {
         int part = Math.min(missingBytes, in.readableBytes());
-        if (refusal == null && connection.running() && !body.append(in, in.readerIndex(), part)) {
-            return false;
-        }
+        body.append(in, in.readerIndex(), part);
         in.skipBytes(part);
         missingBytes -= part;
         if (missingBytes > 0 || in.readableBytes() < tailBytes) {
@@ -122,14 +124,26 @@ final class OpenWireInput implements BodyAssembler.Listener {
         in.readBytes(header, start.length, tailBytes);
         head = null;
         connection.inbound().addPartialBytes(-start.length);
-        submit(header, refusal == null && connection.running() ? body.take() : EMPTY);
-        body.release();
+        if (refusal == null && connection.running()) {
+            finishing = header;
+            body.finish();
+        } else {
+            submit(header, EMPTY, StoredBody.NONE);
+        }
         return true;
     }
 
-    private void submit(byte[] bytes, byte[] content) {
+    @Override
+    public void onComplete(byte[] bytes, StoredBody stored) {
+        byte[] header = Objects.requireNonNull(finishing);
+        finishing = null;
+        submit(header, bytes, stored);
+    }
+
+    private void submit(byte[] bytes, byte[] content, StoredBody stored) {
         OpenWireHeader header = new OpenWireHeader(bytes);
-        SendMessage send = new SendMessage(header, content, (long) contentBytes + header.propertiesBytes(), refusal);
+        SendMessage send =
+                new SendMessage(header, content, stored, (long) contentBytes + header.propertiesBytes(), refusal);
         connection.onRequest(
                 new CommandEnvelope(header.commandId(), header.responseRequired(), bytes.length + content.length,
                         send));
@@ -140,17 +154,10 @@ final class OpenWireInput implements BodyAssembler.Listener {
     }
 
     @Override
-    public void onWaiting() {
-        connection.pauses().add(WaitReason.LARGE_MESSAGE);
-    }
-
-    @Override
-    public void onWaitEnded() {
-        connection.pauses().remove(WaitReason.LARGE_MESSAGE);
-    }
-
-    @Override
     public void onFailed(String reason) {
-        connection.fail(reason);
+        refusal = reason;
+        if (finishing != null) {
+            onComplete(EMPTY, StoredBody.NONE);
+        }
     }
 }

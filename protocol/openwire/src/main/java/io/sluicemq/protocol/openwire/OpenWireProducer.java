@@ -194,9 +194,10 @@ final class OpenWireProducer extends ParkingProducer {
                 message.duplicateId(
                         DuplicateId.sequence(next == 0 ? globalId : globalId + "/" + next, header.sequence()));
             }
-            publishOne(message, transaction, completion);
+            publishOne(send.stored().attachTo(message), transaction, completion);
             next += 1 + otherQueues.size();
         }
+        send.stored().release();
         if (completion != null) {
             completion.seal();
         }
@@ -246,6 +247,7 @@ final class OpenWireProducer extends ParkingProducer {
     }
 
     private void refuse(CommandEnvelope request, SendMessage send, OpenWireError error) {
+        send.stored().release();
         connection.respond(request, error);
         // The application has not seen the failure of a one-way send, so its commit must not succeed.
         if (!request.responseRequired() && send.header().transaction() instanceof TransactionKey key) {

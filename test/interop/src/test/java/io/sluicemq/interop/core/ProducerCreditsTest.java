@@ -260,13 +260,12 @@ class ProducerCreditsTest extends CoreTestBase {
     }
 
     @Test
-    @Tag("extended")
-    void shouldCloseAConnectionWhoseLargeMessagesBlockEachOther() throws Exception {
+    void shouldSendLargeMessagesBesideAnAbandonedOne() throws Exception {
         start("limits: {message-memory: 16MiB}");
         Connection connection = connect(CoreClient.ARTEMIS, Map.of("ProducerWindowSize", -1));
         Session first = connection.createSession();
         Session second = connection.createSession();
-        MessageProducer blocked = second.createProducer(second.createQueue(NAME));
+        MessageProducer producer = second.createProducer(second.createQueue(NAME));
         Message unfinished = first.createBytesMessage();
         InputStream failing = InputStream.nullInputStream();
         failing.close();
@@ -275,8 +274,8 @@ class ProducerCreditsTest extends CoreTestBase {
         assertThatThrownBy(() -> first.createProducer(first.createQueue(NAME)).send(unfinished))
                 .isInstanceOf(JMSException.class);
         String text = "x".repeat(1_300_000);
-        assertThatThrownBy(() -> blocked.send(second.createTextMessage(text))).isInstanceOf(JMSException.class);
-        Session other = session(CoreClient.ARTEMIS, Map.of());
-        other.createProducer(other.createQueue(NAME)).send(other.createTextMessage(text));
+        producer.send(second.createTextMessage(text));
+        connection.start();
+        assertThat(receive(second.createConsumer(second.createQueue(NAME)))).isEqualTo(text);
     }
 }

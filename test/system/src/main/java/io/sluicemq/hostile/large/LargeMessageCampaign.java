@@ -2,23 +2,41 @@ package io.sluicemq.hostile.large;
 
 import io.sluicemq.hostile.large.MixedSizeClient.Protocol;
 import io.sluicemq.process.BrokerProcess;
+import io.sluicemq.testkit.FileTrees;
 import java.io.IOException;
 import java.io.PrintStream;
+import java.nio.file.Files;
+import java.nio.file.Path;
 import java.util.List;
 import java.util.concurrent.Callable;
 import picocli.CommandLine;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 
-/** Checks that large messages do not reduce the throughput of small ones on the same or another connection. */
+/** Checks that a message larger than the heap arrives intact, and that large messages do not slow small ones. */
 @Command(name = "large-messages", mixinStandardHelpOptions = true, sortOptions = false,
-        description = "Measure the throughput and latency of small messages on a broker with a small heap, alone and"
-                + " while large messages are transferred on the same or another connection.",
-        footer = {"", "Exit code: 0 if throughput was maintained, 1 if not, 2 for a usage error."})
+        description = "Stream a message that is larger than the heap through a crash, a bridge and a cluster. Then"
+                + " measure the throughput and latency of small messages, alone and while large messages are"
+                + " transferred on the same or another connection.",
+        footer = {"", "Exit code: 0 if every stream arrived and throughput was maintained, 1 if not, 2 for a usage error."})
 public final class LargeMessageCampaign implements Callable<Integer> {
 
     private static final double MIN_RATE_RATIO = 0.9;
     private static final int MIB = 1 << 20;
+
+    @Option(names = "--stream-mib", defaultValue = "1024",
+            description = "Size of a streamed message in MiB, at least 64; 0 skips them (default: ${DEFAULT-VALUE}).")
+    private int streamMib;
+
+    @Option(names = "--stream-heap-mib", defaultValue = "128",
+            description = "The heap of each broker that a stream passes (default: ${DEFAULT-VALUE}).")
+    private int streamHeapMib;
+
+    @Option(names = "--clients", split = ",", description = "Streaming clients: ${COMPLETION-CANDIDATES} (default: all).")
+    private List<StreamingClient> clients = List.of(StreamingClient.values());
+
+    @Option(names = "--scenarios", split = ",", description = "What a stream passes: ${COMPLETION-CANDIDATES} (default: all).")
+    private List<StreamingScenario.Kind> scenarios = List.of(StreamingScenario.Kind.values());
 
     @Option(names = "--heap-mib", defaultValue = "256", description = "The broker's heap (default: ${DEFAULT-VALUE}).")
     private int heapMib;
@@ -32,7 +50,7 @@ public final class LargeMessageCampaign implements Callable<Integer> {
     private int rate;
 
     @Option(names = "--rounds", defaultValue = "5",
-            description = "Number of measurement rounds (default: ${DEFAULT-VALUE}).")
+            description = "Number of measurement rounds; 0 skips them (default: ${DEFAULT-VALUE}).")
     private int rounds;
 
     @Option(names = "--seconds", defaultValue = "2",
@@ -54,6 +72,26 @@ public final class LargeMessageCampaign implements Callable<Integer> {
 
     @Override
     public Integer call() throws Exception {
+        for (StreamingScenario.Kind kind : streamMib > 0 ? scenarios : List.<StreamingScenario.Kind>of()) {
+            for (StreamingClient client : clients) {
+                stream(kind, client);
+            }
+        }
+        return rounds == 0 || measureAll() ? 0 : 1;
+    }
+
+    private void stream(StreamingScenario.Kind kind, StreamingClient client) throws Exception {
+        Path directory = Files.createTempDirectory("sluicemq-stream-");
+        output.print(kind + ", " + client + ": ");
+        long start = System.nanoTime();
+        try (var scenario = new StreamingScenario(client, (long) streamMib * MIB, streamHeapMib, directory)) {
+            output.printf("received %s once, after %.0f s%n", scenario.run(kind), (System.nanoTime() - start) / 1e9);
+        } finally {
+            FileTrees.delete(directory);
+        }
+    }
+
+    private boolean measureAll() throws Exception {
         boolean ok = true;
         for (Protocol protocol : Protocol.values()) {
             for (boolean durable : new boolean[] {false, true}) {
@@ -63,7 +101,7 @@ public final class LargeMessageCampaign implements Callable<Integer> {
             }
         }
         output.println(ok ? "Passed: throughput was maintained." : "Failed: small-message throughput dropped.");
-        return ok ? 0 : 1;
+        return ok;
     }
 
     private boolean measure(Protocol protocol, boolean durable, boolean shared) throws Exception {

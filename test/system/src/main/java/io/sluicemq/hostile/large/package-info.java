@@ -1,2 +1,2 @@
-/** The large-messages campaign: small-message throughput during large transfers on a small heap. */
+/** The large-messages campaign: streams that exceed the heap, and small-message throughput during large transfers. */
 package io.sluicemq.hostile.large;

@@ -1,7 +1,6 @@
 package io.sluicemq.protocol.amqp010.codec;
 
 import io.netty.buffer.ByteBuf;
-import io.sluicemq.api.message.PortableMessage.Body;
 import io.sluicemq.protocol.common.connection.FramedBody;
 import java.nio.ByteBuffer;
 import java.util.HexFormat;
@@ -95,8 +94,8 @@ public final class SegmentFrames {
     }
 
     /** Returns a body segment that is framed as the socket drains. */
-    public FramedBody largeBody(Body.Data data) {
-        return new FramedBody(data.bytes(), data.from(), data.length(), payloadMax, HEADER_BYTES) {
+    public FramedBody largeBody() {
+        return new FramedBody(payloadMax) {
             @Override
             protected byte[] prefix(int size, boolean first, boolean last) {
                 return ByteBuffer.allocate(HEADER_BYTES)

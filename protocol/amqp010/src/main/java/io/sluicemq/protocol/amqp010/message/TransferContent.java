@@ -1,17 +1,23 @@
 package io.sluicemq.protocol.amqp010.message;
 
 import io.sluicemq.api.consumer.Delivery;
+import io.sluicemq.api.message.ChunkedBody;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.message.PortableMessage.Body;
 import io.sluicemq.base.Loop;
 import io.sluicemq.protocol.amqp010.codec.StructBuilder;
+import io.sluicemq.protocol.common.connection.OutgoingBody;
 import io.sluicemq.protocol.common.conversion.DeadLetterHeaders;
 import io.sluicemq.protocol.common.conversion.ForeignMessageCache;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
-/** The header and body segments of a delivery. */
-public record TransferContent(byte[] header, Body.Data body) {
+/**
+ * The header and body segments of a delivery.
+ *
+ * @param chunks if not null, they replace {@code body}
+ */
+public record TransferContent(byte[] header, @Nullable ChunkedBody chunks, Body.Data body) {
 
     private static final ForeignMessageCache<byte[]> FOREIGN =
             new ForeignMessageCache<>(Amqp010Converter::fromPortable);
@@ -20,15 +26,16 @@ public record TransferContent(byte[] header, Body.Data body) {
     public static TransferContent of(Delivery delivery, Loop clock) {
         Message message = delivery.message();
         if (message.format() instanceof Amqp010MessageFormat) {
-            return new TransferContent(update(message.header(), delivery, clock), new Body.Data(message.body()));
+            return new TransferContent(
+                    update(message.header(), delivery, clock), message.chunks(), new Body.Data(message.bodyPrefix()));
         }
         ForeignMessageCache.Converted<byte[]> converted = FOREIGN.convert(message);
-        return new TransferContent(update(converted.header(), delivery, clock), converted.body());
+        return new TransferContent(update(converted.header(), delivery, clock), null, converted.body());
     }
 
     /** Returns the cost in byte credit (spec, message.flow). */
     public int sizeBytes() {
-        return header.length + body.length();
+        return header.length + OutgoingBody.length(chunks, body);
     }
 
     private static byte[] update(byte[] stored, Delivery delivery, Loop clock) {

@@ -2,12 +2,14 @@ package io.sluicemq.protocol.amqp10.message;
 
 import io.netty.buffer.ByteBuf;
 import io.sluicemq.api.consumer.Delivery;
+import io.sluicemq.api.message.ChunkedBody;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.message.PortableMessage;
 import io.sluicemq.api.session.OutputHold;
 import io.sluicemq.base.SharedArrayCache;
 import java.util.Arrays;
 import java.util.function.BiConsumer;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Encodes a {@link Delivery} as a new header section (§3.2.1) followed by the sender's original bytes. A dead-lettered
@@ -38,6 +40,7 @@ public final class Amqp10MessageEncoder {
     private byte[] body = NO_BYTES;
     private int bodyFrom;
     private int bodyTo;
+    private @Nullable ChunkedBody chunks;
 
     /** Resets this encoder to the given delivery. {@code nowMillis} is the current time in epoch milliseconds. */
     public Amqp10MessageEncoder prepare(Delivery delivery, long nowMillis) {
@@ -66,14 +69,20 @@ public final class Amqp10MessageEncoder {
         body = NO_BYTES;
         bodyFrom = 0;
         bodyTo = 0;
+        chunks = null;
     }
 
-    /** Resets this encoder to the given body. The caller writes everything before it to the result. */
-    Amqp10ValueWriter prepareBody(byte[] bytes) {
+    /** Resets this encoder to a message's body. The caller writes everything before it to the result. */
+    Amqp10ValueWriter prepareBody(Message message) {
         clear();
-        body = bytes;
-        bodyTo = bytes.length;
+        useBodyOf(message);
         return prefix;
+    }
+
+    private void useBodyOf(Message message) {
+        chunks = message.chunks();
+        body = chunks == null ? message.body() : NO_BYTES;
+        bodyTo = body.length;
     }
 
     /** Replaces the prepared bytes that precede the body with what {@code rewriter} writes for them. */
@@ -131,8 +140,7 @@ public final class Amqp10MessageEncoder {
     private void ownFormat(Delivery delivery, Message message, long nowMillis) {
         head = message.header();
         headTo = head.length;
-        body = message.body();
-        bodyTo = body.length;
+        useBodyOf(message);
         int header = head.length > 0 && EncodedValueReader.section(head, 0) == MessageSectionCode.HEADER
                 ? EncodedValueReader.end(head, 1)
                 : -1;
@@ -242,11 +250,21 @@ public final class Amqp10MessageEncoder {
 
     // ---- output
 
+    /** Returns the chunks that follow the bytes that {@link #write} supplies, or null. */
+    public @Nullable ChunkedBody chunks() {
+        return chunks;
+    }
+
     public long length() {
+        return heapLength() + (chunks == null ? 0 : chunks.length());
+    }
+
+    /** Returns the length without the {@link #chunks}. */
+    public long heapLength() {
         return (long) prefix.length() + (headTo - headFrom) + (bodyTo - bodyFrom);
     }
 
-    /** Writes the given range, which must lie within the encoded message. */
+    /** Writes the given range, which must lie within the {@link #heapLength}. */
     public void write(long position, int length, ByteBuf out) {
         long at = position;
         int left = length;

@@ -5,6 +5,7 @@ import io.sluicemq.api.message.ConnectionIdentity;
 import io.sluicemq.api.message.DuplicateId;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.protocol.common.jms.JmsRules;
+import io.sluicemq.protocol.common.producer.StoredBody;
 import java.nio.charset.StandardCharsets;
 import java.util.Arrays;
 import java.util.List;
@@ -48,6 +49,10 @@ public final class Amqp10MessageParser {
     private boolean hasBody;
     /** The body, if it is already in a separate array; otherwise null. */
     private byte @Nullable [] ownBody;
+    /** Whether {@link #ownBody} or {@link #stored} is only the content of the data sections. */
+    private boolean unwrapped;
+
+    private StoredBody stored = StoredBody.NONE;
     private boolean durable;
     private int priority;
     private long ttlMillis;
@@ -73,19 +78,29 @@ public final class Amqp10MessageParser {
         return this;
     }
 
-    /** Parses a message whose body and footer are in a separate array, and takes ownership of that array. */
-    Amqp10MessageParser read(byte[] head, int headLength, byte[] body, int bodyLength)
+    /**
+     * Parses a message whose body and footer have arrived separately, and takes ownership of their array.
+     *
+     * @param chunks replace {@code body} unless they are {@link StoredBody#NONE}; the caller has validated them
+     * @param content whether the body is only the content of the data sections
+     */
+    Amqp10MessageParser read(byte[] head, int headLength, byte[] body, StoredBody chunks, boolean content)
             throws MalformedMessageException {
-        begin(body, 0, bodyLength);
+        begin(body, 0, content ? 0 : body.length);
         scan(MessageSectionCode.APPLICATION_PROPERTIES);
-        boolean withBody = hasBody;
+        boolean withBody = hasBody || content || chunks.length() > 0;
         begin(head, 0, headLength);
         scan(0);
         hasBody |= withBody;
-        if (bodyLength > 0) {
-            ownBody = body.length == bodyLength ? body : Arrays.copyOf(body, bodyLength);
-        }
+        ownBody = withBody || body.length > 0 ? body : null;
+        stored = chunks;
+        unwrapped = content;
         return this;
+    }
+
+    /** Returns the body if it has arrived in chunks. */
+    public StoredBody stored() {
+        return stored;
     }
 
     /** Drops the references to the input, which may be large. */
@@ -102,6 +117,8 @@ public final class Amqp10MessageParser {
         bodyFrom = to;
         hasBody = false;
         ownBody = null;
+        stored = StoredBody.NONE;
+        unwrapped = false;
         durable = false;
         priority = DEFAULT_PRIORITY;
         ttlMillis = NONE;
@@ -140,7 +157,7 @@ public final class Amqp10MessageParser {
     }
 
     /** §3.2: sections are ordered, only data and amqp-sequence may repeat, and body types cannot be mixed. */
-    private static void checkOrder(int last, int section) throws MalformedMessageException {
+    static void checkOrder(int last, int section) throws MalformedMessageException {
         boolean repeated =
                 section == last && (section == MessageSectionCode.DATA || section == MessageSectionCode.AMQP_SEQUENCE);
         if (section <= last && !repeated) {
@@ -381,13 +398,13 @@ public final class Amqp10MessageParser {
         return to - from + (ownBody == null ? 0 : ownBody.length);
     }
 
-    /** Returns a copy that stays valid after the input array is reused. */
+    /** Returns a copy that stays valid after the input array is reused. Release its {@link #stored} body. */
     public Amqp10MessageParser copy() {
         byte[] own = Arrays.copyOfRange(bytes, from, to);
         try {
             return ownBody == null
                     ? new Amqp10MessageParser().read(own, 0, own.length)
-                    : new Amqp10MessageParser().read(own, own.length, ownBody, ownBody.length);
+                    : new Amqp10MessageParser().read(own, own.length, ownBody, stored.share(), unwrapped);
         } catch (MalformedMessageException e) {
             throw new IllegalStateException("failed to parse the copy of a valid message", e);
         }
@@ -428,7 +445,7 @@ public final class Amqp10MessageParser {
         if (hasDuplicateId) {
             message.duplicateId(DuplicateId.ofHeader(message.headers().get(DuplicateId.HEADER)));
         }
-        return message.group(groupId());
+        return stored.attachTo(message.group(groupId()));
     }
 
     /** Returns a copy of the binary delivery annotation with this key, or null. */
@@ -443,6 +460,9 @@ public final class Amqp10MessageParser {
 
     /** Returns a copy of the first data section's content, or null if the body has another type. */
     byte @Nullable [] data() {
+        if (unwrapped || stored.length() > 0) {
+            return unwrapped ? ownBody : null;
+        }
         byte[] source = ownBody == null ? bytes : ownBody;
         int at = ownBody == null ? bodyFrom : 0;
         return hasBody && EncodedValueReader.section(source, at) == MessageSectionCode.DATA

@@ -69,9 +69,20 @@ final class Amqp10ToPortableConverter {
         return switch (first) {
             case MessageSectionCode.DATA -> readData(body);
             case MessageSectionCode.AMQP_VALUE -> readValue(body, EncodedValueReader.end(body, 1));
-            case MessageSectionCode.AMQP_SEQUENCE -> isJms(JmsMessageType.STREAM) ? readSequences(body) : asSent();
+            case MessageSectionCode.AMQP_SEQUENCE ->
+                isJms(JmsMessageType.STREAM) && isValid(body) ? readSequences(body) : asSent();
             default -> new Body.Empty();
         };
+    }
+
+    /** The nested values of a body that arrived in chunks have not been validated; see {@link BodySectionScanner}. */
+    private static boolean isValid(byte[] body) {
+        try {
+            new Amqp10MessageParser().read(body, 0, body.length);
+            return true;
+        } catch (MalformedMessageException e) {
+            return false;
+        }
     }
 
     private Body.Encoded asSent() {
@@ -109,10 +120,10 @@ final class Amqp10ToPortableConverter {
             int from = EncodedValueReader.content(body, value);
             return new Body.Data(body, from, EncodedValueReader.end(body, value) - from);
         }
-        if (Amqp10TypeCode.isMap(code) && isJms(JmsMessageType.MAP)) {
+        if (Amqp10TypeCode.isMap(code) && isJms(JmsMessageType.MAP) && isValid(body)) {
             return new Body.Fields((Map<?, ?>) requireNonNull(Amqp10ValueDecoder.decode(body, value)), asSent());
         }
-        if (Amqp10TypeCode.isList(code) && isJms(JmsMessageType.STREAM)) {
+        if (Amqp10TypeCode.isList(code) && isJms(JmsMessageType.STREAM) && isValid(body)) {
             return new Body.Elements((List<?>) requireNonNull(Amqp10ValueDecoder.decode(body, value)), asSent());
         }
         return asSent();

@@ -3,6 +3,7 @@ package io.sluicemq.protocol.amqp10.message;
 import io.sluicemq.api.consumer.Delivery;
 import io.sluicemq.api.consumer.DeliveryConstraint;
 import io.sluicemq.api.message.Message;
+import io.sluicemq.protocol.common.consumer.LargeMessageConverter;
 
 /** A receiver's max-message-size (§2.7.3), which applies to the message as it is encoded for that receiver. */
 public record MessageSizeConstraint(long maxBytes) implements DeliveryConstraint {
@@ -10,7 +11,7 @@ public record MessageSizeConstraint(long maxBytes) implements DeliveryConstraint
     @Override
     public long cost(Message message) {
         if (message.format() != Amqp10MessageFormat.INSTANCE) {
-            return message.sizeBytes();
+            return message.memoryBytes();
         }
         long header = (long) Amqp10MessageEncoder.HEADER_BYTES + message.headerBytes();
         return header + message.bodyBytes() <= maxBytes && message.deaths().isEmpty() ? 0 : header;
@@ -18,6 +19,9 @@ public record MessageSizeConstraint(long maxBytes) implements DeliveryConstraint
 
     @Override
     public boolean allows(Delivery delivery) {
+        if (LargeMessageConverter.isNeeded(delivery.message(), Amqp10MessageFormat.INSTANCE)) {
+            return delivery.message().sizeBytes() <= maxBytes; // an estimate, because it is converted after dispatch
+        }
         // At the expiry time the ttl field is never omitted, so no other time gives a longer encoding.
         return new Amqp10MessageEncoder().prepare(delivery, delivery.expiresAtMillis()).length() <= maxBytes;
     }

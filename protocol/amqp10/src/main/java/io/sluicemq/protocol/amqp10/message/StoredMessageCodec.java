@@ -49,7 +49,7 @@ public final class StoredMessageCodec {
         byte[] header = message.header();
         boolean amqp10 = message.format() == Amqp10MessageFormat.INSTANCE;
         int split = amqp10 ? ForeignMessageCodec.skip(header, 0, MessageSectionCode.HEADER) : 0;
-        Amqp10ValueWriter out = encoder.prepareBody(message.body()).copy(header, 0, split);
+        Amqp10ValueWriter out = encoder.prepareBody(message).copy(header, 0, split);
         int map = out.section(MessageSectionCode.DELIVERY_ANNOTATIONS).open(Amqp10TypeCode.MAP_32);
         int start = out.symbol(KEY).octet(Amqp10TypeCode.BINARY_32).fourOctets(0).length();
         write(out, message.format().name());
@@ -105,6 +105,17 @@ public final class StoredMessageCodec {
         }
     }
 
+    /** Returns whether the sections before a body announce a message that {@link #encode} has put in a data section. */
+    public static boolean wrapsBody(Amqp10MessageParser sections) {
+        byte[] metadata = sections.deliveryAnnotation(KEY_BYTES);
+        try {
+            return metadata != null
+                    && !text(ByteBuffer.wrap(metadata), MAX_NAME_BYTES).equals(Amqp10MessageFormat.INSTANCE.name());
+        } catch (BufferUnderflowException | IllegalArgumentException e) {
+            return false; // decode reports the error
+        }
+    }
+
     /**
      * Restores a message that {@link #encode} has prepared on another broker.
      *
@@ -124,9 +135,9 @@ public final class StoredMessageCodec {
             if (format == null || body == null || !format.isValidHeader(header)) {
                 throw new MalformedMessageException("forwarded message has an unknown format or invalid content");
             }
-            Message message = new Message(
+            Message message = parsed.stored().attachTo(new Message(
                     format, text(in, MAX_NAME_BYTES), text(in, MAX_NAME_BYTES), texts(in, MAX_ITEMS, MAX_ITEMS), header,
-                    body, in.get() != 0, in.get() & 0xFF, Math.max(Message.NO_TTL, in.getLong()), null);
+                    body, in.get() != 0, in.get() & 0xFF, Math.max(Message.NO_TTL, in.getLong()), null));
             List<String> path = texts(in, MAX_PATH_NODES, MAX_NODE_BYTES);
             return message.group(format.group(message)).forwarded(path.equals(previous) ? previous : path, deaths(in));
         } catch (BufferUnderflowException | IllegalArgumentException e) {

@@ -1,86 +1,92 @@
 package io.sluicemq.protocol.amqp10.message;
 
+import io.sluicemq.protocol.common.producer.StoredBody;
 import java.util.Arrays;
+import java.util.function.Predicate;
+import org.jspecify.annotations.Nullable;
 
 /**
- * Assembles a multi-frame message (part 2 §2.6.14). The body is collected in its own array, which the message takes
- * over without copying. Not thread-safe.
- *
- * <p>The size that a data section announces (§3.2.6) is not trusted: the full array is allocated only after more than
- * 1/{@link #PREALLOCATION_RATIO} of it has arrived.
+ * Splits a multi-frame message (part 2 §2.6.14) as it arrives. It collects the sections before the body, and passes on
+ * the body and the footer. Not thread-safe.
  */
 public final class TransferAssembler {
 
-    private static final int MIN_CAPACITY = 4096;
-    private static final int PREALLOCATION_RATIO = 4;
-    private static final byte[] NO_BYTES = {};
+    /** The limit on the sections before the body. */
+    public static final int MAX_HEAD_BYTES = 1 << 20;
 
-    private byte[] head = NO_BYTES;
-    private int headLength;
-    private byte[] body = NO_BYTES;
-    private int bodyLength;
-    private int scanned;
-    private boolean inBody;
-    private long announced;
-
-    public int length() {
-        return headLength + bodyLength;
+    /** Receives the body and the footer piece by piece. The array is valid only during the call. */
+    public interface BodySink {
+        void accept(byte[] bytes, int from, int length);
     }
 
-    /** Returns the size announced by the first body section, or 0 if unknown. */
-    public long announcedBytes() {
-        return announced;
+    private final BodySink sink;
+    private final Predicate<Amqp10MessageParser> unwraps;
+    private byte[] head = {};
+    private int headLength;
+    private int scanned;
+    private long length;
+    private boolean unwrapped;
+
+    /** Null until the body starts. */
+    private @Nullable BodySectionScanner body;
+
+    /** @param unwraps decides by the earlier sections whether the sink gets only the content of the data sections */
+    public TransferAssembler(BodySink sink, Predicate<Amqp10MessageParser> unwraps) {
+        this.sink = sink;
+        this.unwraps = unwraps;
+    }
+
+    public long length() {
+        return length;
+    }
+
+    /** Returns the number of bytes that have arrived before the body. */
+    public int headBytes() {
+        return headLength;
     }
 
     public int allocatedBytes() {
-        return head.length + body.length;
+        return head.length;
     }
 
-    /** Appends payload and returns the number of additional bytes allocated. {@code max} is the message size limit. */
-    public int add(byte[] from, int offset, int count, long max) {
-        int before = allocatedBytes();
-        if (inBody) {
-            addToBody(from, offset, count, max);
-            return allocatedBytes() - before;
+    /** Appends payload. The parser is used only during the call. */
+    public void add(byte[] from, int offset, int count, Amqp10MessageParser parser) {
+        length += count;
+        if (body != null) {
+            body.scan(from, offset, count);
+            return;
         }
         if (headLength + count > head.length) {
-            head = Arrays.copyOf(head, grown(head.length, headLength + count, max));
+            head = Arrays.copyOf(head, Math.max(headLength + count, head.length * 2));
         }
         System.arraycopy(from, offset, head, headLength, count);
         headLength += count;
         if (findBody()) {
-            inBody = true;
-            announced = announced(scanned);
+            byte[] all = head;
             int end = headLength;
+            head = Arrays.copyOf(all, scanned);
             headLength = scanned;
-            addToBody(head, scanned, end - scanned, max);
-            head = Arrays.copyOf(head, headLength);
+            unwrapped = isUnwrapped(parser);
+            body = new BodySectionScanner(sink, unwrapped);
+            body.scan(all, scanned, end - scanned);
         }
-        return allocatedBytes() - before;
     }
 
-    private void addToBody(byte[] from, int offset, int count, long max) {
-        int needed = bodyLength + count;
-        if (needed > body.length) {
-            // Doubling stops at the threshold, so that the old array is small when the full one is allocated.
-            boolean known = announced >= needed && announced <= max;
-            long limit = known ? announced / PREALLOCATION_RATIO : max;
-            body = Arrays.copyOf(body, known && needed > limit ? (int) announced : grown(body.length, needed, limit));
+    private boolean isUnwrapped(Amqp10MessageParser parser) {
+        try {
+            return unwraps.test(parser.read(head, 0, headLength));
+        } catch (MalformedMessageException e) {
+            return false; // read reports the error
+        } finally {
+            parser.clear();
         }
-        System.arraycopy(from, offset, body, bodyLength, count);
-        bodyLength = needed;
-    }
-
-    private static int grown(int length, int needed, long max) {
-        long doubled = Math.max(MIN_CAPACITY, length * 2L);
-        return (int) Math.max(needed, Math.min(doubled, Math.min(max, Integer.MAX_VALUE - 8L)));
     }
 
     /** Continues scanning for the first body section. Malformed input is left for the parser to reject. */
     private boolean findBody() {
         while (headLength - scanned > 2 && head[scanned] == Amqp10TypeCode.DESCRIBED) {
             int descriptor = scanned + 1;
-            int value = shallowEnd(descriptor);
+            int value = shallowEnd(head, descriptor, headLength);
             if (value < 0) {
                 return false;
             }
@@ -92,7 +98,7 @@ public final class TransferAssembler {
             if (section >= MessageSectionCode.DATA && section <= MessageSectionCode.FOOTER) {
                 return true;
             }
-            int end = shallowEnd(value);
+            int end = shallowEnd(head, value, headLength);
             if (end < 0) {
                 return false;
             }
@@ -102,41 +108,30 @@ public final class TransferAssembler {
     }
 
     /** Returns the declared end of the value, or -1 if it is incomplete or invalid. */
-    private int shallowEnd(int at) {
-        int width = at < headLength ? Amqp10TypeCode.width(EncodedValueReader.code(head, at)) : Amqp10TypeCode.UNKNOWN;
+    static int shallowEnd(byte[] bytes, int at, int end) {
+        int width = at < end ? Amqp10TypeCode.width(EncodedValueReader.code(bytes, at)) : Amqp10TypeCode.UNKNOWN;
         if (width == Amqp10TypeCode.UNKNOWN) {
             return -1;
         }
         if (width >= 0) {
-            return at + 1 + width <= headLength ? at + 1 + width : -1;
+            return at + 1 + width <= end ? at + 1 + width : -1;
         }
         int from = at + 1 - width;
-        if (from > headLength) {
+        if (from > end) {
             return -1;
         }
         int size = width == Amqp10TypeCode.SIZE_8
-                ? EncodedValueReader.code(head, at + 1)
-                : EncodedValueReader.intAt(head, at + 1);
-        return size < 0 || size > headLength - from ? -1 : from + size;
+                ? EncodedValueReader.code(bytes, at + 1)
+                : EncodedValueReader.intAt(bytes, at + 1);
+        return size < 0 || size > end - from ? -1 : from + size;
     }
 
-    /** Returns the declared size of a binary or string body section, or 0 if unknown. */
-    private long announced(int at) {
-        int value = EncodedValueReader.end(head, at + 1);
-        int section = EncodedValueReader.section(head, at);
-        if (section != MessageSectionCode.DATA && section != MessageSectionCode.AMQP_VALUE
-                || headLength - value < 1 + Integer.BYTES) {
-            return 0;
+    /** Parses the message, given what the sink has collected. No payload may be added afterwards. */
+    public Amqp10MessageParser read(Amqp10MessageParser parser, byte[] bytes, StoredBody stored)
+            throws MalformedMessageException {
+        if (body != null) {
+            body.checkComplete();
         }
-        int code = EncodedValueReader.code(head, value);
-        if (code != Amqp10TypeCode.BINARY_32 && code != Amqp10TypeCode.STRING_32) {
-            return 0;
-        }
-        return value - at + 1L + Integer.BYTES + Integer.toUnsignedLong(EncodedValueReader.intAt(head, value + 1));
-    }
-
-    /** Parses the assembled message. No payload may be added afterwards. */
-    public Amqp10MessageParser read(Amqp10MessageParser parser) throws MalformedMessageException {
-        return parser.read(head, headLength, body, bodyLength);
+        return parser.read(head, headLength, bytes, stored, unwrapped);
     }
 }

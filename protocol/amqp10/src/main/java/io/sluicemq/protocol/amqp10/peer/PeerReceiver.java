@@ -50,6 +50,9 @@ public interface PeerReceiver extends PeerLink {
         /** Returns the credit to add, subject to the destination's capacity, or a negative number to revoke. */
         int creditChange(int credit, int messageBytes);
 
+        /** Returns whether {@link #decode} needs only the content of the data sections after these sections. */
+        boolean unwrapsBody(Amqp10MessageParser sections);
+
         Message decode(Amqp10MessageParser parsed) throws MalformedMessageException;
 
         /** Publishes a message. {@code settlement} is null, and the tag 0, for a pre-settled delivery. */

@@ -39,6 +39,9 @@ public interface PeerSender extends PeerLink {
         /** Returns whether the peer accepts deliveries that were dispatched before it reduced the credit. */
         boolean sendsAllDispatched();
 
+        /** Returns whether the peer needs AMQP 1.0 messages. Otherwise it accepts every stored format. */
+        boolean convertsMessages();
+
         boolean presettles(Delivery delivery);
 
         long tag(Delivery delivery);

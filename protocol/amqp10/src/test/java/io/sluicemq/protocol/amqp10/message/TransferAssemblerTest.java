@@ -1,9 +1,13 @@
 package io.sluicemq.protocol.amqp10.message;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.sluicemq.api.message.Message;
-import java.util.Arrays;
+import io.sluicemq.protocol.common.producer.StoredBody;
+import java.io.ByteArrayOutputStream;
+import java.util.HexFormat;
+import java.util.List;
 import net.jqwik.api.Arbitrary;
 import net.jqwik.api.Example;
 import net.jqwik.api.ForAll;
@@ -14,8 +18,6 @@ import net.jqwik.api.constraints.IntRange;
 /** Reassembly of multi-frame messages (part 2 §2.6.14). */
 final class TransferAssemblerTest {
 
-    private static final long MAX_BYTES = 1 << 20;
-
     @Provide
     Arbitrary<byte[]> messages() {
         return SectionBuilder.messages();
@@ -23,18 +25,22 @@ final class TransferAssemblerTest {
 
     /** Returns the reassembled message, or null if it is malformed. */
     private static Message assembled(byte[] bytes, int piece) {
-        TransferAssembler assembly = new TransferAssembler();
-        int held = 0;
-        for (int at = 0; at < bytes.length; at += piece) {
-            held += assembly.add(bytes, at, Math.min(piece, bytes.length - at), MAX_BYTES);
-        }
+        ByteArrayOutputStream body = new ByteArrayOutputStream();
+        TransferAssembler assembly = feed(new TransferAssembler(body::write, _ -> false), bytes, piece);
         assertThat(assembly.length()).isEqualTo(bytes.length);
-        assertThat(assembly.allocatedBytes()).isEqualTo(held);
         try {
-            return assembly.read(new Amqp10MessageParser()).copy().toMessage("e", "k", null, 0);
+            return assembly.read(new Amqp10MessageParser(), body.toByteArray(), StoredBody.NONE).copy()
+                    .toMessage("e", "k", null, 0);
         } catch (MalformedMessageException e) {
             return null;
         }
+    }
+
+    private static TransferAssembler feed(TransferAssembler assembly, byte[] bytes, int piece) {
+        for (int at = 0; at < bytes.length; at += piece) {
+            assembly.add(bytes, at, Math.min(piece, bytes.length - at), new Amqp10MessageParser());
+        }
+        return assembly;
     }
 
     private static Message whole(byte[] bytes) {
@@ -73,35 +79,32 @@ final class TransferAssemblerTest {
         assertSame(assembled(mutated, piece), whole(mutated));
     }
 
-    /** The announced size is allocated once, after part of the body has arrived. */
     @Example
-    void shouldAllocateLargeBodyOnce() throws MalformedMessageException {
-        byte[] body = new byte[500_000];
-        Arrays.fill(body, (byte) 3);
-        byte[] bytes = SectionBuilder.none().header(true).properties("id").data(body).bytes();
-
-        TransferAssembler assembly = new TransferAssembler();
-        assembly.add(bytes, 0, 1000, MAX_BYTES);
-        int little = assembly.allocatedBytes();
-        for (int at = 1000; at < bytes.length; at += 1000) {
-            assembly.add(bytes, at, Math.min(1000, bytes.length - at), MAX_BYTES);
-        }
-        Message message = assembly.read(new Amqp10MessageParser()).toMessage("e", "k", null, 0);
-
-        assertThat(little).isLessThan(10_000);
-        assertThat(assembly.allocatedBytes()).isEqualTo(bytes.length);
-        assertThat(message.body())
-                .isSameAs(assembly.read(new Amqp10MessageParser()).toMessage("e", "k", null, 0).body());
-        assertThat(message.body()).hasSize(500_000 + 8);
+    void shouldKeepOnlyTheSectionsBeforeTheBody() {
+        byte[] bytes = SectionBuilder.none().header(true).properties("id").data(new byte[500_000]).bytes();
+        TransferAssembler assembly = feed(new TransferAssembler((_, _, _) -> {}, _ -> false), bytes, 1000);
+        assertThat(assembly.allocatedBytes()).isEqualTo(bytes.length - 500_008);
     }
 
     @Example
-    void shouldNotTrustAnnouncedSize() {
-        byte[] start = SectionBuilder.none().raw(0, 0x53, 0x75, 0xB0, 0x7F, 0xFF, 0xFF, 0xFF, 1, 2, 3).bytes();
-        TransferAssembler assembly = new TransferAssembler();
+    void shouldUnwrapDataSections() {
+        ByteArrayOutputStream body = new ByteArrayOutputStream();
+        byte[] bytes = HexFormat.of().parseHex("00537045" + "005375a0020102" + "005375b00000000103" + "005378c10100");
+        feed(new TransferAssembler(body::write, _ -> true), bytes, 1);
+        assertThat(body.toByteArray()).containsExactly(1, 2, 3);
+    }
 
-        assembly.add(start, 0, start.length, 1L << 40);
-
-        assertThat(assembly.allocatedBytes()).isLessThan(10_000);
+    /** The parser does not see a body that goes to chunks. */
+    @Example
+    void shouldCheckTheSectionsOfABodyThatItDoesNotKeep() {
+        String data = "005375a00101";
+        for (String malformed : List.of(
+                "005375b07fffffff0102", "005375a10141", "005376a00101", "00537700", "005377ff", data + "0053",
+                data + "00537740", data + "00537045", data + "00537845", data + "005378c10100" + data, data + "ff5375a000")) {
+            TransferAssembler assembly =
+                    feed(new TransferAssembler((_, _, _) -> {}, _ -> false), HexFormat.of().parseHex(malformed), 1);
+            assertThatThrownBy(() -> assembly.read(new Amqp10MessageParser(), new byte[0], StoredBody.NONE), malformed)
+                    .isInstanceOf(MalformedMessageException.class);
+        }
     }
 }

@@ -12,6 +12,7 @@ import java.io.ByteArrayOutputStream;
 import java.io.DataOutputStream;
 import java.io.IOException;
 import java.io.UncheckedIOException;
+import java.nio.ByteBuffer;
 import java.time.Instant;
 import java.util.List;
 import java.util.Map;
@@ -91,6 +92,11 @@ public final class PacketWriter {
 
     public PacketWriter bytes(byte[] bytes, int from, int length) {
         out.writeBytes(bytes, from, length);
+        return this;
+    }
+
+    public PacketWriter bytes(ByteBuffer bytes) {
+        out.writeBytes(bytes);
         return this;
     }
 

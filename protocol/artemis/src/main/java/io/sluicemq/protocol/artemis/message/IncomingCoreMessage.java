@@ -18,10 +18,14 @@ import org.jspecify.annotations.Nullable;
 public record IncomingCoreMessage(@Nullable String address, CoreHeader header, byte[] body) {
     /** Reads the message in a send packet: the position of the body's end, the body, and the header. */
     public static IncomingCoreMessage read(PacketReader in, CoreDialect dialect) {
-        int endOfMessageField = dialect == CoreDialect.HORNETQ ? Integer.BYTES : 0;
-        byte[] body = in.bytes(in.int32() - PacketWriter.HEADER_BYTES - endOfMessageField);
-        in.skip(endOfMessageField);
+        byte[] body = in.bytes(in.int32() - startOfBody(dialect));
+        in.skip(startOfBody(dialect) - PacketWriter.HEADER_BYTES);
         return readHeader(in, dialect, body);
+    }
+
+    /** Returns the position from which a send packet counts its body. HornetQ includes a field after the body. */
+    public static int startOfBody(CoreDialect dialect) {
+        return PacketWriter.HEADER_BYTES + (dialect == CoreDialect.HORNETQ ? Integer.BYTES : 0);
     }
 
     public static IncomingCoreMessage readHeader(PacketReader in, CoreDialect dialect, byte[] body) {

@@ -1,6 +1,7 @@
 package io.sluicemq.protocol.artemis.message;
 
 import io.sluicemq.api.consumer.Delivery;
+import io.sluicemq.api.message.ChunkedBody;
 import io.sluicemq.api.message.DeadLetterEvent;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.message.PortableMessage.Body;
@@ -8,6 +9,7 @@ import io.sluicemq.protocol.artemis.codec.PacketType;
 import io.sluicemq.protocol.artemis.codec.PacketWriter;
 import io.sluicemq.protocol.common.address.JmsDestination;
 import io.sluicemq.protocol.common.connection.FramedBody;
+import io.sluicemq.protocol.common.connection.OutgoingBody;
 import io.sluicemq.protocol.common.conversion.ForeignMessageCache;
 import io.sluicemq.protocol.common.jms.JmsRules;
 import java.util.Map;
@@ -17,14 +19,12 @@ import org.jspecify.annotations.Nullable;
  * A message as a consumer receives it.
  *
  * @param header a {@link CoreHeader} in the consumer's dialect
+ * @param chunks if not null, they replace {@code body}
  * @param large whether the body follows in continuation packets
  */
-public record OutgoingCoreMessage(CoreDialect dialect, byte[] header, Body.Data body, boolean large) {
+public record OutgoingCoreMessage(
+        CoreDialect dialect, byte[] header, @Nullable ChunkedBody chunks, Body.Data body, boolean large) {
     private static final ForeignMessageCache<byte[]> FOREIGN = new ForeignMessageCache<>(CoreConverter::fromPortable);
-    private static final int CHUNK_BYTES = 100 * 1024;
-
-    /** The packet header, the chunk's length, the flag that more follow, and the consumer ID. */
-    private static final int CHUNK_OVERHEAD_BYTES = PacketWriter.HEADER_BYTES + Integer.BYTES + 1 + Long.BYTES;
 
     /**
      * Prepares a message. An ordinary message from one Artemis client to another keeps its bytes.
@@ -34,7 +34,7 @@ public record OutgoingCoreMessage(CoreDialect dialect, byte[] header, Body.Data 
      */
     public static OutgoingCoreMessage of(Message message, long expiresAtMillis, CoreDialect dialect, int largeBytes) {
         ForeignMessageCache.Converted<byte[]> content = message.format() instanceof CoreMessageFormat
-                ? new ForeignMessageCache.Converted<>(message.header(), new Body.Data(message.body()))
+                ? new ForeignMessageCache.Converted<>(message.header(), new Body.Data(message.bodyPrefix()))
                 : FOREIGN.convert(message);
         CoreHeader header = new CoreHeader(content.header());
         if (!message.path().isEmpty()
@@ -44,13 +44,14 @@ public record OutgoingCoreMessage(CoreDialect dialect, byte[] header, Body.Data 
             header = header.withProperty(
                     CoreHeader.REPLY_TO, CoreDialect.ARTEMIS.prefixed(CoreConverter.qualifiedReplyTo(header, address)));
         }
-        boolean large = content.body().length() > Math.clamp(largeBytes, 1, FramedBody.MIN_BYTES);
+        int length = OutgoingBody.length(message.chunks(), content.body());
+        boolean large = message.chunks() != null || length > Math.clamp(largeBytes, 1, FramedBody.MIN_BYTES);
         long expiration = expiration(message, header.expiration(), expiresAtMillis);
         if (large || dialect == CoreDialect.HORNETQ || expiration != header.expiration()
                 || !message.deaths().isEmpty() || !header.hasValidPriority()) {
             Map<String, @Nullable Object> properties = header.properties();
             if (large && !header.isCompressed()) {
-                properties.put(CoreHeader.LARGE_SIZE, (long) content.body().length());
+                properties.put(CoreHeader.LARGE_SIZE, (long) length);
             }
             addOrigin(message, dialect, properties);
             if (dialect == CoreDialect.HORNETQ) {
@@ -61,7 +62,7 @@ public record OutgoingCoreMessage(CoreDialect dialect, byte[] header, Body.Data 
             }
             header = header.with(expiration, CoreDialect.ARTEMIS.translate(properties, dialect));
         }
-        return new OutgoingCoreMessage(dialect, header.bytes(), content.body(), large);
+        return new OutgoingCoreMessage(dialect, header.bytes(), message.chunks(), content.body(), large);
     }
 
     /** A dead letter loses its expiration; otherwise the client would discard it. */
@@ -91,7 +92,7 @@ public record OutgoingCoreMessage(CoreDialect dialect, byte[] header, Body.Data 
     /** Returns the response to a forced delivery. Its priority of 0 puts it behind all messages in the client. */
     public static OutgoingCoreMessage endMarker(CoreDialect dialect, long sequence) {
         CoreHeader header = CoreHeader.of(null, 0, false, 0, 0, 0, Map.of("_hornetq.forced.delivery.seq", sequence));
-        return new OutgoingCoreMessage(dialect, header.bytes(), new Body.Data(new byte[0]), false);
+        return new OutgoingCoreMessage(dialect, header.bytes(), null, new Body.Data(new byte[0]), false);
     }
 
     /**
@@ -101,8 +102,8 @@ public record OutgoingCoreMessage(CoreDialect dialect, byte[] header, Body.Data 
      */
     public int write(PacketWriter out, long channel, long consumer, long id, byte[] address, int deliveryCount) {
         if (large) {
-            out.begin(PacketType.RECEIVE_LARGE, channel).int64(consumer).int32(deliveryCount).int64(body.length());
-            return out.int64(id).bytes(address).bytes(header).end();
+            out.begin(PacketType.RECEIVE_LARGE, channel).int64(consumer).int32(deliveryCount);
+            return out.int64(OutgoingBody.length(chunks, body)).int64(id).bytes(address).bytes(header).end();
         }
         boolean hornetQ = dialect == CoreDialect.HORNETQ;
         int endOfBody = PacketWriter.HEADER_BYTES + (hornetQ ? Integer.BYTES : 0) + body.length();
@@ -111,21 +112,5 @@ public record OutgoingCoreMessage(CoreDialect dialect, byte[] header, Body.Data 
             out.int32(endOfBody + Integer.BYTES + Long.BYTES + address.length + header.length);
         }
         return out.int64(id).bytes(address).bytes(header).int64(consumer).int32(deliveryCount).end();
-    }
-
-    /** Returns the packets that follow the first packet of a large message. */
-    public FramedBody continuations(long channel, long consumer) {
-        return new FramedBody(body.bytes(), body.from(), body.length(), CHUNK_BYTES, CHUNK_OVERHEAD_BYTES) {
-            @Override
-            protected byte[] prefix(int size, boolean first, boolean last) {
-                PacketWriter out = new PacketWriter().int32(size + CHUNK_OVERHEAD_BYTES - Integer.BYTES);
-                return out.int8(PacketType.RECEIVE_CONTINUATION).int64(channel).int32(size).toBytes();
-            }
-
-            @Override
-            protected byte[] suffix(boolean last) {
-                return new PacketWriter().bool(!last).int64(consumer).toBytes();
-            }
-        };
     }
 }

@@ -92,7 +92,11 @@ public final class CommandQueue<C> {
 
     private boolean canProcess() {
         ReadPauseTracker pauses = connection.pauses();
-        return handler.isOpen() && pendingRequests == 0 && !pauses.has(WaitReason.OUTPUT) && !pauses.has(WaitReason.YIELDING);
+        return handler.isOpen()
+                && pendingRequests == 0
+                && !pauses.has(WaitReason.OUTPUT)
+                && !pauses.has(WaitReason.YIELDING)
+                && !pauses.has(WaitReason.JOURNAL_CAPACITY);
     }
 
     private C unpark() {

@@ -11,8 +11,8 @@ import org.jspecify.annotations.Nullable;
 @LoopOwned
 public final class InboundFlowControl {
 
-    /** Lower bound of the limit on incomplete messages, regardless of the maximum message size. */
-    private static final long MIN_PARTIAL_LIMIT_BYTES = 16L << 20;
+    /** The limit on the parts of incomplete messages that cannot go to chunks, such as their headers. */
+    private static final long MAX_PARTIAL_BYTES = 16L << 20;
 
     private static final int MAX_READ_BYTES = 64 << 10;
     /** No budget covers a connection before its login. */
@@ -32,6 +32,7 @@ public final class InboundFlowControl {
     private long parkedBytes;
     private long partialBytes;
     private long unreadBytes;
+    private int journalWaits;
     private long reportedBytes;
 
     InboundFlowControl(ProtocolConnection connection, ReadPauseTracker pauses) {
@@ -193,21 +194,34 @@ public final class InboundFlowControl {
         }
     }
 
-    public boolean isPausedByParkedCommands() {
-        return pauses.has(WaitReason.PARKED);
+    /** Records the start (true) or the end of a body's wait for the journal, during which no input is processed. */
+    public void onJournalWaitChanged(boolean started) {
+        journalWaits += started ? 1 : -1;
+        if (started) {
+            pauses.add(WaitReason.JOURNAL_CAPACITY);
+            return;
+        }
+        // A later task, because the caller may be processing or closing a channel.
+        connection.loop().execute(() -> {
+            if (journalWaits == 0 && pauses.has(WaitReason.JOURNAL_CAPACITY)) {
+                pauses.remove(WaitReason.JOURNAL_CAPACITY);
+                connection.resumeChannels();
+                onBatchProcessed();
+            }
+        });
     }
 
     private long parkedLimit() {
         return Math.min(connection.limits().maxParkedBytes(), connection.session().producers().fairShareBytes());
     }
 
-    /** Returns the size of the incomplete messages that have no memory reservation. */
+    /** Returns the heap that incomplete messages use, in bytes. */
     public long partialBytes() {
         return partialBytes;
     }
 
     public long maxPartialBytes() {
-        return Math.max(connection.limits().maxMessageBytes() * 2, MIN_PARTIAL_LIMIT_BYTES);
+        return MAX_PARTIAL_BYTES;
     }
 
     /** Adjusts {@link #partialBytes}. The broker learns the total after the current batch of input. */

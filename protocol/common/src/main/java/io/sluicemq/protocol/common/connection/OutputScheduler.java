@@ -32,17 +32,18 @@ public final class OutputScheduler {
     private List<Window> spare = new ArrayList<>(0);
     private boolean pumping;
     private boolean stopped;
+    private boolean held;
 
     OutputScheduler(TransportConnection transport) {
         this.transport = transport;
     }
 
     public boolean canSendNow() {
-        return waiting.isEmpty() && transport.isWritable();
+        return waiting.isEmpty() && isWritable();
     }
 
     public boolean isWritable() {
-        return transport.isWritable();
+        return !held && transport.isWritable();
     }
 
     /** Schedules a source, which must not already be scheduled. It may run before this method returns. */
@@ -69,7 +70,7 @@ public final class OutputScheduler {
         }
         pumping = true;
         try {
-            while (!stopped && !waiting.isEmpty() && transport.isWritable()) {
+            while (!stopped && !waiting.isEmpty() && isWritable()) {
                 Source next = waiting.removeFirst();
                 if (next.sendSlice()) {
                     waiting.addLast(next);
@@ -78,6 +79,11 @@ public final class OutputScheduler {
         } finally {
             pumping = false;
         }
+    }
+
+    /** Treats the socket as not writable while a {@link FramedBody} is being sent. */
+    void setHeld(boolean value) {
+        held = value;
     }
 
     void stop() {
@@ -91,7 +97,7 @@ public final class OutputScheduler {
     }
 
     void releaseWindows() {
-        if (unflushed.isEmpty() || !transport.isWritable()) {
+        if (unflushed.isEmpty() || !isWritable()) {
             return;
         }
         List<Window> due = unflushed;

@@ -4,6 +4,8 @@ import io.netty.buffer.ByteBuf;
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.Callback;
 import io.sluicemq.api.consumer.Delivery;
+import io.sluicemq.api.message.ChunkedBody;
+import io.sluicemq.api.message.PortableMessage.Body;
 import io.sluicemq.api.session.BrokerSession;
 import io.sluicemq.api.session.ConnectionDetails;
 import io.sluicemq.api.session.SessionListener;
@@ -50,12 +52,13 @@ public abstract class ProtocolConnection implements ProtocolEngine, SessionListe
     private final ParkedPublishLimiter parkedPublishes;
     private final OutputScheduler output;
     private final DeferredSettlementQueue lateSettlements;
-    private final ChunkedBodyTracker chunkedBodies = new ChunkedBodyTracker();
+    private final FramedOutput framed;
     private final ConnectionReport report = new ConnectionReport();
 
     private Phase phase = Phase.HANDSHAKE;
     private Loop.Timer timeout;
     private @Nullable BrokerSession session;
+    private long sentBodyBytes;
     private int unreleasedChannels;
     private int pendingCleanups;
     private boolean releasing;
@@ -79,6 +82,7 @@ public abstract class ProtocolConnection implements ProtocolEngine, SessionListe
         this.inbound = new InboundFlowControl(this, pauses);
         this.parkedPublishes = new ParkedPublishLimiter(this, pauses);
         this.output = new OutputScheduler(transport);
+        this.framed = new FramedOutput(this);
         this.lateSettlements = new DeferredSettlementQueue(loop, this::closeSessionIfReleased);
         this.timeout = loop.schedule(limits.handshakeTimeout().toNanos(), this::onHandshakeTimeout);
     }
@@ -319,25 +323,40 @@ public abstract class ProtocolConnection implements ProtocolEngine, SessionListe
     /** Returns the output buffer. Callers write complete frames immediately and do not retain it. */
     public final ByteBuf out() {
         idle.onWrite();
-        return transport.out();
+        return framed.isHeld() ? framed.heldOutput() : transport.out();
     }
 
-    /** Queues a large body after the bytes already buffered. It counts as message memory until it is written. */
-    public final void write(FramedBody frames) {
-        idle.onWrite();
+    /**
+     * Sends a large {@link OutgoingBody} after the bytes already buffered and before all later output. If it cannot be
+     * read, the connection is aborted, which requeues its unacknowledged deliveries.
+     */
+    public final void write(FramedBody frames, @Nullable ChunkedBody chunks, Body.Data data) {
         if (phase != Phase.CLOSED) {
-            transport.write(chunkedBodies.track(frames, session()));
+            framed.add(frames, chunks, data);
         }
+    }
+
+    /** The next flush resumes the sources that have waited. */
+    final void onHeldOutputSent() {
+        output.setHeld(false);
+        if (phase == Phase.CLOSED) {
+            timeout.cancel();
+            transport.close();
+        }
+    }
+
+    final void onBodyBytesSent(int bytes) {
+        sentBodyBytes += bytes;
     }
 
     /** Returns the total bytes of large bodies passed to the socket. */
     public final long sentBodyBytes() {
-        return chunkedBodies.sentBytes();
+        return sentBodyBytes;
     }
 
     /** A response can be much larger than its request, so request processing stops until the client reads it. */
     public final void onLargeResponse() {
-        if (!transport.isWritable()) {
+        if (!output.isWritable()) {
             pauses.add(WaitReason.OUTPUT);
         }
     }
@@ -352,10 +371,11 @@ public abstract class ProtocolConnection implements ProtocolEngine, SessionListe
         if (!transport.isReading()) {
             idle.onRead(); // the transport may resume reading next
         }
+        framed.pump();
         // Release windows first: a large message can keep the socket unwritable long after earlier deliveries left.
         output.releaseWindows();
         output.pump();
-        if (pauses.has(WaitReason.OUTPUT) && transport.isWritable()) {
+        if (pauses.has(WaitReason.OUTPUT) && output.isWritable()) {
             pauses.remove(WaitReason.OUTPUT);
             resumeChannels();
         }
@@ -430,13 +450,18 @@ public abstract class ProtocolConnection implements ProtocolEngine, SessionListe
     /** Closes the socket after flushing pending output. */
     public final void close() {
         markClosed();
-        transport.close();
+        if (framed.isHeld()) {
+            timeout = loop.schedule(limits.closeTimeout().toNanos(), this::onCloseTimeout);
+        } else {
+            transport.close();
+        }
         release();
     }
 
     /** Closes the socket immediately. */
     public final void abort() {
         markClosed();
+        framed.discard();
         transport.abort();
         release();
     }
@@ -444,7 +469,7 @@ public abstract class ProtocolConnection implements ProtocolEngine, SessionListe
     @Override
     public final void closed() {
         markClosed();
-        chunkedBodies.onClosed();
+        framed.discard();
         release();
     }
 

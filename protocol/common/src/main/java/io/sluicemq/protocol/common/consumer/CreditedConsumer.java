@@ -6,6 +6,7 @@ import io.sluicemq.api.consumer.ConsumerHandle.PauseReason;
 import io.sluicemq.api.consumer.ConsumerSpec;
 import io.sluicemq.api.consumer.ConsumerTarget;
 import io.sluicemq.api.consumer.Delivery;
+import io.sluicemq.api.message.MessageFormat;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.protocol.common.connection.OutputScheduler;
 import io.sluicemq.protocol.common.connection.ProtocolConnection;
@@ -31,6 +32,7 @@ public abstract class CreditedConsumer implements ConsumerTarget {
     private static final int ESTIMATE_WEIGHT = 8;
 
     private final ProtocolConnection connection;
+    private final LargeMessageConverter converter;
     private final OutputScheduler.Window window;
     private final OutputScheduler.Source source;
     private final ArrayDeque<Delivery> pending = new ArrayDeque<>(0);
@@ -49,6 +51,10 @@ public abstract class CreditedConsumer implements ConsumerTarget {
     private long limit;
 
     private long received;
+    /** The window bytes of the delivery whose body the subclass is still sending. */
+    private int unsentBytes;
+
+    private boolean sendingBody;
     private boolean paused;
     private boolean bufferFull;
     private boolean scheduled;
@@ -61,8 +67,9 @@ public abstract class CreditedConsumer implements ConsumerTarget {
     private boolean updateDue;
 
     @SuppressWarnings("this-escape") // the callbacks are only stored
-    protected CreditedConsumer(ProtocolConnection connection) {
+    protected CreditedConsumer(ProtocolConnection connection, MessageFormat format) {
         this.connection = connection;
+        this.converter = new LargeMessageConverter(connection, format, this::enqueue, this::fail);
         this.window = connection.output().newWindow(this::onWritten);
         this.source = this::sendSlice;
     }
@@ -82,6 +89,11 @@ public abstract class CreditedConsumer implements ConsumerTarget {
 
     @Override
     public abstract void onAckTimeout(String reason);
+
+    /** Reports that a message cannot be sent, after the consumer has been cancelled for that reason. */
+    protected void onDeliveryFailed(String reason) {
+        onCancelledByBroker(reason);
+    }
 
     /** Returns whether positive byte credit covers a delivery. By default the credit may become negative. */
     protected boolean fits(Delivery delivery, long creditBytes) {
@@ -174,6 +186,7 @@ public abstract class CreditedConsumer implements ConsumerTarget {
         return messageCredit > 0
                 && byteCredit > 0
                 && !paused
+                && !sendingBody
                 && !ended
                 && recallRequests.isEmpty()
                 && (pending.isEmpty() || fits(pending.getFirst(), byteCredit));
@@ -205,7 +218,7 @@ public abstract class CreditedConsumer implements ConsumerTarget {
     }
 
     private boolean isBufferFull() {
-        return !paused && !hasCredit() && hasUnprocessedDeliveries();
+        return !paused && !sendingBody && !hasCredit() && hasUnprocessedDeliveries();
     }
 
     private void reportBuffer(ConsumerHandle consumer) {
@@ -229,7 +242,7 @@ public abstract class CreditedConsumer implements ConsumerTarget {
         setLimit(consumer, wantedLimit());
         reportBuffer(consumer); // a paused consumer would drain nothing
         // A later task, because the queue may still be dispatching.
-        consumer.drain(Callback.always(() -> connection.loop().execute(() -> onDrained(requests))));
+        consumer.drain(converter.inOrder(Callback.always(() -> connection.loop().execute(() -> onDrained(requests)))));
     }
 
     private void onDrained(int requests) {
@@ -264,6 +277,10 @@ public abstract class CreditedConsumer implements ConsumerTarget {
 
     @Override
     public final void deliver(Delivery delivery) {
+        converter.deliver(delivery);
+    }
+
+    private void enqueue(Delivery delivery) {
         received++;
         pending.add(delivery);
         if (ended) {
@@ -288,13 +305,36 @@ public abstract class CreditedConsumer implements ConsumerTarget {
                 return true;
             }
             Delivery delivery = pending.removeFirst();
-            sliceBytes += delivery.windowBytes();
-            window.add(delivery.windowBytes());
+            unsentBytes = delivery.windowBytes();
+            sliceBytes += unsentBytes;
             charge(send(delivery));
+            if (!sendingBody) {
+                window.add(unsentBytes);
+            }
         }
         scheduled = false;
         updateIfStalled();
         return false;
+    }
+
+    /** Called by {@link #send} if the body follows later. No other delivery is sent until {@link #endBody}. */
+    protected final void beginBody() {
+        sendingBody = true;
+    }
+
+    /** Uses up byte credit for a part of that body. */
+    protected final void chargeBody(long bytes) {
+        byteCredit -= byteCredit < UNLIMITED ? bytes : 0;
+    }
+
+    /** Call when that body is sent or abandoned. */
+    protected final void endBody() {
+        sendingBody = false;
+        if (!ended && connection.running()) {
+            window.add(unsentBytes);
+            connection.out(); // schedules the flush that releases the window
+            update();
+        }
     }
 
     private void charge(long bytes) {
@@ -355,7 +395,7 @@ public abstract class CreditedConsumer implements ConsumerTarget {
         } else {
             changing = true;
             connection.beginCleanup();
-            consumer.cancel(Callback.always(this::onChanged));
+            consumer.cancel(converter.inOrder(Callback.always(this::onChanged)));
         }
     }
 
@@ -373,6 +413,13 @@ public abstract class CreditedConsumer implements ConsumerTarget {
         handle = null;
         if (!ended) {
             cancel(() -> onCancelledByBroker(reason));
+        }
+    }
+
+    /** Ends the consumer because a message cannot be converted or read. */
+    protected final void fail(String reason) {
+        if (!ended) {
+            cancel(() -> onDeliveryFailed(reason));
         }
     }
 

@@ -15,9 +15,8 @@ import org.jspecify.annotations.Nullable;
  * {@link #releaseMessage} when it settles the delivery.
  */
 @LoopOwned
-public abstract class ReloadedDelivery implements Delivery {
+public abstract class ReloadedDelivery extends ForwardingDelivery {
 
-    private final Delivery original;
     private @Nullable Message message;
     private @Nullable Runnable onLoaded;
     private OutputHold hold = OutputHold.NONE;
@@ -25,11 +24,7 @@ public abstract class ReloadedDelivery implements Delivery {
     private boolean completed;
 
     protected ReloadedDelivery(Delivery original) {
-        this.original = original;
-    }
-
-    public final Delivery original() {
-        return original;
+        super(original);
     }
 
     /**
@@ -39,7 +34,7 @@ public abstract class ReloadedDelivery implements Delivery {
     public final boolean load(BrokerSession session, Runnable resume) {
         if (!requested) {
             requested = true;
-            original.reloadMessage(session.loop(), result -> complete(result, session));
+            original().reloadMessage(session.loop(), result -> complete(result, session));
             onLoaded = completed ? null : resume;
         }
         return completed;
@@ -52,7 +47,7 @@ public abstract class ReloadedDelivery implements Delivery {
         completed = true;
         message = result;
         if (result != null) {
-            hold = session.holdOutput(result.body());
+            hold = session.holdOutput(result.bodyPrefix());
         }
         if (onLoaded != null) {
             onLoaded.run();
@@ -81,61 +76,6 @@ public abstract class ReloadedDelivery implements Delivery {
 
     @Override
     public final void reloadMessage(Loop caller, Consumer<@Nullable Message> callback) {
-        original.reloadMessage(caller, callback);
-    }
-
-    @Override
-    public String queue() {
-        return original.queue();
-    }
-
-    @Override
-    public boolean redelivered() {
-        return original.redelivered();
-    }
-
-    @Override
-    public boolean acquiredBefore() {
-        return original.acquiredBefore();
-    }
-
-    @Override
-    public int deliveryCount() {
-        return original.deliveryCount();
-    }
-
-    @Override
-    public long expiresAtMillis() {
-        return original.expiresAtMillis();
-    }
-
-    @Override
-    public boolean hasRedeliveryPolicy() {
-        return original.hasRedeliveryPolicy();
-    }
-
-    @Override
-    public boolean reportsDeliveryCount() {
-        return original.reportsDeliveryCount();
-    }
-
-    @Override
-    public boolean settled() {
-        return original.settled();
-    }
-
-    @Override
-    public long remaining() {
-        return original.remaining();
-    }
-
-    @Override
-    public int windowBytes() {
-        return original.windowBytes();
-    }
-
-    @Override
-    public Delivery origin() {
-        return original.origin();
+        original().reloadMessage(caller, callback);
     }
 }

@@ -1,15 +1,25 @@
 package io.sluicemq.protocol.common.producer;
 
 import io.netty.buffer.ByteBuf;
+import io.sluicemq.api.BrokerError;
+import io.sluicemq.api.Callback;
+import io.sluicemq.api.message.BodyStore;
+import io.sluicemq.api.message.BodyWriter;
 import io.sluicemq.base.LoopOwned;
+import io.sluicemq.protocol.common.ClientError;
 import io.sluicemq.protocol.common.connection.InboundFlowControl;
 import io.sluicemq.protocol.common.connection.ProtocolConnection;
+import java.nio.ByteBuffer;
+import java.util.ArrayDeque;
 import java.util.Arrays;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Collects message bodies that arrive in parts, one body at a time, and accounts for their memory. A declared size is
- * untrusted, so beyond one frame the buffer grows only as bytes arrive. The caller checks sizes with
+ * Receives message bodies that arrive in parts, one body at a time. A body is collected on the heap up to
+ * {@link BodyStore#THRESHOLD_BYTES}; a longer one is written to chunks as it arrives, so an upload may pause for any time.
+ * While the journal has no capacity, the connection processes no input, which also keeps its commands in order.
+ *
+ * <p>A declared size is untrusted, so the buffer grows only as bytes arrive. The caller checks sizes with
  * {@link InboundFlowControl#exceededSizeLimit}.
  */
 @LoopOwned
@@ -17,68 +27,54 @@ public final class BodyAssembler {
 
     public static final int UNKNOWN_LENGTH = -1;
 
-    /** A body of unknown length is copied once it is complete, so it needs twice its size. */
-    public static final long MAX_UNKNOWN_LENGTH_BYTES = Runtime.getRuntime().maxMemory() / 4;
-
-    /** The channel on which the bodies arrive. */
+    /** The channel or link on which the bodies arrive. */
     public interface Listener {
 
-        /** A large body is waiting for memory. Further parts must be parked, or reading paused. */
-        void onWaiting();
+        /**
+         * Follows {@link #finish}, at once unless the journal has no capacity.
+         *
+         * @param bytes the body if it is on the heap, otherwise empty
+         * @param stored the body if it is in chunks, otherwise {@link StoredBody#NONE}
+         */
+        void onComplete(byte[] bytes, StoredBody stored);
 
-        /** Follows each {@link #onWaiting}, possibly immediately, when the memory is granted or the body released. */
-        void onWaitEnded();
-
-        /** The client exceeded a limit or a timeout. The protocol closes the connection. */
+        /** The body was discarded, because it is too long or cannot be stored. Its remaining parts are ignored. */
         void onFailed(String reason);
     }
 
-    /** Bodies up to about one frame in size are allocated before they arrive. */
-    private static final int MAX_PREALLOCATED_BYTES = 128 * 1024;
+    /** If a connection's incomplete messages use more heap than this, even short bodies go to chunks. */
+    private static final int MAX_CONNECTION_HEAP_BYTES = 4 << 20;
 
-    /** To avoid repeated copying, a larger body is fully allocated once this fraction of it has arrived. */
-    private static final int FULL_ALLOCATION_DIVISOR = 4;
+    /** Moving fewer bytes to the journal would save no memory. */
+    private static final int MIN_SPILL_BYTES = 2048;
 
     private static final byte[] NO_BYTES = {};
 
     private final ProtocolConnection connection;
     private final Listener listener;
 
-    private byte[] body = NO_BYTES;
+    /** The completed bodies that the protocol may not have released yet, oldest first. */
+    private final ArrayDeque<StoredBody> completed = new ArrayDeque<>(0);
+
+    private final Runnable freeMemory = this::freeMemory;
+    private byte[] heap = NO_BYTES;
+    private @Nullable BodyWriter writer;
     private int declaredBytes;
     private int receivedBytes;
-    private int chargedBytes;
-    private boolean reserves;
-    private @Nullable LargeMessageReservation reservation;
+    private boolean active;
+    private boolean waiting;
+    private boolean spillable;
 
     public BodyAssembler(ProtocolConnection connection, Listener listener) {
         this.connection = connection;
         this.listener = listener;
     }
 
-    /** Starts a body of the given length in bytes, or of {@link #UNKNOWN_LENGTH}. */
+    /** Starts a body of the given length in bytes, or of {@link #UNKNOWN_LENGTH}. The previous one must have ended. */
     public void begin(int length) {
-        begin(length, true);
-    }
-
-    /** @param reserve false if waiting could deadlock, because another body on the connection {@link #hasReservation} */
-    public void begin(int length, boolean reserve) {
         declaredBytes = length;
         receivedBytes = 0;
-        reserves = reserve;
-        if (reserve && length > LargeMessageReservation.THRESHOLD_BYTES) {
-            reserve();
-        } else if (length > 0 && length <= MAX_PREALLOCATED_BYTES && charge(length)) {
-            body = new byte[length];
-        }
-    }
-
-    public boolean hasReservation() {
-        return reservation != null && !reservation.isWaiting();
-    }
-
-    public boolean awaitsReservation() {
-        return reservation != null && reservation.isWaiting();
+        active = true;
     }
 
     public int receivedBytes() {
@@ -91,92 +87,146 @@ public final class BodyAssembler {
     }
 
     private int maxBytes() {
-        return declaredBytes == UNKNOWN_LENGTH
-                ? (int) Math.min(connection.limits().maxMessageBytes(), MAX_UNKNOWN_LENGTH_BYTES)
-                : declaredBytes;
+        return declaredBytes == UNKNOWN_LENGTH ? BodyStore.MAX_BYTES : declaredBytes;
     }
 
-    /** Copies a part. Returns false after {@link Listener#onFailed}. */
+    /** Copies a part. Returns false if the body has been discarded. */
     public boolean append(ByteBuf in, int index, int length) {
-        if (length > remainingBytes()) {
-            listener.onFailed("message body exceeds " + maxBytes() + " bytes");
-            return false;
+        if (active && length > remainingBytes()) {
+            fail("message body exceeds " + maxBytes() + " bytes");
         }
-        if (receivedBytes + length > body.length && !grow(receivedBytes + length)) {
-            return false;
+        if (!active || length == 0) {
+            return active;
         }
-        in.getBytes(index, body, receivedBytes, length);
-        receivedBytes += length;
-        if (receivedBytes > LargeMessageReservation.THRESHOLD_BYTES && reservation == null && reserves) {
-            reserve();
+        int needed = receivedBytes + length;
+        if (writer == null && needed > heap.length) {
+            grow(needed);
         }
+        if (writer == null) {
+            in.getBytes(index, heap, receivedBytes, length);
+        } else if (!writer.write(in, index, length)) {
+            setWaiting(true);
+        }
+        receivedBytes = needed;
+        setSpillable(needed != declaredBytes);
         return true;
     }
 
-    private boolean grow(int needed) {
-        int larger = (int) Math.min(maxBytes(), Math.max(needed, body.length * 2L));
-        if (declaredBytes != UNKNOWN_LENGTH) {
-            int threshold = declaredBytes / FULL_ALLOCATION_DIVISOR;
-            larger = needed > threshold ? declaredBytes : Math.min(larger, threshold);
+    private void grow(int needed) {
+        if (Math.max(needed, declaredBytes) > BodyStore.THRESHOLD_BYTES
+                || connection.inbound().partialBytes() > MAX_CONNECTION_HEAP_BYTES) {
+            spill();
+        } else {
+            int doubled = Math.min(heap.length * 2, Math.min(maxBytes(), BodyStore.THRESHOLD_BYTES));
+            setHeap(Arrays.copyOf(heap, Math.max(needed, doubled)));
         }
-        if ((reservation == null || reservation.isWaiting()) && !charge(larger - body.length)) {
-            return false;
-        }
-        body = Arrays.copyOf(body, larger);
-        return true;
     }
 
-    private boolean charge(int bytes) {
-        InboundFlowControl inbound = connection.inbound();
-        if (inbound.partialBytes() + bytes > inbound.maxPartialBytes()) {
-            listener.onFailed("partially received messages on this connection exceed the limit of "
-                    + inbound.maxPartialBytes() + " bytes");
-            return false;
-        }
-        inbound.addPartialBytes(bytes);
-        chargedBytes += bytes;
-        return true;
+    private void setHeap(byte[] bytes) {
+        connection.inbound().addPartialBytes((long) bytes.length - heap.length);
+        heap = bytes;
     }
 
-    private void releaseCharge() {
-        connection.inbound().addPartialBytes(-chargedBytes);
-        chargedBytes = 0;
-    }
-
-    private void reserve() {
-        listener.onWaiting();
-        reservation = new LargeMessageReservation(connection, this::onTimeout);
-        reservation.request(maxBytes(), () -> {
-            releaseCharge();
-            listener.onWaitEnded();
-        });
-    }
-
-    private void onTimeout() {
-        listener.onFailed("timeout receiving message body: received " + receivedBytes
-                + (declaredBytes == UNKNOWN_LENGTH ? "" : " of " + declaredBytes) + " bytes");
-    }
-
-    /** Returns the complete body. Call {@link #release} after publishing it, so that it is always accounted for. */
-    public byte[] take() {
-        byte[] complete = body.length == receivedBytes ? body : Arrays.copyOf(body, receivedBytes);
-        body = NO_BYTES;
-        releaseCharge();
-        return complete;
-    }
-
-    /** Ends the current body, complete or not. May be called repeatedly. */
-    public void release() {
-        body = NO_BYTES;
-        releaseCharge();
-        LargeMessageReservation held = reservation;
-        if (held != null) {
-            reservation = null;
-            boolean waiting = held.isWaiting();
-            held.release();
-            if (waiting) {
-                listener.onWaitEnded();
+    private void setSpillable(boolean value) {
+        if (spillable != value) {
+            spillable = value;
+            if (value) {
+                connection.inbound().addSpillable(freeMemory);
+            } else {
+                connection.inbound().removeSpillable(freeMemory);
             }
         }
+    }
+
+    /** Called when the memory for input is short. */
+    private void freeMemory() {
+        if (writer == null && active && receivedBytes >= MIN_SPILL_BYTES) {
+            spill();
+        }
+        if (writer != null) {
+            writer.flush();
+        }
+    }
+
+    /** Continues the body in chunks. */
+    private void spill() {
+        BodyWriter opened = connection.session().bodies().openWriter(new BodyWriter.Listener() {
+            @Override
+            public void onWritable() {
+                setWaiting(false);
+            }
+
+            @Override
+            public void onFailed(BrokerError error) {
+                fail(error);
+            }
+        });
+        writer = opened;
+        if (receivedBytes > 0 && !opened.write(ByteBuffer.wrap(heap, 0, receivedBytes))) {
+            setWaiting(true);
+        }
+        setHeap(NO_BYTES);
+    }
+
+    private void setWaiting(boolean value) {
+        if (waiting != value) {
+            waiting = value;
+            connection.inbound().onJournalWaitChanged(value);
+        }
+    }
+
+    /** Ends the body after its last part. Does nothing if it has been discarded. */
+    public void finish() {
+        if (!active) {
+            return;
+        }
+        active = false;
+        setSpillable(false);
+        BodyWriter finishing = writer;
+        if (finishing == null) {
+            byte[] bytes = heap.length == receivedBytes ? heap : Arrays.copyOf(heap, receivedBytes);
+            setHeap(NO_BYTES);
+            listener.onComplete(bytes, StoredBody.NONE);
+            return;
+        }
+        byte[] prefix = finishing.prefix();
+        finishing.finish(Callback.of(chunks -> onStored(new StoredBody(chunks, prefix)), this::fail));
+        setWaiting(writer != null);
+    }
+
+    private void onStored(StoredBody stored) {
+        writer = null;
+        completed.removeIf(StoredBody::isReleased);
+        completed.addLast(stored);
+        listener.onComplete(NO_BYTES, stored);
+        setWaiting(false);
+    }
+
+    private void fail(BrokerError error) {
+        fail(ClientError.of(error).description());
+    }
+
+    private void fail(String reason) {
+        abort();
+        listener.onFailed(reason);
+    }
+
+    /** Discards the incomplete body, if there is one. */
+    public void abort() {
+        active = false;
+        setSpillable(false);
+        setHeap(NO_BYTES);
+        if (writer != null) {
+            writer.abort();
+            writer = null;
+        }
+        setWaiting(false);
+    }
+
+    /** Call when the channel closes. Also releases the completed bodies, whose commands it has dropped. */
+    public void release() {
+        abort();
+        completed.forEach(StoredBody::release);
+        completed.clear();
     }
 }

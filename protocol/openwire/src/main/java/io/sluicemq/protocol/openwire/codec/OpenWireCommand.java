@@ -2,6 +2,7 @@ package io.sluicemq.protocol.openwire.codec;
 
 import io.sluicemq.api.session.XaId;
 import io.sluicemq.protocol.common.address.JmsDestination;
+import io.sluicemq.protocol.common.producer.StoredBody;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
@@ -75,7 +76,8 @@ public sealed interface OpenWireCommand {
      * @param payloadBytes the size of the content and the properties
      * @param refusal the size limit that made the broker discard the body, or null
      */
-    record SendMessage(OpenWireHeader header, byte[] body, long payloadBytes, @Nullable String refusal)
+    record SendMessage(
+            OpenWireHeader header, byte[] body, StoredBody stored, long payloadBytes, @Nullable String refusal)
             implements OpenWireCommand {}
 
     record AcknowledgeMessages(

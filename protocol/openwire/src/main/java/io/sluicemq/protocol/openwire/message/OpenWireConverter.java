@@ -56,7 +56,7 @@ public final class OpenWireConverter {
 
     private OpenWireConverter() {}
 
-    /** Returns a message of any protocol as an OpenWire consumer receives it. */
+    /** Returns a message of any protocol as an OpenWire consumer receives it. Its chunks replace the body. */
     public static ForeignMessageCache.Converted<OpenWireHeader> toOpenWire(Message message) {
         if (!(message.format() instanceof OpenWireMessageFormat)) {
             return FOREIGN.convert(message);
@@ -65,7 +65,7 @@ public final class OpenWireConverter {
         if (!message.deaths().isEmpty()) {
             header = header.withProperties(withHistory(header.properties(), message.deaths()));
         }
-        return new ForeignMessageCache.Converted<>(header, new Body.Data(message.body()));
+        return new ForeignMessageCache.Converted<>(header, new Body.Data(message.bodyPrefix()));
     }
 
     private static Map<String, @Nullable Object> withHistory(

@@ -1,0 +1,99 @@
+package io.sluicemq.protocol.common.connection;
+
+import io.netty.buffer.ByteBuf;
+import io.netty.buffer.Unpooled;
+import io.sluicemq.api.message.ChunkedBody;
+import io.sluicemq.api.message.PortableMessage.Body;
+import io.sluicemq.api.session.WaitReason;
+import io.sluicemq.base.LoopOwned;
+import java.nio.ByteBuffer;
+import java.util.ArrayDeque;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Writes a connection's {@linkplain FramedBody framed bodies} as the socket drains. Meanwhile the output is
+ * <em>held</em>: the {@link OutputScheduler} stops, and other frames wait here behind the body.
+ */
+@LoopOwned
+final class FramedOutput {
+
+    /** Requests are not processed while more responses than this wait behind a body. */
+    private static final int MAX_HELD_BYTES = 64 * 1024;
+
+    private record Item(FramedBody frames, OutgoingBody body, int length, ByteBuf following) {}
+
+    private final ProtocolConnection connection;
+    private final ArrayDeque<Item> items = new ArrayDeque<>(0);
+
+    /** The body bytes that the current frame still needs. */
+    private int missingBytes;
+
+    FramedOutput(ProtocolConnection connection) {
+        this.connection = connection;
+    }
+
+    boolean isHeld() {
+        return !items.isEmpty();
+    }
+
+    void add(FramedBody frames, @Nullable ChunkedBody chunks, Body.Data data) {
+        // No error frame can be sent in the middle of a body.
+        OutgoingBody body = new OutgoingBody(connection, chunks, data, this::pump, _ -> connection.abort());
+        if (isHeld()) {
+            connection.pauses().add(WaitReason.OUTPUT);
+        }
+        items.addLast(new Item(frames, body, body.remainingBytes(), Unpooled.buffer(0)));
+        connection.output().setHeld(true);
+        pump();
+    }
+
+    /** Returns the buffer for the frames that follow the last body. */
+    ByteBuf heldOutput() {
+        ByteBuf following = items.getLast().following();
+        if (following.readableBytes() > MAX_HELD_BYTES) {
+            connection.pauses().add(WaitReason.OUTPUT);
+        }
+        return following;
+    }
+
+    void pump() {
+        while (isHeld() && connection.transport().isWritable() && writePart(items.getFirst())) {
+            if (items.getFirst().body().remainingBytes() == 0) {
+                Item sent = items.removeFirst();
+                connection.transport().out().writeBytes(sent.following());
+                if (!isHeld()) {
+                    connection.onHeldOutputSent();
+                }
+                sent.body().close();
+            }
+        }
+    }
+
+    /** Returns false if the next bytes are being read. */
+    private boolean writePart(Item item) {
+        int remaining = item.body().remainingBytes();
+        int size = missingBytes > 0 ? missingBytes : Math.min(item.frames().frameBytes, remaining);
+        ByteBuffer part = item.body().next(Math.min(size, OutputScheduler.SLICE_BYTES));
+        if (part == null) {
+            return false;
+        }
+        connection.idle().onWrite();
+        ByteBuf out = connection.transport().out();
+        if (missingBytes == 0) {
+            out.writeBytes(item.frames().prefix(size, remaining == item.length(), size == remaining));
+        }
+        missingBytes = size - part.remaining();
+        out.writeBytes(part);
+        if (missingBytes == 0) {
+            out.writeBytes(item.frames().suffix(size == remaining));
+        }
+        return true;
+    }
+
+    /** Drops the held output of a connection that can no longer write. */
+    void discard() {
+        while (isHeld()) {
+            items.removeFirst().body().close();
+        }
+    }
+}
