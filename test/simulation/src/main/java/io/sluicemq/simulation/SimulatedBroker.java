@@ -251,7 +251,12 @@ public final class SimulatedBroker {
 
     private Delivery get(BrokerSession client, QueueModel queue) {
         return this.<Delivery>call("a get from " + queue,
-                callback -> client.consumers().get(queue.name, true, callback));
+                callback -> client.consumers().get(queue.name, true, Callback.of(delivery -> {
+                    if (delivery != null) {
+                        SimulatedBodies.verify(client, delivery.message());
+                    }
+                    callback.onSuccess(delivery);
+                }, callback::onFailure)));
     }
 
     /** Checks that empty queues retain no memory or journal records. */

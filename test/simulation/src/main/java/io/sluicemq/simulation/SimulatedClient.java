@@ -44,7 +44,7 @@ final class SimulatedClient implements SessionListener {
     final List<SimulatedConsumer> receivers = new ArrayList<>();
     private final Map<SimulatedProducer, SimulatedProducerLink> links = new LinkedHashMap<>();
     private final Map<SimulatedProducer, SimulatedDestination> linkTargets = new HashMap<>();
-    private BrokerSession client;
+    BrokerSession client;
     boolean closing;
     /** Whether deliveries are requeued immediately. */
     boolean stopped;
@@ -237,7 +237,7 @@ final class SimulatedClient implements SessionListener {
                 .notBefore(sent.notBeforeMillis)
                 .group(sent.group < 0 ? null : "group " + sent.group);
         simulation.checker.onPublished(message.sizeBytes() + (long) Message.ENTRY_BYTES * sent.copies.size(), low);
-        return message;
+        return SimulatedBodies.chunkSome(client, message);
     }
 
     private PublishedMessageModel sends(SimulatedDestination target, TransactionModel tx, String producer) {

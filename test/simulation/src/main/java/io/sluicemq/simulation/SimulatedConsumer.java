@@ -75,7 +75,7 @@ final class SimulatedConsumer implements ConsumerTarget {
     @Override
     public void deliver(Delivery delivery) {
         InvariantViolationError.unless(peer.loop.isCurrent(), "a message was delivered on the wrong loop");
-        long id = SimulatedMessageFormat.id(delivery.message());
+        long id = SimulatedBodies.verify(peer.client, delivery.message());
         InvariantViolationError.unless(filter == null || filter.wants(id), "message %d does not match %s", id, filter);
         QueuedMessageModel copy = browses
                 ? ledger.shown(delivery.queue(), id)

@@ -36,9 +36,9 @@ public enum SimulatedMessageFormat implements MessageFormat {
         return (group < 0 ? header : header.put((byte) group)).array();
     }
 
-    /** Verifies the message and returns its id. */
+    /** Verifies the part of the message that is in memory, and returns its id. */
     public static long id(Message message) {
-        byte[] body = message.body();
+        byte[] body = message.bodyPrefix();
         long id = ByteBuffer.wrap(body).getLong();
         for (int i = Long.BYTES; i < body.length; i++) {
             if (body[i] != fill(id, i)) {

@@ -17,6 +17,7 @@ import io.sluicemq.api.topology.TopologyOperations.BindingSpec;
 import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
 import io.sluicemq.base.Loop;
 import io.sluicemq.broker.engine.BrokerEngine;
+import io.sluicemq.simulation.SimulatedBodies;
 import io.sluicemq.simulation.SimulatedMessageFormat;
 import io.sluicemq.testkit.ClusterHistory;
 import java.util.ArrayList;
@@ -101,7 +102,7 @@ final class ClusterWorkload implements SessionListener {
         boolean fanout = random.nextInt(4) == 0;
         long id = history.onPublished(operation, fanout ? QUEUES : List.of(queue));
         int bytes = random.nextInt(random.nextInt(30) == 0 ? 12_000 : 800);
-        return new Message(
+        return SimulatedBodies.chunkSome(session, new Message(
                 SimulatedMessageFormat.FORMAT,
                 fanout ? "amq.fanout" : "",
                 queue,
@@ -111,7 +112,7 @@ final class ClusterWorkload implements SessionListener {
                 true,
                 0,
                 Message.NO_TTL,
-                null);
+                null));
     }
 
     private void transact() {
@@ -136,7 +137,7 @@ final class ClusterWorkload implements SessionListener {
     }
 
     private ClusterHistory.Copy receive(Delivery delivery) {
-        long id = SimulatedMessageFormat.id(delivery.message());
+        long id = SimulatedBodies.verify(session, delivery.message());
         unacked.add(new Unacked(delivery, history.onDelivered(epoch, delivery.queue(), id, delivery.redelivered())));
         return unacked.getLast().copy;
     }

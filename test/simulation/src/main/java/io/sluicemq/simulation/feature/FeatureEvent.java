@@ -3,6 +3,7 @@ package io.sluicemq.simulation.feature;
 /** What the runs count, to show that they exercise each feature. */
 enum FeatureEvent {
     CRASHES,
+    CHUNKED_BODIES_RECOVERED,
     XA_COMMITS,
     XA_ROLLBACKS,
     XA_BRANCHES_RECOVERED,

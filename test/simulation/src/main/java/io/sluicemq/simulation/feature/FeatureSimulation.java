@@ -78,11 +78,11 @@ public final class FeatureSimulation {
             }
             verify();
             workloads.forEach(FeatureWorkload::finish);
+            checkNothingRetained();
             // Nothing that was acknowledged may return.
             crash();
             verify();
-            broker().driveUntil(() -> broker().retained() == 0, 5 * QUIET_NANOS);
-            unless(broker().retained() == 0, "%d records are kept for empty queues", broker().retained());
+            checkNothingRetained();
         } catch (RuntimeException | AssertionError e) {
             Throwable cause = e;
             while (cause.getCause() != null) {
@@ -91,6 +91,11 @@ public final class FeatureSimulation {
             throw new AssertionError("FAILED: seed " + seed + ", step " + step + ": " + cause + "\n  " + profile
                     + "\n  repeat with: test/run simulate --features --seed " + seed + " --steps " + steps, e);
         }
+    }
+
+    private void checkNothingRetained() {
+        broker().driveUntil(() -> broker().retained() == 0, 5 * QUIET_NANOS);
+        unless(broker().retained() == 0, "%d records are kept for empty queues", broker().retained());
     }
 
     private void open(long nowNanos) {

@@ -13,6 +13,7 @@ import io.sluicemq.api.topology.TopologyOperations.QueueStatus;
 import io.sluicemq.broker.settings.AddressConfigKeys;
 import io.sluicemq.broker.settings.AddressFullPolicy;
 import io.sluicemq.broker.settings.AddressRule;
+import io.sluicemq.simulation.SimulatedBodies;
 import io.sluicemq.simulation.SimulatedBroker;
 import io.sluicemq.simulation.SimulatedMessageFormat;
 import java.util.ArrayList;
@@ -121,7 +122,8 @@ abstract class FeatureWorkload {
     void publish(FeatureClient client, Message message, Runnable confirmed, Consumer<BrokerError> rejected) {
         client.loop.run(() -> {
             Completion completion = countedCompletion(client, confirmed, rejected);
-            unless(client.session.producers().publish(message, completion).queueCount() == 1,
+            Message sent = SimulatedBodies.chunkSome(client.session, message);
+            unless(client.session.producers().publish(sent, completion).queueCount() == 1,
                     "a message for %s has no route", message.routingKey());
             completion.seal();
         });
@@ -132,7 +134,7 @@ abstract class FeatureWorkload {
         client.loop.run(() -> {
             Completion completion = countedCompletion(client, confirmed, rejected);
             BrokerSession.Transaction transaction = client.session.beginTransaction();
-            transaction.publish(message);
+            transaction.publish(SimulatedBodies.chunkSome(client.session, message));
             transaction.commit(Callback.then(completion::seal, error -> completion.fail(client.loop, error)));
         });
     }
@@ -175,6 +177,9 @@ abstract class FeatureWorkload {
 
     HeldDelivery onDelivered(FeatureClient client, Delivery delivery) {
         TrackedMessage message = trackedMessage(delivery);
+        SimulatedBodies.verify(client.session, delivery.message());
+        boolean recovered = message.generation < simulation.generation();
+        simulation.count(FeatureEvent.CHUNKED_BODIES_RECOVERED, recovered && delivery.message().chunks() != null ? 1 : 0);
         delivery.releaseMessage();
         unless(message.forbidden == null, "%s was delivered although %s", message, String.valueOf(message.forbidden));
         unless(!message.taken, "%s was delivered twice, or after it was rejected", message);

@@ -6,6 +6,7 @@ import io.sluicemq.api.session.XaId;
 import io.sluicemq.api.session.XaResult;
 import io.sluicemq.api.session.XaSession;
 import io.sluicemq.broker.settings.AddressRule;
+import io.sluicemq.simulation.SimulatedBodies;
 import java.util.ArrayList;
 import java.util.HexFormat;
 import java.util.List;
@@ -93,7 +94,7 @@ final class XaWorkload extends FeatureWorkload {
             TrackedMessage message = newMessage(simulation.pick(queues));
             message.forbidden = "its branch has not committed";
             branch.sends.add(message);
-            xa.publish(branch.xid, message.toMessage());
+            xa.publish(branch.xid, SimulatedBodies.chunkSome(clients.get(branch.client).session, message.toMessage()));
         }
         for (HeldDelivery each : List.copyOf(held)) {
             if (each.client().equals(clients.get(branch.client))) {
