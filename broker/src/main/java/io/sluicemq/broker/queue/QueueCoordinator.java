@@ -244,7 +244,7 @@ final class QueueCoordinator extends QueueState {
         RemovalReason reason = deleted ? RemovalReason.QUEUE_DELETED : RemovalReason.PURGED;
         dequeue.countRemoved(reason, count);
         int resident = ready.resident();
-        long residentBytes = ready.residentBytes();
+        long residentBytes = ready.sizeBytes(); // nothing is paged any more
         Supplier<@Nullable QueueEntry> taken = ready.takeResident();
         services.counters().add(Counter.READY_MESSAGES, -resident);
         groups.onPurged();

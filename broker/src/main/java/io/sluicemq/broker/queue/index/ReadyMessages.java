@@ -210,6 +210,7 @@ public final class ReadyMessages {
         }
         size = 0;
         residentBytes = 0;
+        residentSizeBytes = 0;
         return () -> {
             while (!taken.isEmpty()) {
                 if (taken.element().first() instanceof QueueEntry entry) {
