@@ -103,7 +103,8 @@ public final class BackupCampaign implements Callable<Integer> {
     private static void load(InProcessBroker broker, List<LoadedQueue> queues, Random random) throws Exception {
         for (LoadedQueue queue : queues) {
             for (int i = 0; i < queue.batch; i++) {
-                int bytes = random.nextInt(1_000) == 0 ? 1_200_000 : VerifiableBody.MIN_BYTES + random.nextInt(30_000);
+                int max = random.nextInt(1_000) == 0 ? 2_400_000 : random.nextInt(50) == 0 ? 400_000 : 30_000;
+                int bytes = VerifiableBody.MIN_BYTES + random.nextInt(max);
                 InProcessBroker.publish(broker.channel, "", queue.name, queue.confirmed + i, bytes);
             }
             for (; queue.confirmed - queue.consumed > queue.length; queue.consumed++) {
@@ -121,6 +122,9 @@ public final class BackupCampaign implements Callable<Integer> {
         }
         if (image.records().stream().anyMatch(record -> record.type() == DirectoryImage.MOVED)) {
             findings.count("backups with compacted messages");
+        }
+        if (image.records().stream().anyMatch(DirectoryImage.StoredRecord::chunk)) {
+            findings.count("backups with chunked bodies");
         }
     }
 

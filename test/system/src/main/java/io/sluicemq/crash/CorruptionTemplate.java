@@ -44,6 +44,7 @@ record CorruptionTemplate(
     private static final class Workload {
 
         private static final int MAX_BATCHES = 1_000;
+        private static final int CHUNKED_BYTES = 140_000;
 
         private final Path data;
         private final Random random;
@@ -75,6 +76,9 @@ record CorruptionTemplate(
             for (int i = 0; i < 6; i++) {
                 batch(broker, transacted, stage.equals("segmented") ? 40_000 : 2_000);
                 consume(transacted, "bulk", 1);
+                if (i == 1) {
+                    publishChunked(broker, transacted);
+                }
                 if (i % 3 == 0) {
                     earlier.add(DirectoryImage.readWhenIdle(data));
                 }
@@ -90,6 +94,14 @@ record CorruptionTemplate(
             broker.awaitConfirms();
             InProcessBroker.publish(transacted, "", "left", add("left"), 12 + random.nextInt(500));
             InProcessBroker.publish(transacted, "", "right", add("right"), 12 + random.nextInt(500));
+            transacted.txCommit();
+        }
+
+        private void publishChunked(InProcessBroker broker, Channel transacted)
+                throws IOException, InterruptedException, TimeoutException {
+            InProcessBroker.publish(broker.channel, "both", "", add("left", "right"), CHUNKED_BYTES);
+            broker.awaitConfirms();
+            InProcessBroker.publish(transacted, "", "bulk", add("bulk"), CHUNKED_BYTES);
             transacted.txCommit();
         }
 

@@ -123,7 +123,8 @@ final class CorruptionTrial {
     /** Recovery also rolls back a transaction whose commit was in a truncated tail. */
     private boolean isDestroyed(long id) {
         List<DirectoryImage.StoredRecord> rest =
-                fault.template().records().stream().dropWhile(each -> each.messageId() != id).toList();
+                fault.template().records().stream()
+                        .dropWhile(each -> each.messageId() != id || each.chunk()).toList();
         boolean rolledBack = repaired == null
                 && fault.destroysTail()
                 && rest.getFirst().type() == DirectoryImage.BODY

@@ -9,6 +9,7 @@ import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.NavigableMap;
@@ -24,17 +25,20 @@ record DirectoryImage(NavigableMap<String, byte[]> files) {
     static final int BODY = 2;
     static final int COMMIT = 3;
     static final int TOPOLOGY = 5;
+    static final int CHUNK = 13;
     static final int MOVED = 252;
     static final int MARK = 253;
 
     private static final int HEADER_BYTES = 12;
+    private static final int BODY_PREFIX_BYTES = 128;
     private static final int POLL_MILLIS = 20;
 
     /**
      * @param syncedOffset how far the file was synced when the record was written
-     * @param messageId -1 unless the record holds a {@link VerifiableBody}
+     * @param messageId -1 unless the record holds a {@link VerifiableBody} or a part of one
+     * @param chunk whether it is a chunk of a body, or a copy of one
      */
-    record StoredRecord(String file, int offset, int end, int type, int syncedOffset, long messageId) {}
+    record StoredRecord(String file, int offset, int end, int type, int syncedOffset, long messageId, boolean chunk) {}
 
     /** Omits the lock file, because closing it would release this process's lock. */
     static DirectoryImage read(Path data) throws IOException {
@@ -95,6 +99,13 @@ record DirectoryImage(NavigableMap<String, byte[]> files) {
 
     /** Parses an intact journal. */
     List<StoredRecord> records() {
+        Map<Long, Long> chunkedMessages = new HashMap<>();
+        records(chunkedMessages); // a chunk precedes the record that names its message
+        return records(chunkedMessages);
+    }
+
+    /** @param chunkedMessages message IDs by the ID of their chunked body, which this method completes */
+    private List<StoredRecord> records(Map<Long, Long> chunkedMessages) {
         List<StoredRecord> records = new ArrayList<>();
         for (String name : segments()) {
             ByteBuffer in = ByteBuffer.wrap(files.get(name)).order(ByteOrder.LITTLE_ENDIAN);
@@ -102,11 +113,20 @@ record DirectoryImage(NavigableMap<String, byte[]> files) {
                 int end = at + in.getInt(at);
                 int type = in.get(at + 8) & 0xFF;
                 long id = -1;
-                if (type == MESSAGE || type == BODY || type == MOVED) {
-                    int bodyBytes = in.getInt(at + (type == MOVED ? 2 : 1) * HEADER_BYTES + 4);
-                    id = bodyBytes < VerifiableBody.MIN_BYTES ? -1 : Long.reverseBytes(in.getLong(end - bodyBytes));
+                int payload = at + (type == MOVED ? 2 : 1) * HEADER_BYTES;
+                boolean chunk = (type == MOVED ? in.get(at + HEADER_BYTES + Long.BYTES) : type) == CHUNK;
+                if (chunk) {
+                    id = chunkedMessages.getOrDefault(in.getLong(payload), -1L);
+                } else if (type == MESSAGE || type == BODY || type == MOVED) {
+                    int bodyBytes = in.getInt(payload + 4);
+                    if (bodyBytes < 0) {
+                        id = Long.reverseBytes(in.getLong(end - Long.BYTES - BODY_PREFIX_BYTES));
+                        chunkedMessages.put(in.getLong(end - Long.BYTES), id);
+                    } else if (bodyBytes >= VerifiableBody.MIN_BYTES) {
+                        id = Long.reverseBytes(in.getLong(end - bodyBytes));
+                    }
                 }
-                records.add(new StoredRecord(name, at, end, type, at - 8 * (in.getInt(at + 8) >>> 8), id));
+                records.add(new StoredRecord(name, at, end, type, at - 8 * (in.getInt(at + 8) >>> 8), id, chunk));
             }
         }
         return records;

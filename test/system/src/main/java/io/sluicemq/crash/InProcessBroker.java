@@ -2,6 +2,7 @@ package io.sluicemq.crash;
 
 import com.rabbitmq.client.Channel;
 import com.rabbitmq.client.Connection;
+import io.sluicemq.api.admin.Counter;
 import io.sluicemq.server.SluiceMQ;
 import io.sluicemq.server.SluiceMQBuilder;
 import io.sluicemq.server.config.StorageConfigKeys;
@@ -11,12 +12,14 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 
 /** An embedded broker with 1 MiB segments and one client connection. */
 final class InProcessBroker implements AutoCloseable {
 
     static final int TIMEOUT_MILLIS = 30_000;
+    private static final int MAX_ABORTED_DELIVERIES = 20;
 
     final SluiceMQ broker;
     final Connection connection;
@@ -64,25 +67,58 @@ final class InProcessBroker implements AutoCloseable {
     }
 
     /**
-     * Consumes a queue up to a marker that it publishes. Returns the message ids, with -1 for a wrong body.
+     * Consumes a queue up to a marker that it publishes. Returns the message ids, with -1 for a wrong body. It starts again
+     * on another connection when the broker aborts a delivery, as it must at a corrupt chunk.
      *
      * @throws TimeoutException if the queue hangs
      */
     List<Long> drain(String queue) throws IOException, InterruptedException, TimeoutException {
         channel.basicPublish("", queue, ConfirmingProducer.properties(true), new byte[0]);
-        DeliveryBuffer inbox = new DeliveryBuffer(channel);
-        String tag = channel.basicConsume(queue, true, inbox);
+        for (int attempt = 0; attempt < MAX_ABORTED_DELIVERIES; attempt++) {
+            Connection consumer = CrashLoadClient.connect(broker.amqpPort());
+            try {
+                if (drain(consumer.createChannel(), queue) instanceof List<Long> ids) {
+                    return ids;
+                }
+            } finally {
+                consumer.abort(TIMEOUT_MILLIS);
+            }
+            awaitRequeued(queue);
+        }
+        throw new TimeoutException("the broker keeps aborting deliveries from queue " + queue);
+    }
+
+    /** Returns null if the channel closes first. */
+    private static List<Long> drain(Channel from, String queue)
+            throws IOException, InterruptedException, TimeoutException {
+        DeliveryBuffer inbox = new DeliveryBuffer(from, true);
+        from.basicConsume(queue, false, inbox);
         List<Long> ids = new ArrayList<>();
         while (true) {
             DeliveryBuffer.Delivery delivery = inbox.next(TIMEOUT_MILLIS);
             if (delivery == null) {
                 throw new TimeoutException("queue " + queue + " hangs after " + ids.size() + " messages");
             }
+            if (delivery == DeliveryBuffer.SHUTDOWN) {
+                return null;
+            }
             if (delivery.body().length == 0) {
-                channel.basicCancel(tag);
+                from.basicAck(delivery.tag(), true);
+                from.close();
                 return ids;
             }
             ids.add(VerifiableBody.read(delivery.body()));
+        }
+    }
+
+    /** A consumer that subscribed before the requeue would receive the messages out of order. */
+    private void awaitRequeued(String queue) throws IOException, TimeoutException {
+        long deadline = System.nanoTime() + TimeUnit.MILLISECONDS.toNanos(TIMEOUT_MILLIS);
+        while (channel.queueDeclarePassive(queue).getConsumerCount() > 0
+                || broker.counters().get(Counter.UNSETTLED_MESSAGES) > 0) {
+            if (System.nanoTime() - deadline > 0) {
+                throw new TimeoutException("the deliveries of a closed connection stay unacknowledged");
+            }
         }
     }
 

@@ -49,8 +49,8 @@ final class WorkloadQueues {
         return of.get(random.nextInt(of.size()));
     }
 
-    /** Returns a message size: usually small, sometimes several frames. */
+    /** Returns a message size: usually small, sometimes several frames and a chunked body. */
     static int anySize(Random random) {
-        return VerifiableBody.MIN_BYTES + (random.nextInt(200) == 0 ? random.nextInt(300_000) : random.nextInt(1_500));
+        return VerifiableBody.MIN_BYTES + (random.nextInt(200) == 0 ? random.nextInt(600_000) : random.nextInt(1_500));
     }
 }
