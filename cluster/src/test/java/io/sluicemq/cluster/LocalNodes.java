@@ -109,6 +109,7 @@ final class LocalNodes implements AutoCloseable {
         Cluster cluster;
         MutualTls tls;
         long catchUpRate;
+        long catchUpLogBytes = 1 << 20;
         int maxRecordVersion = RecordVersion.CURRENT.number();
         volatile long freeDiskBytes = 1L << 40;
         volatile Epoch epoch;
@@ -126,7 +127,7 @@ final class LocalNodes implements AutoCloseable {
             Map<String, NodeAddress> addresses = new HashMap<>();
             nodes.forEach((other, node) -> addresses.put(other, addressOf(node)));
             return new ClusterOptions(
-                    data, name, "127.0.0.1", addresses, tls, electionTimeout, 1 << 20, catchUpRate, "test",
+                    data, name, "127.0.0.1", addresses, tls, electionTimeout, catchUpLogBytes, catchUpRate, "test",
                     maxRecordVersion);
         }
 

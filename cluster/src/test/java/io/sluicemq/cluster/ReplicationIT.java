@@ -5,17 +5,19 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.sluicemq.api.admin.ClusterStatus;
 import io.sluicemq.api.admin.ClusterStatus.NodeState;
 import io.sluicemq.cluster.raft.StalledLog;
+import io.sluicemq.cluster.storage.MemberIdentity;
 import io.sluicemq.store.JournalFiles;
 import io.sluicemq.store.disk.DiskFile;
 import io.sluicemq.testkit.TcpProxy;
 import java.io.IOException;
 import java.nio.ByteBuffer;
+import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.StandardOpenOption;
 import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
-import java.util.concurrent.atomic.AtomicLong;
 import org.apache.ratis.util.CodeInjectionForTesting;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
@@ -158,6 +160,29 @@ class ReplicationIT {
     }
 
     @Test
+    void shouldRebuildALeaderThatCannotReadItsLogForAFollower() throws IOException {
+        a.catchUpLogBytes = 1024 * MIB;
+        formCluster();
+        c.crash();
+        // Ratis keeps the last two segments of 8 MiB in memory.
+        try (DiskFile file = a.epoch.disk().create(JournalFiles.temporaryName(1))) {
+            file.write(ByteBuffer.allocate(40 << 20), 0);
+        }
+        a.put("last");
+        MemberIdentity before = a.identity();
+        try (var segments = Files.newDirectoryStream(a.raftFile(""), "log_*-*")) {
+            for (Path segment : segments) {
+                Files.writeString(segment, "corrupt".repeat(10), StandardOpenOption.WRITE);
+            }
+        }
+        c.start();
+
+        c.awaitDocument("last");
+        a.awaitState(NodeState.FOLLOWER);
+        assertThat(a.identity()).isNotEqualTo(before);
+    }
+
+    @Test
     void shouldKeepItsEpochWhenAddressesAreReloaded() throws IOException {
         formCluster();
         var epoch = a.epoch;
@@ -177,14 +202,13 @@ class ReplicationIT {
     void shouldElectALeaderAlthoughAVoteTakesLongerThanTheTimeout() throws IOException {
         formCluster();
         List.of(c, b, a).forEach(LocalNodes.Node::crash);
-        var highestTerm = new AtomicLong();
-        // A pre-vote, which needs no sync, carries a term that is already known.
-        CodeInjectionForTesting.put(VOTE_RECEIVED, (_, _, arguments) -> {
-            long term = (Long) arguments[0];
-            long syncMillis = highestTerm.getAndAccumulate(term, Math::max) < term ? 500 : 0;
+        // Unlike a pre-vote, a vote request carries a new term.
+        CodeInjectionForTesting.put(VOTE_RECEIVED, (voter, _, arguments) -> {
+            long known = nodes.get(MemberIdentity.nodeOf(voter.toString())).cluster.status().term();
+            long syncMillis = (Long) arguments[0] > known ? 1200 : 0;
             return new CompletableFuture<Boolean>().completeOnTimeout(true, syncMillis, TimeUnit.MILLISECONDS).join();
         });
-        nodes.electionTimeout = Duration.ofMillis(300);
+        nodes.electionTimeout = Duration.ofMillis(400);
         a.start();
         b.start();
 

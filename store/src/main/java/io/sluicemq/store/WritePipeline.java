@@ -10,7 +10,8 @@ import java.util.concurrent.CompletableFuture;
  * batch. It runs ahead of the {@link JournalWriter}, within one segment, and is confined to the writer's thread.
  *
  * <p>An entry of the consensus log costs much more than its bytes. Batches that are not full are therefore spread
- * evenly over the commit latency; otherwise a burst would spend all of them on its first few records.
+ * evenly over the commit latency; otherwise a burst would spend all of them on its first few records. Latency above the
+ * recent minimum is queueing, which more entries would make worse, so batches are at least that far apart.
  */
 final class WritePipeline {
     static final int MAX_BATCHES = 8;
@@ -32,6 +33,7 @@ final class WritePipeline {
     private int submitted;
     private int scanned;
     private long latencyNanos;
+    private long minLatencyNanos = Long.MAX_VALUE;
 
     WritePipeline(JournalWorkerScheduler workers, Runnable wakeWriter, AppendBuffer first) {
         this.workers = workers;
@@ -66,7 +68,8 @@ final class WritePipeline {
             }
             long now = workers.nanoTime();
             if (!inFlight.isEmpty() && scanned - submitted < FULL_BYTES && buffer.next == null) {
-                long delay = inFlight.getLast().startNanos + latencyNanos / BATCHES_PER_COMMIT - now;
+                long interval = Math.max(latencyNanos / BATCHES_PER_COMMIT, latencyNanos - minLatencyNanos);
+                long delay = inFlight.getLast().startNanos + interval - now;
                 if (delay > 0) {
                     return delay;
                 }
@@ -91,7 +94,10 @@ final class WritePipeline {
                 throw cause instanceof IOException failure ? failure : new IOException(cause);
             }
             inFlight.remove();
-            latencyNanos += (workers.nanoTime() - batch.startNanos - latencyNanos) / 4;
+            long latency = workers.nanoTime() - batch.startNanos;
+            latencyNanos += (latency - latencyNanos) / 4;
+            // The minimum rises slowly, in case the network or the disks have become slower for good.
+            minLatencyNanos = Math.min(latency, minLatencyNanos + (latency - minLatencyNanos) / 1024);
             end = batch.end;
         }
         return end;

@@ -22,6 +22,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
 import java.util.UUID;
@@ -65,6 +66,7 @@ import org.junit.jupiter.api.io.TempDir;
 /** One follower, and a gRPC client that plays its leader. */
 class ConsensusPortIT implements RaftEvents, ReplicaListener {
     private static final String LEADER = "b@1";
+    private static final Duration TIMEOUT = Duration.ofMinutes(1);
 
     private final NodeNetwork network = new NodeNetwork("a", Duration.ofHours(1));
     private final MemberIdentity identity = MemberIdentity.create(UUID.randomUUID(), "a", MemberIdentity.Stage.MEMBER);
@@ -171,7 +173,7 @@ class ConsensusPortIT implements RaftEvents, ReplicaListener {
         try (var log = new StalledLog(identity.memberId())) {
             start(0);
             CompletableFuture<AppendEntriesReplyProto> first = append(entry(1, 0));
-            Awaitility.await().until(() -> member.overlapsLog(entry(1, 0).build()));
+            Awaitility.await().atMost(TIMEOUT).until(() -> member.overlapsLog(entry(1, 0).build()));
 
             assertThat(append(entry(1, 0)).join().getMatchIndex()).isEqualTo(-1);
             assertThat(append(entry(1, 1).clearEntries()).join().getMatchIndex()).isEqualTo(-1);
@@ -191,6 +193,35 @@ class ConsensusPortIT implements RaftEvents, ReplicaListener {
         assertThat(append(entry(2, 1)).join().getMatchIndex()).isEqualTo(1);
         member.close();
         directory.recover(LogPosition.NONE);
+    }
+
+    @Test
+    void shouldNotAcknowledgeAHeartbeatWhileATruncationIsPending() throws IOException {
+        start(0);
+        for (int index = 0; index < 3; index++) {
+            append(entry(1, index)).join();
+        }
+        channel.shutdownNow();
+        member.close();
+        try (var log = new StalledLog(identity.memberId())) {
+            start(0);
+            append(entry(2, 1));
+            Awaitility.await().atMost(TIMEOUT).until(() -> !member.overlapsLog(entry(2, 2).build()));
+            var replaced = TermIndexProto.newBuilder().setTerm(2).setIndex(1);
+            var heartbeat = append(entry(2, 2).clearEntries().setPreviousLog(replaced));
+            Awaitility.await().atMost(TIMEOUT).until(() -> heartbeat.isDone() || threadsInInterceptor() == 2);
+
+            assertThat(heartbeat).isNotDone();
+            log.release();
+            assertThat(heartbeat.join().getMatchIndex()).isEqualTo(1);
+        }
+    }
+
+    private static long threadsInInterceptor() {
+        return Thread.getAllStackTraces().values().stream()
+                .map(Arrays::toString)
+                .filter(stack -> stack.contains("CheckedCall.append(") && stack.contains("LockSupport.park"))
+                .count();
     }
 
     @Test

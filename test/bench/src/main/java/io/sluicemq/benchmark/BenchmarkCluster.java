@@ -5,6 +5,7 @@ import java.io.InputStream;
 import java.net.URI;
 import java.net.URLConnection;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.Random;
@@ -35,10 +36,21 @@ final class BenchmarkCluster {
             .findFirst()
             .orElseThrow();
 
-    /** Starts the nodes and creates the cluster. */
-    BenchmarkCluster(ProcessSandbox sandbox, Path launcher) throws BenchmarkTargetException, InterruptedException {
+    /** The port at which the other nodes reach each node's consensus port. */
+    private final int[] consensusPorts = new int[NODES];
+
+    /**
+     * Starts the nodes and creates the cluster.
+     *
+     * @param roundTrip the delay that a proxy adds to replication; zero for no proxy
+     */
+    BenchmarkCluster(ProcessSandbox sandbox, Path launcher, Duration roundTrip)
+            throws BenchmarkTargetException, InterruptedException {
         this.sandbox = sandbox;
         this.launcher = launcher;
+        for (int node = 0; node < NODES; node++) {
+            consensusPorts[node] = roundTrip.isZero() ? port(node) + 2 : startProxy(port(node) + 2, roundTrip);
+        }
         for (int node = 0; node < NODES; node++) {
             start(node);
         }
@@ -47,6 +59,14 @@ final class BenchmarkCluster {
         }
         List<String> init = List.of(launcher.toString(), "cluster", "init", "--data", name(0));
         sandbox.run("cluster init", sandbox.directory(), Map.of(), SluiceMqTarget.RECOVERY_TIMEOUT, init);
+    }
+
+    private int startProxy(int port, Duration roundTrip) throws BenchmarkTargetException {
+        try {
+            return sandbox.closeLater(new DelayingProxy(port, roundTrip)).port();
+        } catch (IOException e) {
+            throw new BenchmarkTargetException("cannot start a proxy: " + e.getMessage(), e);
+        }
     }
 
     private static String name(int node) {
@@ -64,7 +84,9 @@ final class BenchmarkCluster {
 
     void start(int node) throws BenchmarkTargetException {
         String nodes = IntStream.range(0, NODES)
-                .mapToObj(each -> "%s: {host: 127.0.0.1, port: %d}".formatted(name(each), port(each) + 2))
+                .mapToObj(each -> "%s: {host: 127.0.0.1, port: %d, transfer-port: %d, forward-port: %d}".formatted(
+                        name(each), each == node ? port(each) + 2 : consensusPorts[each], port(each) + 3,
+                        port(each) + 4))
                 .collect(Collectors.joining(", "));
         Path config = sandbox.write(name(node) + ".yaml", """
                 data: %s

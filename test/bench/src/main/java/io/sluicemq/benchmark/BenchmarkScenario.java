@@ -41,6 +41,10 @@ enum BenchmarkScenario {
             "1 producer with up to 500 unconfirmed, 1 consumer, a durable queue, 1 KiB persistent, prefetch 500, an ack"
                     + " every 50",
             "--persistent --durable --confirm 500 --prefetch 500 --ack-every 50"),
+    PERSISTENT_5000(
+            "1 producer with up to 5,000 unconfirmed, 1 consumer, a durable queue, 1 KiB persistent, prefetch 5,000, an"
+                    + " ack every 500",
+            "--persistent --durable --confirm 5000 --prefetch 5000 --ack-every 500"),
     PERSISTENT_1(
             "1 producer that waits for each confirm, 1 consumer, a durable queue, 1 KiB persistent",
             "--persistent --durable --confirm 1 --prefetch 500 --ack-every 50"),

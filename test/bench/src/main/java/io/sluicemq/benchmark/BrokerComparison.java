@@ -6,6 +6,7 @@ import java.io.IOException;
 import java.io.PrintWriter;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.time.LocalDate;
 import java.time.ZoneOffset;
 import java.util.ArrayList;
@@ -46,6 +47,7 @@ import picocli.CommandLine.Spec;
 public final class BrokerComparison implements Callable<Integer> {
 
     private static final int RUN_OVERHEAD_SECONDS = 5;
+    private static final String BASELINE = "baseline-cluster";
 
     @Spec
     private CommandSpec spec;
@@ -102,6 +104,18 @@ public final class BrokerComparison implements Callable<Integer> {
             paramLabel = "DIR",
             description = "Add the results to DIR/results.json, and write report.md and SVG charts from it.")
     private Path reportDirectory;
+
+    @Option(
+            names = "--baseline",
+            paramLabel = "DIR",
+            description = "Another checkout or installation of SluiceMQ, which runs as the peer " + BASELINE + ".")
+    private Path baseline;
+
+    @Option(
+            names = "--round-trip",
+            paramLabel = "MILLIS",
+            description = "Round trip time that a proxy adds between the nodes of SluiceMQ clusters (default: 0).")
+    private int roundTripMillis;
 
     @Option(
             names = "--serve",
@@ -190,10 +204,20 @@ public final class BrokerComparison implements Callable<Integer> {
     }
 
     private List<BenchmarkTarget> peers(Path checkout, List<String> names) {
+        checkRange("--round-trip", roundTripMillis, 0, 200);
+        if (names.contains(BASELINE) != (baseline != null)) {
+            throw new ParameterException(
+                    spec.commandLine(), "--baseline and the peer " + BASELINE + " need each other");
+        }
+        if (roundTripMillis > 0 && !List.of(SluiceMqClusterTarget.NAME, BASELINE).containsAll(names)) {
+            throw new ParameterException(spec.commandLine(), "--round-trip applies only to clusters of SluiceMQ");
+        }
+        Duration delay = Duration.ofMillis(roundTripMillis);
         List<BenchmarkTarget> all = List.of(
                 new SluiceMqTarget(checkout),
                 new SluiceMqTarget(checkout, true),
-                new SluiceMqClusterTarget(checkout),
+                new SluiceMqClusterTarget(SluiceMqClusterTarget.NAME, checkout, delay),
+                new SluiceMqClusterTarget(BASELINE, baseline == null ? checkout : baseline.toAbsolutePath(), delay),
                 new RabbitMqTarget("rabbitmq", 1, false),
                 new RabbitMqTarget("rabbitmq-quorum", 1, true),
                 new RabbitMqTarget("rabbitmq-cluster", BenchmarkCluster.NODES, true),

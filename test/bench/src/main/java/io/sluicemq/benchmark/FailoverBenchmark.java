@@ -67,7 +67,7 @@ public final class FailoverBenchmark implements Callable<Integer> {
         try (var sandbox = new ProcessSandbox()) {
             Runtime.getRuntime().addShutdownHook(new Thread(sandbox::close));
             target.prepare(sandbox);
-            var cluster = new BenchmarkCluster(sandbox, target.launcher());
+            var cluster = new BenchmarkCluster(sandbox, target.launcher(), Duration.ZERO);
             long empty = measure(cluster, 0);
             long deep = measure(cluster, messages);
             System.out.printf("Slowest: %,d ms empty (target 3,000), %,d ms with the backlog (5,000)%n", empty, deep);

@@ -1,5 +1,6 @@
 package io.sluicemq.benchmark;
 
+import java.io.Closeable;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.net.InetAddress;
@@ -31,6 +32,7 @@ final class ProcessSandbox implements AutoCloseable {
 
     private final Path directory;
     private final Deque<Process> processes = new ArrayDeque<>();
+    private final List<Closeable> resources = new ArrayList<>();
     private boolean closed;
 
     ProcessSandbox() {
@@ -47,6 +49,12 @@ final class ProcessSandbox implements AutoCloseable {
 
     Path directory() {
         return directory;
+    }
+
+    /** Closes the resource with this sandbox, after the processes have stopped. */
+    synchronized <T extends Closeable> T closeLater(T resource) {
+        resources.add(resource);
+        return resource;
     }
 
     /** Writes a file in the directory and returns its path. */
@@ -196,6 +204,9 @@ final class ProcessSandbox implements AutoCloseable {
             stop(processes.pop());
         }
         try {
+            for (Closeable resource : resources) {
+                resource.close();
+            }
             delete(directory);
         } catch (IOException e) {
             throw new UncheckedIOException("cannot delete " + directory, e);

@@ -1,26 +1,32 @@
 package io.sluicemq.benchmark;
 
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.Optional;
 
-/** Three SluiceMQ nodes from this checkout, with default settings. Clients connect to the leader. */
+/** Three SluiceMQ nodes from a checkout or an installation, with default settings. Clients connect to the leader. */
 final class SluiceMqClusterTarget implements BenchmarkTarget {
     static final String NAME = "sluicemq-cluster";
 
+    private final String name;
     private final SluiceMqTarget single;
+    private final Duration roundTrip;
 
-    SluiceMqClusterTarget(Path checkout) {
+    /** @param roundTrip the delay that a proxy adds between the nodes */
+    SluiceMqClusterTarget(String name, Path checkout, Duration roundTrip) {
+        this.name = name;
         this.single = new SluiceMqTarget(checkout);
+        this.roundTrip = roundTrip;
     }
 
     @Override
     public String name() {
-        return NAME;
+        return name;
     }
 
     @Override
     public String details() {
-        return single.details() + ", 3 nodes";
+        return single.details() + ", 3 nodes" + (roundTrip.isZero() ? "" : ", " + roundTrip.toMillis() + " ms apart");
     }
 
     @Override
@@ -36,7 +42,7 @@ final class SluiceMqClusterTarget implements BenchmarkTarget {
     @Override
     public Instance start(ProcessSandbox sandbox, BenchmarkScenario scenario)
             throws BenchmarkTargetException, InterruptedException {
-        var cluster = new BenchmarkCluster(sandbox, single.launcher());
+        var cluster = new BenchmarkCluster(sandbox, single.launcher(), roundTrip);
         return new Instance(cluster.port(cluster.awaitLeader()), cluster.pids());
     }
 }
