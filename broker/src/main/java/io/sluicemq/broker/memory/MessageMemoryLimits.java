@@ -31,10 +31,10 @@ public record MessageMemoryLimits(long budgetBytes) {
 
     /** How far large messages on the heap may exceed the budget, in a broker without a journal or from an old one. */
     long overshootBytes() {
-        return budgetBytes / 2;
+        return budgetBytes / 8;
     }
 
-    long maxUsedBytes() {
+    public long maxUsedBytes() {
         return Math.min(budgetBytes, Long.MAX_VALUE - overshootBytes()) + overshootBytes();
     }
 
@@ -116,8 +116,13 @@ public record MessageMemoryLimits(long budgetBytes) {
 
     // ---- in addition to the budget
 
+    /** The heap that messages and both caches of duplicate IDs can use together. */
+    public long worstCaseBytes() {
+        return maxUsedBytes() + 2 * duplicateIdCacheBytes();
+    }
+
     /** The size of each of the two caches of duplicate IDs. */
     public long duplicateIdCacheBytes() {
-        return Math.min(MAX_DUPLICATE_ID_CACHE_BYTES, budgetBytes / 8);
+        return Math.min(MAX_DUPLICATE_ID_CACHE_BYTES, budgetBytes / 16);
     }
 }

@@ -67,6 +67,13 @@ final class XaBranch {
     private long sends;
     private long acknowledgements;
     private long chargedBytes;
+
+    /** The part of {@link #chargedBytes} that the participants' transactions count as message memory. */
+    private long messageBytes;
+
+    /** The rest, which this branch counts as message memory. */
+    private long overheadBytes;
+
     private long timeoutMillis;
     private Loop.@Nullable Timer timer;
 
@@ -224,6 +231,7 @@ final class XaBranch {
                 onePhase,
                 holdings -> registry.execute(() -> {
                     long bytes = add(holdings);
+                    messageBytes += onePhase ? 0 : holdings.messageBytes();
                     if (!onePhase && bytes > 0 && !charge(bytes, false)) {
                         abort(Code.XA_RBROLLBACK, registry.memoryLimitText(user));
                     }
@@ -321,6 +329,7 @@ final class XaBranch {
         Runnable release = () -> {
             participants.clear();
             queues.clear();
+            messageBytes = 0;
             charge(BRANCH_BYTES - chargedBytes, true);
             done.run();
         };
@@ -372,6 +381,9 @@ final class XaBranch {
             return false;
         }
         chargedBytes += bytes;
+        long before = overheadBytes;
+        overheadBytes = Math.max(0, chargedBytes - messageBytes);
+        home.memory.adjust(overheadBytes - before);
         home.counters.add(Counter.XA_BYTES, bytes);
         return true;
     }

@@ -100,6 +100,7 @@ final class XaParticipant {
         if (!completed) {
             closedSessionBytes = sessionBytes;
             adjustMemory(sessionBytes);
+            session.here.memory.adjust(sessionBytes);
         }
         if (open && associations == 0) {
             transaction.uncommitted().pageOutAll();
@@ -205,6 +206,7 @@ final class XaParticipant {
         open = false;
         completed = true;
         adjustMemory(-workBytes - closedSessionBytes);
+        session.here.memory.adjust(-closedSessionBytes);
         workBytes = 0;
         closedSessionBytes = 0;
         setJournalBytes(0);

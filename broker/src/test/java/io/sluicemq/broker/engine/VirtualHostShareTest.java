@@ -128,10 +128,10 @@ class VirtualHostShareTest {
                 .duplicateId(sequences ? DuplicateId.sequence("p" + i, 1) : DuplicateId.of("id" + i));
         withQueue(broker.connect(1, "other")).publishesConfirmed(numbered.apply(0)).result();
         TestClient flooder = withQueue(broker.connect(0));
-        flooder.does(() -> IntStream.range(0, 1500)
+        flooder.does(() -> IntStream.range(0, 2500)
                 .forEach(i -> flooder.client.producers().publish(numbered.apply(i), null)));
         assertThat(memory().of(sequences ? Budget.PRODUCER_SEQUENCES : Budget.DUPLICATE_IDS).used())
-                .isBetween(100_000L, 128L << 10);
+                .isBetween(50_000L, 64L << 10);
 
         for (int restarts = 0; restarts < 2; restarts++) {
             TestClient other = broker.connect(1, "other");

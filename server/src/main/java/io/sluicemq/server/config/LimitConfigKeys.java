@@ -87,42 +87,37 @@ public final class LimitConfigKeys {
                     + " rolled back.")
             .defaultsTo(Duration.ofMinutes(30));
 
-    private static final int DEFAULT_MESSAGE_MEMORY_PERCENT = 40;
-
     public static final Option<Long> MESSAGE_MEMORY = Option.of(
             "message-memory",
             OptionType.sizeOrPercentOf(LimitConfigKeys::maxHeap, "the heap"),
             "Maximum memory used by messages. From 80% of it, the producers of the largest queues are blocked.")
             .atLeast(1L << 20)
             .defaultsTo(
-                    () -> OptionType.percentOf(maxHeap(), DEFAULT_MESSAGE_MEMORY_PERCENT),
-                    DEFAULT_MESSAGE_MEMORY_PERCENT + "%");
-
-    private static final int DEFAULT_TOPOLOGY_MEMORY_PERCENT = 25;
+                    () -> defaultPlan().messageBytes(),
+                    HeapPlan.MESSAGE_PERCENT + "%");
 
     public static final Option<Long> TOPOLOGY_MEMORY = Option.of(
             "topology-memory",
             OptionType.sizeOrPercentOf(LimitConfigKeys::maxHeap, "the heap"),
-            "Maximum memory used by queue, exchange and binding definitions. Above it new ones are refused.")
+            "Maximum memory used by queue, exchange and binding definitions. Above it new ones are refused."
+                    + " If it is not set, the broker lowers it so that all memory limits fit the heap.")
             .atLeast(1L << 20)
             .defaultsTo(
-                    () -> OptionType.percentOf(maxHeap(), DEFAULT_TOPOLOGY_MEMORY_PERCENT),
-                    DEFAULT_TOPOLOGY_MEMORY_PERCENT + "%");
-
-    private static final int DEFAULT_CONNECTION_MEMORY_PERCENT = 20;
+                    () -> defaultPlan().topologyBytes(),
+                    HeapPlan.TOPOLOGY_PERCENT + "%");
 
     public static final Option<Long> CONNECTION_MEMORY = Option.of(
             "connection-memory",
             OptionType.sizeOrPercentOf(LimitConfigKeys::maxHeap, "the heap"),
-            "Maximum memory used by connections, channels, links and consumers. Above it new ones are refused.")
+            "Maximum memory used by connections, channels, links and consumers. Above it new ones are refused."
+                    + " If it is not set, the broker lowers it so that all memory limits fit the heap.")
             .atLeast(1L << 20)
             .defaultsTo(
-                    () -> OptionType.percentOf(maxHeap(), DEFAULT_CONNECTION_MEMORY_PERCENT),
-                    DEFAULT_CONNECTION_MEMORY_PERCENT + "%");
+                    () -> defaultPlan().connectionBytes(),
+                    HeapPlan.CONNECTION_PERCENT + "%");
 
-    /** The largest share of the heap that messages may have while the other memory limits keep their defaults. */
-    public static final int MAX_MESSAGE_MEMORY_PERCENT =
-            100 - DEFAULT_TOPOLOGY_MEMORY_PERCENT - DEFAULT_CONNECTION_MEMORY_PERCENT;
+    /** The largest share of the heap for messages that leaves useful defaults for the other memory limits. */
+    public static final int MAX_MESSAGE_MEMORY_PERCENT = 55;
 
     public static final ConfigSection LIMITS = new ConfigSection(
             "limits",
@@ -142,6 +137,10 @@ public final class LimitConfigKeys {
             CONNECTION_MEMORY);
 
     private LimitConfigKeys() {}
+
+    private static HeapPlan defaultPlan() {
+        return HeapPlan.of(maxHeap(), null, null, null);
+    }
 
     static long maxHeap() {
         return Runtime.getRuntime().maxMemory();

@@ -1,13 +1,15 @@
 package io.sluicemq.server.config;
 
 import static java.util.Comparator.comparing;
-import static java.util.stream.Collectors.joining;
 
 import io.sluicemq.base.option.ConfigProblem;
 import io.sluicemq.base.option.ConfigValues;
 import io.sluicemq.base.option.Option;
 import java.time.Duration;
 import java.util.List;
+import java.util.Locale;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The values of {@link LimitConfigKeys#LIMITS}. Sizes are in bytes.
@@ -31,29 +33,33 @@ public record LimitsConfig(
         long topologyMemory,
         long connectionMemory) {
 
-    /** Reports memory limits that fit into the heap one by one, but not together. */
-    private static void checkMemory(ConfigValues limits, List<ConfigProblem> problems) {
-        long heapBytes = LimitConfigKeys.maxHeap();
-        List<Option<Long>> options = List.of(
-                LimitConfigKeys.MESSAGE_MEMORY, LimitConfigKeys.TOPOLOGY_MEMORY, LimitConfigKeys.CONNECTION_MEMORY);
-        long totalBytes = options.stream().mapToLong(limits::get).sum();
-        if (totalBytes <= heapBytes) {
-            return;
+    /** Completes the memory limits, and reports those that fit into the heap one by one, but not together. */
+    private static HeapPlan planHeap(ConfigValues limits, List<ConfigProblem> problems) {
+        HeapPlan plan = HeapPlan.of(LimitConfigKeys.maxHeap(), configured(limits, LimitConfigKeys.MESSAGE_MEMORY),
+                configured(limits, LimitConfigKeys.TOPOLOGY_MEMORY),
+                configured(limits, LimitConfigKeys.CONNECTION_MEMORY));
+        if (plan.fits()) {
+            return plan;
         }
-        // The defaults fit, so at least one of the limits is set.
-        Option<Long> largest = options.stream().filter(limits::has).max(comparing(limits::get)).orElseThrow();
+        Option<Long> largest = Stream
+                .of(LimitConfigKeys.MESSAGE_MEMORY, LimitConfigKeys.TOPOLOGY_MEMORY, LimitConfigKeys.CONNECTION_MEMORY)
+                .filter(limits::has).max(comparing(limits::get)).orElse(LimitConfigKeys.MESSAGE_MEMORY);
         String key = LimitConfigKeys.LIMITS.key() + "." + largest.key();
-        String parts = options.stream()
-                .map(each -> each.key() + " " + Math.round(100.0 * limits.get(each) / heapBytes) + "%"
-                        + (limits.has(each) ? "" : " by default"))
-                .collect(joining(", "));
-        problems.add(ConfigProblem.of(limits.location(largest), key,
-                key + " is too large: expected the memory limits to total at most 100% of the heap of "
-                        + (heapBytes >> 20) + " MiB, but they are " + parts));
+        problems.add(ConfigProblem.of(limits.location(largest), key, String.format(Locale.ROOT,
+                "%s is too large: expected the memory limits to fit the heap of %d MiB, but they need %d MiB:"
+                        + " message-memory %d, topology-memory %d, connection-memory %d, derived budgets %d, reserve %d",
+                key, plan.heapBytes() >> 20, Math.ceilDiv(plan.worstCaseBytes(), 1 << 20), plan.messageBytes() >> 20,
+                plan.topologyBytes() >> 20, plan.connectionBytes() >> 20, plan.derivedBytes() >> 20,
+                plan.reserveBytes() >> 20)));
+        return plan;
+    }
+
+    private static @Nullable Long configured(ConfigValues limits, Option<Long> option) {
+        return limits.has(option) ? limits.get(option) : null;
     }
 
     static LimitsConfig of(ConfigValues limits, List<ConfigProblem> problems) {
-        checkMemory(limits, problems);
+        HeapPlan plan = planHeap(limits, problems);
         return new LimitsConfig(
                 limits.get(LimitConfigKeys.MAX_CONNECTIONS),
                 limits.get(LimitConfigKeys.MAX_UNAUTHENTICATED_CONNECTIONS),
@@ -65,8 +71,8 @@ public record LimitsConfig(
                 Math.toIntExact(limits.get(LimitConfigKeys.MAX_MESSAGE_SIZE)),
                 limits.get(LimitConfigKeys.MAX_TRANSACTION_SIZE),
                 limits.get(LimitConfigKeys.TRANSACTION_TIMEOUT),
-                limits.get(LimitConfigKeys.MESSAGE_MEMORY),
-                limits.get(LimitConfigKeys.TOPOLOGY_MEMORY),
-                limits.get(LimitConfigKeys.CONNECTION_MEMORY));
+                plan.messageBytes(),
+                plan.topologyBytes(),
+                plan.connectionBytes());
     }
 }

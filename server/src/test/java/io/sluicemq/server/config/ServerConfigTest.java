@@ -560,15 +560,15 @@ class ServerConfigTest {
 
     @ParameterizedTest
     @CsvSource(delimiter = '|', textBlock = """
-            message-memory: 60%    | 3:19 | message-memory    | 60%, topology-memory 25% by default, connection-memory 20% by default
-            topology-memory: 41%   | 3:20 | topology-memory   | 40% by default, topology-memory 41%, connection-memory 20% by default
-            connection-memory: 36% | 3:22 | connection-memory | 40% by default, topology-memory 25% by default, connection-memory 36%
+            message-memory: 89%    | 3:19 | message-memory
+            topology-memory: 50%   | 3:20 | topology-memory
+            connection-memory: 50% | 3:22 | connection-memory
             """)
-    void shouldRejectMemoryLimitsThatExceedTheHeapTogether(String line, String place, String key, String shares) {
-        assertThat(problems("limits:\n  max-connections: 5\n  " + line)).extracting(ConfigProblem::toString)
-                .containsExactly("sluicemq.yaml:" + place + ": limits." + key + " is too large: expected the memory"
-                        + " limits to total at most 100% of the heap of " + (Runtime.getRuntime().maxMemory() >> 20)
-                        + " MiB, but they are message-memory " + shares);
+    void shouldRejectMemoryLimitsThatExceedTheHeapTogether(String line, String place, String key) {
+        assertThat(problems("limits:\n  max-connections: 5\n  " + line)).singleElement().asString()
+                .startsWith("sluicemq.yaml:" + place + ": limits." + key + " is too large: expected the memory"
+                        + " limits to fit the heap of " + (Runtime.getRuntime().maxMemory() >> 20) + " MiB, but")
+                .containsPattern("they need \\d+ MiB: message-memory \\d+, topology-memory \\d+, connection-memory ");
     }
 
     @Test
@@ -579,11 +579,12 @@ class ServerConfigTest {
     }
 
     @ParameterizedTest
-    @ValueSource(strings = {"message-memory: 55%", "message-memory: 80%, topology-memory: 10%, connection-memory: 10%"})
+    @ValueSource(strings = {"message-memory: 55%", "message-memory: 65%, topology-memory: 5%"})
     void shouldAcceptMemoryLimitsThatFillTheHeap(String limits) throws ConfigException {
         LimitsConfig config = read("limits: {" + limits + "}").limits();
-        assertThat(config.messageMemory() + config.topologyMemory() + config.connectionMemory())
-                .isCloseTo(Runtime.getRuntime().maxMemory(), within(3L));
+        long heapBytes = Runtime.getRuntime().maxMemory();
+        assertThat(new HeapPlan(heapBytes, config.messageMemory(), config.topologyMemory(), config.connectionMemory())
+                .worstCaseBytes()).isBetween(heapBytes - 100, heapBytes);
     }
 
     @Test

@@ -7,6 +7,8 @@ import io.sluicemq.base.LogEvent;
 import io.sluicemq.base.LogRateLimiter;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
+import java.util.Collections;
+import java.util.Comparator;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
@@ -22,8 +24,9 @@ import org.slf4j.LoggerFactory;
  * The broker-wide registry of links whose termini outlive their connections (part 2, §2.6.1, §2.6.5). Its state lives
  * on one event loop; methods that take the caller's loop only send a task to it.
  *
- * <p>Invariant: a name has either one owner or suspended state, never both. The oldest suspended link is evicted first
- * to enforce {@link #MAX_LINKS}, {@link #MAX_DELIVERIES} and the user's limit at the time of suspension.
+ * <p>Invariant: a name has either one owner or suspended state, never both. A user's limit at the time of
+ * suspension evicts that user's oldest link. {@link #MAX_LINKS} and {@link #MAX_DELIVERIES} evict the oldest link of the
+ * virtual host that has the most, so a host within its equal share loses none.
  */
 @LoopOwned
 final class ResumableLinkRegistry {
@@ -43,7 +46,14 @@ final class ResumableLinkRegistry {
     private final Map<LinkNameClaim.Key, Suspended> suspended = new LinkedHashMap<>();
     /** The keys of {@link #suspended} by user, oldest first. */
     private final Map<String, Set<LinkNameClaim.Key>> byUser = new HashMap<>();
+    private final Map<String, HostLinks> byHost = new HashMap<>();
     private int retainedDeliveries;
+
+    /** One virtual host's keys of {@link #suspended}, oldest first, and their deliveries. */
+    private static final class HostLinks {
+        final Set<LinkNameClaim.Key> keys = new LinkedHashSet<>();
+        int deliveries;
+    }
 
     /** @param next the claim waiting for the owner to release the name; may be null */
     private record Entry(LinkNameClaim owner, @Nullable LinkNameClaim next) {}
@@ -138,6 +148,9 @@ final class ResumableLinkRegistry {
                 : home.schedule(TimeUnit.SECONDS.toNanos(state.lifetimeSeconds()), () -> drop(key));
         suspended.put(key, new Suspended(state, expiry));
         byUser.computeIfAbsent(key.user(), user -> new LinkedHashSet<>()).add(key);
+        HostLinks host = byHost.computeIfAbsent(key.virtualHost(), _ -> new HostLinks());
+        host.keys.add(key);
+        host.deliveries += state.deliveries();
         retainedDeliveries += state.deliveries();
         broker.onSuspendedLinksChanged(1, state.deliveries());
         LOG.debug("Suspended link '{}' of container '{}' with {} unsettled deliveries", key.name(), key.container(),
@@ -146,7 +159,9 @@ final class ResumableLinkRegistry {
             evict(suspendedBy(key.user()), "user '" + key.user() + "' is limited to " + userLimit + " suspended links");
         }
         while (suspended.size() > MAX_LINKS || retainedDeliveries > MAX_DELIVERIES) {
-            evict(suspended.keySet(),
+            boolean byLinks = suspended.size() > MAX_LINKS;
+            evict(Collections.max(byHost.values(),
+                    Comparator.comparingInt(each -> byLinks ? each.keys.size() : each.deliveries)).keys,
                     "broker limit exceeded (" + suspended.size() + " links, " + retainedDeliveries + " deliveries)");
         }
     }
@@ -171,6 +186,11 @@ final class ResumableLinkRegistry {
         byUser.computeIfPresent(key.user(), (user, keys) -> {
             keys.remove(key);
             return keys.isEmpty() ? null : keys;
+        });
+        byHost.computeIfPresent(key.virtualHost(), (_, host) -> {
+            host.keys.remove(key);
+            host.deliveries -= link.state.deliveries();
+            return host.keys.isEmpty() ? null : host;
         });
         if (link.expiry != null) {
             link.expiry.cancel();
