@@ -170,9 +170,11 @@ limits:
   #transaction-timeout: 30m
   # Maximum memory used by messages. From 80% of it, the producers of the largest queues are blocked.
   #message-memory: 40%
-  # Maximum memory used by queue, exchange and binding definitions. Above it new ones are refused.
+  # Maximum memory used by queue, exchange and binding definitions. Above it new ones are refused. If it is
+  # not set, the broker lowers it so that all memory limits fit the heap.
   #topology-memory: 25%
-  # Maximum memory used by connections, channels, links and consumers. Above it new ones are refused.
+  # Maximum memory used by connections, channels, links and consumers. Above it new ones are refused. If it is
+  # not set, the broker lowers it so that all memory limits fit the heap.
   #connection-memory: 20%
 
 # AMQP 1.0 settings.

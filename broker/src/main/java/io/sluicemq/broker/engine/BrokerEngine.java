@@ -96,7 +96,7 @@ public final class BrokerEngine implements BridgeBroker {
     public BrokerEngine(
             BrokerConfig config, List<? extends Loop> loops, @Nullable RecoveredBrokerState store,
             Consumer<JournalState> stateListener) {
-        MemoryBudget memory = new MemoryBudget(config.memoryBudgetBytes(), loops.get(0));
+        MemoryBudget memory = new MemoryBudget(config.memoryBudgetBytes(), store != null, loops.get(0));
         DuplicateIdStore duplicateIds = new DuplicateIdStore();
         this.secret = store == null ? UUID.randomUUID() : store.journal().id();
         this.brokerId = brokerId(secret);

@@ -26,7 +26,7 @@ import org.slf4j.LoggerFactory;
  * the total lags by at most 64 KiB per loop.
  *
  * <p>Loops are notified at half the budget and at {@value MessageMemoryLimits#ALARM_PERCENT}%, where queues page out. The alarm is raised
- * at the same threshold, but excludes {@linkplain #LARGE_BYTES large} messages (up to half the budget): one message may
+ * at the same threshold, but excludes {@linkplain #LARGE_BYTES large} messages (up to the overshoot): one message may
  * exceed the whole budget, and must not block everyone until it is consumed. Consumers, acknowledgements and
  * declarations are never blocked. Invariant: while producers are blocked, queues page out.
  *
@@ -77,9 +77,9 @@ public final class MemoryBudget {
     private Loop.@Nullable Timer logTimer;
     private boolean collectingHolders;
 
-    public MemoryBudget(long budgetBytes, Loop home) {
+    public MemoryBudget(long budgetBytes, boolean hasJournal, Loop home) {
         this.budgetBytes = budgetBytes;
-        this.limits = new MessageMemoryLimits(budgetBytes);
+        this.limits = new MessageMemoryLimits(budgetBytes, hasJournal);
         for (Budget each : Budget.values()) {
             shared.put(each, new SharedBudget(each.limitBytes(limits)));
         }

@@ -6,7 +6,7 @@ package io.sluicemq.broker.memory;
  * <p>The shares overlap: all of them except {@link #duplicateIdCacheBytes} count as message memory, so the alarm bounds
  * their sum. The worst case is {@link #maxUsedBytes}, plus one message, plus the two caches of duplicate IDs.
  */
-public record MessageMemoryLimits(long budgetBytes) {
+public record MessageMemoryLimits(long budgetBytes, boolean hasJournal) {
 
     static final int ALARM_PERCENT = 80;
 
@@ -31,7 +31,7 @@ public record MessageMemoryLimits(long budgetBytes) {
 
     /** How far large messages on the heap may exceed the budget, in a broker without a journal or from an old one. */
     long overshootBytes() {
-        return budgetBytes / 8;
+        return budgetBytes / (hasJournal ? 8 : 2); // without a journal, large bodies stay on the heap
     }
 
     public long maxUsedBytes() {

@@ -113,7 +113,7 @@ class TransactedReplyTest {
             assertThat(broker.engine.context(0).memory.budget().of(Budget.XA).used()).isPositive();
         }
         assertThat(replies.texts()).isEmpty();
-        assertThat(broker.messageBytes()).isEqualTo(reply("r").sizeBytes());
+        assertThat(broker.messageBytes()).isEqualTo(reply("r").sizeBytes() + 2048); // the reply and the branch
         if (commit) {
             request(done -> xa.commit(XID, !prepare, done));
             assertReceived("r");

@@ -50,7 +50,7 @@ public final class EffectiveConfigWriter {
     }
 
     private <T> void option(String indent, Option<T> option, ConfigValues settings) {
-        settings.find(option).ifPresent(value -> {
+        LimitsConfig.effective(settings, option).ifPresent(value -> {
             String written = option.isSecret() ? "\"(secret)\"" : YamlFormatter.format(option, value);
             boolean given = settings.has(option);
             // Comment out defaults that may be invalid when explicit, such as delete-persistent with notify.

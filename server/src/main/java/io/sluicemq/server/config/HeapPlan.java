@@ -6,13 +6,13 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * The division of the heap among all broker-wide budgets, in bytes. {@link MessageMemoryLimits} derives the budgets that
- * depend on message memory.
+ * depend on message memory. The plan assumes a journal: a broker without one is embedded, and does not own the heap.
  */
 record HeapPlan(long heapBytes, long messageBytes, long topologyBytes, long connectionBytes) {
 
     static final int MESSAGE_PERCENT = 40;
-    static final int TOPOLOGY_PERCENT = 25;
-    static final int CONNECTION_PERCENT = 20;
+    static final int TOPOLOGY_PERCENT = 20;
+    static final int CONNECTION_PERCENT = 16;
     static final long MIN_LIMIT_BYTES = 1L << 20;
 
     private static final long RESERVE_BYTES = 8L << 20;
@@ -35,7 +35,7 @@ record HeapPlan(long heapBytes, long messageBytes, long topologyBytes, long conn
 
     /** The memory that the broker may use for messages beyond their limit, and for duplicate IDs. */
     long derivedBytes() {
-        return new MessageMemoryLimits(messageBytes).worstCaseBytes() - messageBytes;
+        return new MessageMemoryLimits(messageBytes, true).worstCaseBytes() - messageBytes;
     }
 
     /** For the broker's fixed state, management requests and the garbage collector. */

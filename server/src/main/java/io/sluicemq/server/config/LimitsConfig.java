@@ -8,6 +8,7 @@ import io.sluicemq.base.option.Option;
 import java.time.Duration;
 import java.util.List;
 import java.util.Locale;
+import java.util.Optional;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
@@ -35,9 +36,7 @@ public record LimitsConfig(
 
     /** Completes the memory limits, and reports those that fit into the heap one by one, but not together. */
     private static HeapPlan planHeap(ConfigValues limits, List<ConfigProblem> problems) {
-        HeapPlan plan = HeapPlan.of(LimitConfigKeys.maxHeap(), configured(limits, LimitConfigKeys.MESSAGE_MEMORY),
-                configured(limits, LimitConfigKeys.TOPOLOGY_MEMORY),
-                configured(limits, LimitConfigKeys.CONNECTION_MEMORY));
+        HeapPlan plan = heapPlan(limits);
         if (plan.fits()) {
             return plan;
         }
@@ -52,6 +51,23 @@ public record LimitsConfig(
                 plan.topologyBytes() >> 20, plan.connectionBytes() >> 20, plan.derivedBytes() >> 20,
                 plan.reserveBytes() >> 20)));
         return plan;
+    }
+
+    private static HeapPlan heapPlan(ConfigValues limits) {
+        return HeapPlan.of(LimitConfigKeys.maxHeap(), configured(limits, LimitConfigKeys.MESSAGE_MEMORY),
+                configured(limits, LimitConfigKeys.TOPOLOGY_MEMORY),
+                configured(limits, LimitConfigKeys.CONNECTION_MEMORY));
+    }
+
+    /** Like {@link ConfigValues#find}, but includes the defaults that depend on the other memory limits. */
+    @SuppressWarnings("unchecked") // both options are sizes
+    static <T> Optional<T> effective(ConfigValues settings, Option<T> option) {
+        if (option.equals(LimitConfigKeys.TOPOLOGY_MEMORY)) {
+            return (Optional<T>) Optional.of(heapPlan(settings).topologyBytes());
+        }
+        return option.equals(LimitConfigKeys.CONNECTION_MEMORY)
+                ? (Optional<T>) Optional.of(heapPlan(settings).connectionBytes())
+                : settings.find(option);
     }
 
     private static @Nullable Long configured(ConfigValues limits, Option<Long> option) {

@@ -686,6 +686,8 @@ class ResumableLinkRegistryTest {
     private final List<String> dropped = new ArrayList<>();
 
     /** Suspends a link with deliveries that record its name when they are requeued. */
+    private String virtualHost = "/";
+
     private void leave(String name, int deliveries) {
         leave("guest", new MutableLimit(), name, deliveries);
     }
@@ -714,7 +716,7 @@ class ResumableLinkRegistryTest {
         };
         ManualLoop loop = lab.loops.get(1);
         LinkNameClaim claim = new LinkNameClaim(
-                new LinkNameClaim.Key("/", user, "client", name, false), loop, maxSuspended, holder);
+                new LinkNameClaim.Key(virtualHost, user, "client", name, false), loop, maxSuspended, holder);
         Delivery delivery = new NamedDelivery(name);
         List<SuspendedLinkState.Outgoing> sent = new ArrayList<>();
         for (int i = 0; i < deliveries; i++) {
@@ -828,6 +830,17 @@ class ResumableLinkRegistryTest {
         assertThat(dropped).containsExactly("link 0", "link 1");
         assertThat(lab.counters().get(Counter.SUSPENDED_LINKS)).isEqualTo(ResumableLinkRegistry.MAX_LINKS);
         assertThat(lab.counters().get(Counter.SUSPENDED_DELIVERIES)).isEqualTo(ResumableLinkRegistry.MAX_LINKS + 1);
+    }
+
+    @Test
+    void shouldEvictOnlyFromTheVirtualHostWithTheMostDeliveries() {
+        leave("bystander", 1);
+        virtualHost = "noisy";
+        int ofLink = ResumableLinkRegistry.MAX_DELIVERIES_PER_LINK;
+        for (int i = 0; i < ResumableLinkRegistry.MAX_DELIVERIES / ofLink; i++) {
+            leave("link " + i, ofLink);
+        }
+        assertThat(dropped).containsOnly("link 0");
     }
 
     /** Other users' links are unaffected. */

@@ -9,6 +9,7 @@ import io.sluicemq.interop.contract.XaClient;
 import io.sluicemq.interop.contract.XaWorker;
 import io.sluicemq.process.BrokerJvm;
 import io.sluicemq.server.SluiceMQ;
+import java.io.InputStream;
 import java.io.PrintWriter;
 import java.io.StringWriter;
 import java.nio.file.Files;
@@ -20,6 +21,8 @@ import javax.transaction.xa.Xid;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.EnumSource;
 import picocli.CommandLine;
 
 /** Administrative operations on a broker with a prepared branch. */
@@ -99,5 +102,36 @@ class XaOperationsTest {
         String output = new String(process.getInputStream().readAllBytes(), ISO_8859_1);
         assertThat(process.waitFor()).as(output).isZero();
         return output;
+    }
+
+    /** The messages of the branches total more than the message memory. */
+    @ParameterizedTest
+    @EnumSource(names = {"ARTEMIS", "ACTIVEMQ_6", "QPID_0_10"})
+    void shouldRaiseNoAlarmForEndedBranchesOfClosedConnections(XaClient client) throws Exception {
+        Path config = Files.writeString(directory.resolve("sluicemq.yaml"), """
+                storage: {segment-size: 4MiB}
+                limits: {message-memory: 2MiB}
+                """);
+        try (SluiceMQ broker =
+                SluiceMQ.builder().config(config).port(0).httpPort(0).data(directory.resolve("data")).start()) {
+            XaQueues.prepare(broker.amqpPort()); // declares the queues
+            Xid xid = null;
+            for (int connections = 0; connections < 10; connections++) {
+                try (XaWorker worker = client.connect(broker.amqpPort())) {
+                    for (int i = 0; i < 8; i++) {
+                        xid = worker.begin();
+                        worker.send("out", "m".repeat(30_000));
+                        worker.end(xid);
+                    }
+                }
+            }
+            try (XaWorker worker = client.connect(broker.amqpPort());
+                    InputStream metrics = broker.httpUri().orElseThrow().resolve("/metrics").toURL().openStream()) {
+                assertThat(new String(metrics.readAllBytes(), ISO_8859_1))
+                        .containsPattern("(?m)^sluicemq_resource_alarm_seconds_total 0(\\.0)?$");
+                worker.resource.commit(xid, true);
+            }
+            XaQueues.assertReady(broker.amqpPort(), 0, 1);
+        }
     }
 }
