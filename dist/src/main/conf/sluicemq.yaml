@@ -172,10 +172,10 @@ limits:
   #message-memory: 40%
   # Maximum memory used by queue, exchange and binding definitions. Above it new ones are refused. If it is
   # not set, the broker lowers it so that all memory limits fit the heap.
-  #topology-memory: 25%
+  #topology-memory: 20%
   # Maximum memory used by connections, channels, links and consumers. Above it new ones are refused. If it is
   # not set, the broker lowers it so that all memory limits fit the heap.
-  #connection-memory: 20%
+  #connection-memory: 16%
 
 # AMQP 1.0 settings.
 amqp10:

@@ -27,10 +27,13 @@ record HeapPlan(long heapBytes, long messageBytes, long topologyBytes, long conn
                 messages == null ? OptionType.percentOf(heapBytes, MESSAGE_PERCENT) : messages,
                 topology == null ? 0 : topology, connections == null ? 0 : connections);
         int percent = (topology == null ? TOPOLOGY_PERCENT : 0) + (connections == null ? CONNECTION_PERCENT : 0);
-        long onePercent = Math.min(heapBytes / 100, (heapBytes - configured.worstCaseBytes()) / Math.max(1, percent));
+        // The largest heap of which these percentages still fit.
+        long base = Math.min(heapBytes, (heapBytes - configured.worstCaseBytes()) / Math.max(1, percent) * 100);
         return new HeapPlan(heapBytes, configured.messageBytes,
-                topology == null ? Math.max(MIN_LIMIT_BYTES, onePercent * TOPOLOGY_PERCENT) : topology,
-                connections == null ? Math.max(MIN_LIMIT_BYTES, onePercent * CONNECTION_PERCENT) : connections);
+                topology == null ? Math.max(MIN_LIMIT_BYTES, OptionType.percentOf(base, TOPOLOGY_PERCENT)) : topology,
+                connections == null
+                        ? Math.max(MIN_LIMIT_BYTES, OptionType.percentOf(base, CONNECTION_PERCENT))
+                        : connections);
     }
 
     /** The memory that the broker may use for messages beyond their limit, and for duplicate IDs. */

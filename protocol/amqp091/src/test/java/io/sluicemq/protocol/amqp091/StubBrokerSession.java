@@ -413,7 +413,7 @@ final class StubBrokerSession
     public BodyStore bodies() {
         if (bodies == null) {
             LoopCounters counters = new LoopCounters();
-            var memory = new MemoryBudget(64 << 20, loop)
+            var memory = new MemoryBudget(64 << 20, false, loop)
                     .addLoop(loop, List.of(), counters, new ResourceAlarmMonitor(loop, null, null));
             bodies = new LoopBodyStore(loop, counters, memory, Runnable::run);
         }
