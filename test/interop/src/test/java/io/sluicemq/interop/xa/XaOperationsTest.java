@@ -12,6 +12,7 @@ import io.sluicemq.server.SluiceMQ;
 import java.io.InputStream;
 import java.io.PrintWriter;
 import java.io.StringWriter;
+import java.net.URI;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
@@ -126,7 +127,8 @@ class XaOperationsTest {
                 }
             }
             try (XaWorker worker = client.connect(broker.amqpPort());
-                    InputStream metrics = broker.httpUri().orElseThrow().resolve("/metrics").toURL().openStream()) {
+                    InputStream metrics =
+                            URI.create(broker.httpUri().orElseThrow()).resolve("/metrics").toURL().openStream()) {
                 assertThat(new String(metrics.readAllBytes(), ISO_8859_1))
                         .containsPattern("(?m)^sluicemq_resource_alarm_seconds_total 0(\\.0)?$");
                 worker.resource.commit(xid, true);
