@@ -290,6 +290,9 @@ public enum LogEvent {
     CLUSTER_RECORD_VERSION_RAISED(5540, Level.INFO,
             "All members can read a newer record version, so the cluster writes it from now on.",
             "None. A release that does not read this version can no longer be a member."),
+    RELAYED_CLIENTS_CLOSED(5541, Level.WARN,
+            "A node is silent, so the leader closed the client connections that it had forwarded.",
+            "Check that node and its network. Its clients must reconnect to another node."),
 
     // ---- 6: management
 

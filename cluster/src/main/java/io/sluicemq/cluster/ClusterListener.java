@@ -20,6 +20,19 @@ public interface ClusterListener {
     /** The leader's oldest uncommitted change has begun or ceased to delay confirms noticeably. */
     default void onCommitDelayChanged(boolean delayed) {}
 
+    /**
+     * The other nodes that respond have changed. A node is missing once it has been silent for one and a half election
+     * timeouts.
+     *
+     * @param peers each node's {@link #clientUri}, which is empty if the node is not a working member
+     */
+    default void onPeersChanged(Map<String, String> peers) {}
+
+    /** Returns the address of this node's first listener, for the other nodes to announce; empty if there is none. */
+    default String clientUri() {
+        return "";
+    }
+
     /** {@link Cluster#documents} may have changed. */
     void onDocumentsChanged();
 

@@ -472,7 +472,8 @@ final class LocalMember implements RaftEvents, ReplicaListener {
                 usableBytes,
                 options.get().version(),
                 server == null ? MemberGenerations.NONE : server.generations(),
-                options.get().maxRecordVersion());
+                options.get().maxRecordVersion(),
+                listener.clientUri());
     }
 
     private Duration joinTimeout() {

@@ -9,6 +9,7 @@ import io.sluicemq.cluster.net.NodeRequest;
 import io.sluicemq.cluster.storage.MemberIdentity;
 import java.io.IOException;
 import java.time.Duration;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
@@ -73,6 +74,19 @@ final class NodeMonitor implements AutoCloseable {
         return foreign > (probes.size() + 1) / 2;
     }
 
+    /** Returns the argument of {@link ClusterListener#onPeersChanged}. */
+    Map<String, String> responsivePeers(Duration electionTimeout) {
+        long limit = Math.max(electionTimeout.toNanos() * 3 / 2, INTERVAL.toNanos() * 3);
+        Map<String, String> peers = new HashMap<>();
+        probes.forEach((node, probe) -> {
+            NodeReport report = probe.report;
+            if (System.nanoTime() - probe.respondedNanos < limit) {
+                peers.put(node, report.votesAs(report.memberId()) ? report.clientUri() : "");
+            }
+        });
+        return peers;
+    }
+
     /** Asks a node for its report now. */
     NodeReport query(String node) {
         Probe probe = probes.get(node);
@@ -96,6 +110,7 @@ final class NodeMonitor implements AutoCloseable {
         private final String node;
         private final Thread thread;
         private volatile NodeReport report = UNKNOWN;
+        private volatile long respondedNanos = System.nanoTime();
         private long requestedNanos = System.nanoTime();
 
         Probe(String node) {
@@ -129,6 +144,7 @@ final class NodeMonitor implements AutoCloseable {
             }
             boolean wasReachable = report.state() != NodeState.UNREACHABLE;
             if (result.state() != NodeState.UNREACHABLE) {
+                respondedNanos = System.nanoTime();
                 if (!wasReachable) {
                     LogEvent.CLUSTER_PEER_REACHABLE.log(LOG, "Node {} is reachable", node);
                 }

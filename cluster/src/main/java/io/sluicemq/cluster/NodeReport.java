@@ -18,6 +18,7 @@ import java.util.Optional;
  * @param memberIds the last membership that the node has applied, which is the entry at {@code membershipIndex}
  * @param generations the members' generations as far as the node knows them
  * @param maxRecordVersion the highest record version that the node reads
+ * @param clientUri see {@link ClusterListener#clientUri}
  */
 record NodeReport(
         NodeState state,
@@ -32,13 +33,14 @@ record NodeReport(
         long usableBytes,
         String version,
         MemberGenerations generations,
-        int maxRecordVersion) {
+        int maxRecordVersion,
+        String clientUri) {
 
     /** Stands in for a missing report; {@code applied} is the last index that the node is known to have applied. */
     static NodeReport unreachable(String problem, long applied) {
         return new NodeReport(
                 NodeState.UNREACHABLE, problem, "", "", false, false, applied, -1, List.of(), -1, "",
-                MemberGenerations.NONE, -1);
+                MemberGenerations.NONE, -1, "");
     }
 
     /** Returns whether the node is the given member and can vote. */
@@ -73,6 +75,7 @@ record NodeReport(
             out.writeInt(known.length);
             out.write(known);
             out.writeInt(maxRecordVersion);
+            out.writeUTF(clientUri);
         });
     }
 
@@ -93,7 +96,8 @@ record NodeReport(
                     in.readLong(),
                     in.readUTF(),
                     MemberGenerations.decode(in.readNBytes(in.readInt())),
-                    in.readInt());
+                    in.readInt(),
+                    in.readUTF());
         } catch (IllegalArgumentException e) {
             throw new IOException("unknown node state", e);
         }

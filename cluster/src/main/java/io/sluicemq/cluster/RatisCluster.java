@@ -46,6 +46,8 @@ public final class RatisCluster implements Cluster {
     private final StateChangeSignal changes = new StateChangeSignal();
     private final AtomicBoolean closed = new AtomicBoolean();
     private volatile ClusterOptions options;
+    /** Confined to the control thread. */
+    private Map<String, String> announcedPeers = Map.of();
 
     private RatisCluster(ClusterOptions initial, ClusterListener listener) {
         this.options = initial;
@@ -80,6 +82,7 @@ public final class RatisCluster implements Cluster {
         network.listen(options.bindHost(), own.transferPort(), () -> new RemoteSnapshot.Sender(local, this::handle));
         local.start();
         repeat(control, leadership::evaluate);
+        repeat(control, this::announcePeers);
         repeat(maintenance, () -> local.maintain(monitor));
         repeat(maintenance, () -> {
             operations.rebuildMembers();
@@ -95,6 +98,14 @@ public final class RatisCluster implements Cluster {
 
     private void repeat(ScheduledExecutorService executor, Runnable task) {
         executor.scheduleWithFixedDelay(() -> runGuarded(task), 0, TICK_MILLIS, TimeUnit.MILLISECONDS);
+    }
+
+    private void announcePeers() {
+        Map<String, String> peers = monitor.responsivePeers(options.electionTimeout());
+        if (!peers.equals(announcedPeers)) {
+            announcedPeers = peers;
+            listener.onPeersChanged(peers);
+        }
     }
 
     private void onRoleChanged() {

@@ -10,6 +10,7 @@ import io.sluicemq.base.LogEvent;
 import io.sluicemq.base.TaskFailureHandler;
 import io.sluicemq.base.option.HostPort;
 import io.sluicemq.broker.recovery.RecoveredBrokerState;
+import io.sluicemq.protocol.artemis.CoreClusterView;
 import io.sluicemq.server.config.ClusterConfig;
 import io.sluicemq.server.config.LimitsConfig;
 import io.sluicemq.server.config.ServerConfig;
@@ -123,7 +124,8 @@ final class BrokerRuntime {
     }
 
     void startEngine(EngineRuntime engine, ServerConfig config, Consumer<String> onJournalFailed) {
-        engine.start(config, users().authenticator(), failures, onJournalFailed);
+        CoreClusterView cluster = node == null ? CoreClusterView.SINGLE_BROKER : node.router();
+        engine.start(config, cluster, users().authenticator(), failures, onJournalFailed);
     }
 
     /**

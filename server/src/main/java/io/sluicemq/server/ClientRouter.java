@@ -2,9 +2,11 @@ package io.sluicemq.server;
 
 import io.sluicemq.api.bridge.BridgeUrl;
 import io.sluicemq.api.transport.Protocol;
+import io.sluicemq.base.LogEvent;
 import io.sluicemq.cluster.ClusterOptions;
 import io.sluicemq.protocol.amqp10.Amqp10Provider;
 import io.sluicemq.protocol.amqp10.Amqp10Redirect;
+import io.sluicemq.protocol.artemis.CoreClusterView;
 import io.sluicemq.server.config.ClusterConfig;
 import io.sluicemq.transport.ClientRelay;
 import io.sluicemq.transport.ListenerService;
@@ -12,19 +14,26 @@ import io.sluicemq.transport.NettyLoopGroup;
 import io.sluicemq.transport.TcpConnector;
 import io.sluicemq.transport.TcpListener;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
+import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * Directs a cluster node's new connections to its engine or, on a follower, to the leader. They wait while neither is
  * available. Thread-safe; no method blocks.
  */
-final class ClientRouter {
+final class ClientRouter implements CoreClusterView {
+    private static final Logger LOG = LoggerFactory.getLogger(ClientRouter.class);
 
     private static final Duration CLOSE_TIMEOUT = Duration.ofSeconds(1);
 
@@ -36,6 +45,10 @@ final class ClientRouter {
     private final Map<TcpListener, ListenerService> followerServices = new HashMap<>();
 
     private final Map<TcpListener, ListenerService> engineServices = new HashMap<>();
+    private final Set<Runnable> subscribers = ConcurrentHashMap.newKeySet();
+    private final String clientUri;
+    private Map<String, String> peers = Map.of();
+    private volatile List<Node> nodes = List.of();
     private volatile ClusterConfig config;
     private volatile @Nullable String leader;
     private boolean closed;
@@ -45,7 +58,12 @@ final class ClientRouter {
         this.listeners = List.copyOf(runtime.listeners().values());
         this.forwardPort = forwardPort;
         this.connector = new TcpConnector(loops, runtime.config().limits().handshakeTimeout());
-        this.relay = new ClientRelay(loops.all(), connector);
+        this.relay = new ClientRelay(localNode(), loops.all(), connector);
+        this.clientUri = listeners.stream()
+                .map(each -> new BridgeUrl(each.tls() != null, config.ownAddress().host(), each.address().getPort()))
+                .map(BridgeUrl::toString)
+                .findFirst()
+                .orElse("");
         Protocol protocol = switch (config.followerClients()) {
             case FORWARD -> relay;
             case REDIRECT -> new Amqp10Redirect(
@@ -65,8 +83,12 @@ final class ClientRouter {
 
     /** @param node null if no leader is known */
     synchronized void setLeader(@Nullable String node) {
+        boolean changed = !Objects.equals(leader, node);
         leader = node;
         if (!closed) {
+            if (changed) {
+                listeners.forEach(node == null ? each -> each.suspend(false) : TcpListener::resume);
+            }
             relay.setLeader(relayTarget());
             route();
         }
@@ -88,6 +110,48 @@ final class ClientRouter {
             forwardPort.tls(next.serverTls());
         }
         setLeader(leader);
+        setPeers(peers);
+    }
+
+    String clientUri() {
+        return clientUri;
+    }
+
+    /** Releases what the clients of a silent node hold, because that node cannot report that they have left. */
+    synchronized void setPeers(Map<String, String> next) {
+        ListenerService relayed = engineServices.get(forwardPort);
+        for (String node : peers.keySet()) {
+            if (relayed != null && !next.containsKey(node)) {
+                LogEvent.RELAYED_CLIENTS_CLOSED.log(LOG, "Node {} does not respond; closing its clients", node);
+                relayed.abortRelayedBy(node);
+            }
+        }
+        peers = next;
+        Map<String, String> uris = new TreeMap<>(next);
+        uris.put(localNode(), clientUri);
+        List<Node> working = new ArrayList<>();
+        uris.forEach((node, uri) -> BridgeUrl.parse(uri).ifPresent(reported -> working.add(new Node(
+                node, config.clientUris().getOrDefault(node, reported), config.clientUris().containsKey(node)))));
+        if (!working.equals(nodes)) {
+            nodes = working;
+            subscribers.forEach(Runnable::run);
+        }
+    }
+
+    @Override
+    public String localNode() {
+        return config.options().node();
+    }
+
+    @Override
+    public List<Node> nodes() {
+        return nodes;
+    }
+
+    @Override
+    public Runnable subscribe(Runnable listener) {
+        subscribers.add(listener);
+        return () -> subscribers.remove(listener);
     }
 
     synchronized void serve(EngineRuntime engine) {
@@ -95,6 +159,14 @@ final class ClientRouter {
         listeners.forEach(each -> engineServices.put(each, each.newService(engine.loops(), engine.protocols(), false)));
         engineServices.put(forwardPort, forwardPort.newService(engine.loops(), engine.protocols(), true));
         route();
+        listeners.forEach(TcpListener::resume);
+    }
+
+    /** Makes the clients of a deposed leader try another node, since this one is probably cut off. */
+    synchronized void refuseUntilLeaderIsKnown() {
+        if (!closed && !isFollower()) {
+            listeners.forEach(each -> each.suspend(true));
+        }
     }
 
     /** Closes the engine's clients, and aborts those that are still open after the timeout. */
@@ -103,6 +175,11 @@ final class ClientRouter {
         engineServices.clear();
         route();
         return services.stream().map(each -> each.stop(reason, timeout)).toList();
+    }
+
+    /** Forgets the connections of an engine whose event loops are about to stop. */
+    synchronized void onEngineStopped() {
+        subscribers.clear();
     }
 
     private void route() {

@@ -117,7 +117,7 @@ final class ClusterNode implements ClusterListener {
         return Objects.requireNonNull(cluster);
     }
 
-    private ClientRouter router() {
+    ClientRouter router() {
         return Objects.requireNonNull(router);
     }
 
@@ -181,6 +181,16 @@ final class ClusterNode implements ClusterListener {
     public void onLeaderChanged(@Nullable String leader) {
         router().setLeader(leader);
         blocks.setLeaderless(leader == null);
+    }
+
+    @Override
+    public void onPeersChanged(Map<String, String> peers) {
+        router().setPeers(peers);
+    }
+
+    @Override
+    public String clientUri() {
+        return router().clientUri();
     }
 
     @Override

@@ -14,6 +14,7 @@ import io.sluicemq.broker.engine.BrokerEngine;
 import io.sluicemq.broker.recovery.RecoveredBrokerState;
 import io.sluicemq.protocol.amqp091.Amqp091MessageFormat;
 import io.sluicemq.protocol.amqp10.Amqp10Provider;
+import io.sluicemq.protocol.artemis.CoreClusterView;
 import io.sluicemq.security.SaslClients;
 import io.sluicemq.server.config.ServerConfig;
 import io.sluicemq.server.config.StorageConfigKeys;
@@ -88,12 +89,13 @@ final class EngineRuntime {
     /** @param onJournalFailed receives the reason, on an event loop */
     void start(
             ServerConfig config,
+            CoreClusterView cluster,
             Authenticator authenticator,
             TaskFailureHandler failures,
             Consumer<String> onJournalFailed) {
         loops = new NettyLoopGroup(config.ioThreads(), SocketIoBackend.preferred(), failures, config.maxReadDelay());
         virtualHosts.addAll(config.virtualHosts());
-        ProtocolFactory factory = new ProtocolFactory(config, virtualHosts, this::links);
+        ProtocolFactory factory = new ProtocolFactory(config, virtualHosts, cluster, this::links);
         BrokerConfig brokerConfig = new BrokerConfig(config.virtualHosts(), config.limits().messageMemory())
                 .withFormats(factory.formats())
                 .withMaxTransactionBytes(maxTransactionBytes(config))

@@ -125,12 +125,16 @@ final class EpochRunner {
             closeConnections(finished.join(), EngineRuntime.FORCE_CLOSE_TIMEOUT);
             engine.checkpoint();
         } else {
+            if (cluster.status().leader() == null) {
+                router.refuseUntilLeaderIsKnown();
+            }
             closeConnections("the cluster leader is changing", DEMOTION_CLOSE_TIMEOUT);
         }
         String reason = finished.getNow("the broker engine failed");
         epoch.end(reason);
         failOperations(reason);
         runtime.detach();
+        router.onEngineStopped();
         epoch.close();
         engine.close();
         runtime.users().resetUsage(); // sessions that were waiting for the journal never released their quotas

@@ -8,6 +8,7 @@ import io.sluicemq.bridge.BridgeEngine;
 import io.sluicemq.protocol.amqp010.Amqp010Provider;
 import io.sluicemq.protocol.amqp091.Amqp091Provider;
 import io.sluicemq.protocol.amqp10.Amqp10Provider;
+import io.sluicemq.protocol.artemis.CoreClusterView;
 import io.sluicemq.protocol.artemis.CoreProvider;
 import io.sluicemq.protocol.common.ProtocolContext;
 import io.sluicemq.protocol.common.ProtocolProvider;
@@ -27,9 +28,10 @@ final class ProtocolFactory {
     private final ProtocolSettings settings;
 
     /** @param virtualHosts a live, thread-safe view */
-    ProtocolFactory(ServerConfig config, Set<String> virtualHosts, Supplier<BridgeEngine> links) {
+    ProtocolFactory(
+            ServerConfig config, Set<String> virtualHosts, CoreClusterView cluster, Supplier<BridgeEngine> links) {
         providers = List.of(new Amqp091Provider(), new Amqp10Provider(() -> links.get().protocol()),
-                new Amqp010Provider(), new CoreProvider(), new OpenWireProvider());
+                new Amqp010Provider(), new CoreProvider(cluster), new OpenWireProvider());
         settings = settingsOf(config, virtualHosts);
     }
 

@@ -30,6 +30,7 @@ public final class ClientRelay implements Protocol {
     /** The node that serves clients, with the address of its forward port. */
     public record Leader(String node, BridgeUrl url, BridgeTlsConfig tls) {}
 
+    private final String node;
     private final OutboundConnector connector;
     private final List<Loop> loops;
     /** By loop index; each set is confined to its loop. */
@@ -38,7 +39,9 @@ public final class ClientRelay implements Protocol {
     private final LogRateLimiter failureLog = new LogRateLimiter(TimeUnit.SECONDS.toNanos(10));
     private volatile @Nullable Leader leader;
 
-    public ClientRelay(List<Loop> loops, OutboundConnector connector) {
+    /** @param node the name of this node */
+    public ClientRelay(String node, List<Loop> loops, OutboundConnector connector) {
+        this.node = node;
         this.loops = loops;
         this.connector = connector;
         loops.forEach(loop -> connections.add(new HashSet<>()));
@@ -69,7 +72,7 @@ public final class ClientRelay implements Protocol {
     @Override
     public ProtocolEngine open(TransportConnection client) {
         Set<RelayedConnection> ofLoop = connections.get(client.loop().index());
-        RelayedConnection connection = new RelayedConnection(client, connector, ofLoop::remove, this::logTimeout);
+        RelayedConnection connection = new RelayedConnection(node, client, connector, ofLoop::remove, this::logTimeout);
         ofLoop.add(connection);
         connection.follow(leader);
         return connection;

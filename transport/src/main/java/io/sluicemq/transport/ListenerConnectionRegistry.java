@@ -20,6 +20,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.LongAdder;
+import java.util.function.Predicate;
 import javax.net.ssl.SSLHandshakeException;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -209,6 +210,13 @@ final class ListenerConnectionRegistry {
             allClosed.complete(null);
         }
         return allClosed;
+    }
+
+    void abortIf(Predicate<NettyConnection> condition) {
+        for (int i = 0; i < loops.size(); i++) {
+            Set<NettyConnection> connections = byLoop.get(i);
+            loops.get(i).execute(() -> connections.stream().filter(condition).toList().forEach(NettyConnection::abort));
+        }
     }
 
     void whenStopped(Runnable action) {

@@ -41,6 +41,11 @@ public final class ListenerService {
         return connections.stop(reason, timeout);
     }
 
+    /** Aborts the connections that a cluster node relays. Does not block. */
+    public void abortRelayedBy(String node) {
+        connections.abortIf(connection -> connection.entryPoint().node().equals(node));
+    }
+
     ListenerConnectionRegistry connections() {
         return connections;
     }

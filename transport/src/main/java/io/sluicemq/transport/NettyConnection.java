@@ -91,6 +91,7 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Tran
     private boolean inputEnded;
     private boolean registering;
     private boolean relayHeaderExpected;
+    private @Nullable EntryPoint relay;
 
     private @Nullable ByteBuf out;
     private int outBytesExpected = MIN_OUT_BYTES;
@@ -348,6 +349,7 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Tran
                 relayHeaderExpected = false;
                 name = header.connection();
                 peer = header.client();
+                relay = header.entryPoint();
                 out().writeByte(RelayHeader.ACCEPTED);
             }
         } catch (IOException e) {
@@ -669,6 +671,11 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Tran
     @Override
     public Authenticator.Peer peer() {
         return requireNonNull(peer);
+    }
+
+    @Override
+    public EntryPoint entryPoint() {
+        return relay == null ? new EntryPoint("", tls != null) : relay;
     }
 
     @Override

@@ -3,32 +3,35 @@ package io.sluicemq.transport;
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.ByteBufUtil;
 import io.sluicemq.api.auth.Authenticator;
+import io.sluicemq.api.transport.TransportConnection.EntryPoint;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import javax.security.auth.x500.X500Principal;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Identifies a relayed client to the leader, which responds with {@link #ACCEPTED}. The encoding is {@code SMR1}, a
- * 32-bit length, the loopback flag, and three length-prefixed fields: connection name, address and certificate subject.
+ * Identifies a relayed client to the leader, which responds with {@link #ACCEPTED}. The encoding is {@code SMR2}, a
+ * 32-bit length, the loopback and TLS flags, and four length-prefixed fields: connection name, address, certificate
+ * subject and the relaying node.
  *
  * @param connection the name of the client's connection to the follower
  */
-record RelayHeader(String connection, Authenticator.Peer client) {
+record RelayHeader(String connection, Authenticator.Peer client, EntryPoint entryPoint) {
 
     static final byte ACCEPTED = 6;
 
-    private static final int MAGIC = 0x534d5231;
+    private static final int MAGIC = 0x534d5232;
     private static final int PREFIX_BYTES = 2 * Integer.BYTES;
     private static final int MAX_BYTES = 64 * 1024;
 
     void write(ByteBuf out) {
         out.writeInt(MAGIC).writeInt(0);
         int start = out.writerIndex();
-        out.writeBoolean(client.loopback());
+        out.writeBoolean(client.loopback()).writeBoolean(entryPoint.tls());
         writeField(out, connection.getBytes(StandardCharsets.UTF_8));
         writeField(out, client.address().getBytes(StandardCharsets.UTF_8));
         writeField(out, client.certificate() == null ? new byte[0] : client.certificate().getEncoded());
+        writeField(out, entryPoint.node().getBytes(StandardCharsets.UTF_8));
         out.setInt(start - Integer.BYTES, out.writerIndex() - start);
     }
 
@@ -51,11 +54,13 @@ record RelayHeader(String connection, Authenticator.Peer client) {
         ByteBuf fields = in.skipBytes(PREFIX_BYTES).readSlice(length);
         try {
             boolean loopback = fields.readBoolean();
+            boolean tls = fields.readBoolean();
             String connection = readField(fields).toString(StandardCharsets.UTF_8);
             String address = readField(fields).toString(StandardCharsets.UTF_8);
             ByteBuf subject = readField(fields);
             X500Principal certificate = subject.isReadable() ? new X500Principal(ByteBufUtil.getBytes(subject)) : null;
-            return new RelayHeader(connection, new Authenticator.Peer(address, loopback, certificate));
+            var entryPoint = new EntryPoint(readField(fields).toString(StandardCharsets.UTF_8), tls);
+            return new RelayHeader(connection, new Authenticator.Peer(address, loopback, certificate), entryPoint);
         } catch (IndexOutOfBoundsException | IllegalArgumentException e) {
             throw new IOException("malformed field", e);
         }

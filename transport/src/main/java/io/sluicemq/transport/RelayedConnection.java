@@ -21,6 +21,7 @@ import org.jspecify.annotations.Nullable;
 @LoopOwned
 final class RelayedConnection implements ProtocolEngine {
 
+    private final String node;
     private final TransportConnection client;
     private final OutboundConnector connector;
     private final Consumer<RelayedConnection> onClosed;
@@ -36,10 +37,12 @@ final class RelayedConnection implements ProtocolEngine {
     private String waitReason = "";
 
     RelayedConnection(
+            String node,
             TransportConnection client,
             OutboundConnector connector,
             Consumer<RelayedConnection> onClosed,
             Consumer<String> onTimeout) {
+        this.node = node;
         this.client = client;
         this.connector = connector;
         this.onClosed = onClosed;
@@ -157,7 +160,8 @@ final class RelayedConnection implements ProtocolEngine {
         public ProtocolEngine onConnected(TransportConnection connected) {
             transport = connected;
             if (upstream == this) {
-                new RelayHeader(client.name(), client.peer()).write(transport.out());
+                var entryPoint = new TransportConnection.EntryPoint(node, client.entryPoint().tls());
+                new RelayHeader(client.name(), client.peer(), entryPoint).write(transport.out());
             } else {
                 transport.abort();
             }

@@ -1,9 +1,11 @@
 package io.sluicemq.transport;
 
 import io.netty.channel.ChannelFuture;
+import io.netty.channel.ChannelHandler;
 import io.netty.channel.ChannelHandlerContext;
 import io.netty.channel.ChannelInboundHandlerAdapter;
 import io.netty.channel.ChannelOption;
+import io.netty.channel.EventLoop;
 import io.netty.channel.ServerChannel;
 import io.netty.channel.socket.DuplexChannel;
 import io.sluicemq.api.transport.Protocol;
@@ -18,6 +20,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Future;
+import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -35,7 +38,8 @@ public final class TcpListener {
     /** How long a new connection waits for a service or, in a {@link ClientRelay}, for a leader. */
     static final Duration MAX_WAIT = Duration.ofSeconds(5);
 
-    private final ServerChannel channel;
+    private final SocketIoBackend backend;
+    private final EventLoop eventLoop;
     private final ListenerOptions options;
     private final Acceptor acceptor = new Acceptor();
     /** The TLS context for new connections; holds null for plain TCP. */
@@ -45,8 +49,19 @@ public final class TcpListener {
     /** The counts that belong to no running service. */
     private ListenerCounters retired = new ListenerCounters(0, 0, 0, 0, 0, 0, 0);
 
-    private TcpListener(ServerChannel channel, ListenerOptions options) {
-        this.channel = channel;
+    /** Replaced when the port is opened again. After {@link #bind}, it is confined to the accepting loop. */
+    private ServerChannel channel;
+    /** The timer that closes or opens the port, if any. Confined to the accepting loop. */
+    private @Nullable Future<?> portChange;
+
+    private volatile InetSocketAddress address;
+    private volatile boolean stopped;
+
+    private TcpListener(NettyLoopGroup loops, ListenerOptions options) {
+        this.backend = loops.kind();
+        this.eventLoop = loops.loop(0).eventLoop();
+        this.channel = backend.serverChannel();
+        this.address = new InetSocketAddress(options.host(), options.port());
         this.options = options;
         this.tls = new SnapshotRef<>(options.tls());
     }
@@ -67,21 +82,79 @@ public final class TcpListener {
 
     /** Like {@link #open}, but connections wait until {@link #route} is called. The first loop accepts them. */
     public static TcpListener bind(NettyLoopGroup loops, ListenerOptions options) throws ListenException {
-        ServerChannel channel = loops.kind().serverChannel();
-        TcpListener listener = new TcpListener(channel, options);
-        channel.config().setOption(ChannelOption.SO_REUSEADDR, true);
-        channel.config().setOption(ChannelOption.SO_BACKLOG, options.backlog());
-        channel.pipeline().addLast(listener.acceptor);
-        ChannelFuture bound = loops.loop(0).eventLoop().register(channel);
-        InetSocketAddress address = new InetSocketAddress(options.host(), options.port());
-        if (bound.awaitUninterruptibly().isSuccess()) {
-            bound = channel.bind(address).awaitUninterruptibly();
+        TcpListener listener = new TcpListener(loops, options);
+        ChannelFuture bound = listener.register().awaitUninterruptibly();
+        if (bound.isSuccess()) {
+            bound = listener.channel.bind(listener.address).awaitUninterruptibly();
         }
         if (!bound.isSuccess()) {
-            channel.close().awaitUninterruptibly();
+            listener.channel.close().awaitUninterruptibly();
             throw new ListenException(options.host() + ":" + options.port(), bound.cause());
         }
+        listener.address = (InetSocketAddress) listener.channel.localAddress();
         return listener;
+    }
+
+    private ChannelFuture register() {
+        channel.config().setOption(ChannelOption.SO_REUSEADDR, true);
+        channel.config().setOption(ChannelOption.SO_BACKLOG, options.backlog());
+        channel.pipeline().addLast(acceptor);
+        return eventLoop.register(channel);
+    }
+
+    /**
+     * Closes the port until {@link #resume}, because some clients try another address only if a connection is refused.
+     * Does not block.
+     *
+     * @param immediately false to let new connections wait for five seconds first
+     */
+    public void suspend(boolean immediately) {
+        changePort(() -> {
+            if (immediately) {
+                channel.close();
+            } else {
+                portChange = eventLoop.schedule(() -> channel.close(), MAX_WAIT.toNanos(), TimeUnit.NANOSECONDS);
+            }
+        });
+    }
+
+    /** Undoes {@link #suspend}. Does not block. */
+    public void resume() {
+        changePort(this::reopen);
+    }
+
+    private void changePort(Runnable change) {
+        eventLoop.execute(() -> {
+            if (portChange != null) {
+                portChange.cancel(false);
+            }
+            change.run();
+        });
+    }
+
+    private void reopen() {
+        if (stopped || channel.isOpen()) {
+            return;
+        }
+        channel = backend.serverChannel();
+        ChannelFuture registered = register(); // on the loop, both operations complete at once
+        Throwable failure = registered.isSuccess() ? channel.bind(address).cause() : registered.cause();
+        if (failure != null) {
+            acceptor.logFailure(failure);
+            channel.close();
+            portChange = eventLoop.schedule(this::reopen, ACCEPT_BACKOFF_MILLIS, TimeUnit.MILLISECONDS);
+        }
+    }
+
+    private CompletableFuture<Void> closePort() {
+        var closed = new CompletableFuture<Void>();
+        stopped = true;
+        try {
+            eventLoop.execute(() -> channel.close().addListener(_ -> closed.complete(null)));
+        } catch (RejectedExecutionException e) {
+            closed.complete(null); // a loop closes its channels when it stops
+        }
+        return closed;
     }
 
     /**
@@ -110,12 +183,12 @@ public final class TcpListener {
      * @param service null to make new connections wait, for at most five seconds
      */
     public void route(@Nullable ListenerService service) {
-        channel.eventLoop().execute(() -> acceptor.route(service));
+        eventLoop.execute(() -> acceptor.route(service));
     }
 
     /** Returns the bound address, including the actual port if port 0 was requested. */
     public InetSocketAddress address() {
-        return (InetSocketAddress) channel.localAddress();
+        return address;
     }
 
     /** Returns the TLS context, or null for plain TCP. */
@@ -141,7 +214,7 @@ public final class TcpListener {
 
     /** Closes the port. Open connections are not affected. */
     public void stopAccepting() {
-        channel.close().awaitUninterruptibly();
+        closePort().join();
     }
 
     /**
@@ -151,14 +224,14 @@ public final class TcpListener {
      * @return a future that completes, on any thread, when the port and all connections are closed
      */
     public synchronized CompletableFuture<Void> stop(String reason, Duration timeout) {
-        var portClosed = new CompletableFuture<Void>();
-        channel.close().addListener(done -> portClosed.complete(null));
+        CompletableFuture<Void> portClosed = closePort();
         return List.copyOf(services).stream()
                 .map(service -> service.stop(reason, timeout))
                 .reduce(portClosed, CompletableFuture::allOf);
     }
 
     /** Passes accepted sockets to the current service. Runs on the accepting loop. */
+    @ChannelHandler.Sharable
     private final class Acceptor extends ChannelInboundHandlerAdapter {
 
         private final LogRateLimiter failures = new LogRateLimiter(TimeUnit.SECONDS.toNanos(10));
@@ -173,7 +246,7 @@ public final class TcpListener {
             if (target != null) {
                 target.accept(accepted, tls.get());
             } else if (parked.size() < options.maxUnauthenticated()) {
-                parked.put(accepted, channel.eventLoop()
+                parked.put(accepted, eventLoop
                         .schedule(() -> refuse(accepted), MAX_WAIT.toNanos(), TimeUnit.NANOSECONDS));
             } else {
                 refuse(accepted);
@@ -207,11 +280,15 @@ public final class TcpListener {
             List.copyOf(parked.keySet()).forEach(this::refuse);
         }
 
+        void logFailure(Throwable cause) {
+            LogEvent.ACCEPT_FAILED.log(LOG, failures, System.nanoTime(), "Failed to accept connections: {}",
+                    cause.toString());
+        }
+
         /** Backs off, because the usual cause is file descriptor exhaustion and an immediate retry would fail. */
         @Override
         public void exceptionCaught(ChannelHandlerContext context, Throwable cause) {
-            LogEvent.ACCEPT_FAILED.log(LOG, failures, System.nanoTime(), "Failed to accept connections: {}",
-                    cause.toString());
+            logFailure(cause);
             context.channel().config().setAutoRead(false);
             context.executor().schedule(
                     () -> context.channel().config().setAutoRead(true), ACCEPT_BACKOFF_MILLIS,

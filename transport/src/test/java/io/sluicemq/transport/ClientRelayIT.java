@@ -36,7 +36,7 @@ class ClientRelayIT {
     private final TaskFailureHandler failures = new TaskFailureHandler();
     private final NettyLoopGroup loops = new NettyLoopGroup(2, SocketIoBackend.preferred(), failures, Duration.ZERO);
     private final TcpConnector connector = new TcpConnector(loops, Duration.ofSeconds(30));
-    private final ClientRelay relay = new ClientRelay(loops.all(), connector);
+    private final ClientRelay relay = new ClientRelay("b", loops.all(), connector);
     private TcpListener follower;
 
     @BeforeEach
@@ -138,11 +138,12 @@ class ClientRelayIT {
     void shouldIdentifyARemoteClientToTheLeader() throws Exception {
         CompletableFuture<RelayHeader> seen = new CompletableFuture<>();
         TcpListener leader = elect("a", new StubProtocol("ECHO", wire -> {
-            seen.complete(new RelayHeader(wire.name(), wire.peer()));
+            seen.complete(new RelayHeader(wire.name(), wire.peer(), wire.entryPoint()));
             return StubProtocol.echo().open(wire);
         }));
         RelayHeader header =
-                new RelayHeader("name", new Authenticator.Peer("192.0.2.1:1", false, new X500Principal("CN=alice")));
+                new RelayHeader("name", new Authenticator.Peer("192.0.2.1:1", false, new X500Principal("CN=alice")),
+                        new TransportConnection.EntryPoint("b", true));
         ByteBuf bytes = Unpooled.buffer();
         header.write(bytes);
         assertThat(RelayHeader.read(bytes.slice(0, bytes.readableBytes() - 1))).isNull();

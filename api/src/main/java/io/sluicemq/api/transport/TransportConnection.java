@@ -67,4 +67,16 @@ public interface TransportConnection {
     String name();
 
     Authenticator.Peer peer();
+
+    default EntryPoint entryPoint() {
+        return new EntryPoint("", false);
+    }
+
+    /**
+     * Where a client's own socket ends.
+     *
+     * @param node the cluster node that relays the connection; empty if the client is connected to this process
+     * @param tls whether the client uses TLS
+     */
+    record EntryPoint(String node, boolean tls) {}
 }

@@ -35,7 +35,7 @@ import org.slf4j.LoggerFactory;
 final class CoreConnection extends ProtocolConnection {
     private static final Logger LOG = LoggerFactory.getLogger(CoreConnection.class);
 
-    private static final long PING_CHANNEL = 0;
+    static final long PING_CHANNEL = 0;
     private static final long LOGIN_CHANNEL = 1;
 
     // The protocol versions of Artemis 2.37 and later, and of Artemis 2.0.
@@ -57,12 +57,14 @@ final class CoreConnection extends ProtocolConnection {
     private static final long DEFAULT_TTL_MILLIS = 60_000;
 
     private final ProtocolContext context;
+    private final CoreClusterView cluster;
     private final LoginSequence login;
     private final Map<Long, CoreSession> sessions = new TreeMap<>();
 
     private @Nullable CoreDialect dialect;
     private @Nullable CoreNames names;
     private @Nullable LargePacket largePacket;
+    private @Nullable CoreClusterAnnouncer announcer;
     private int failedLogins;
     private long lastMessageId;
 
@@ -72,9 +74,10 @@ final class CoreConnection extends ProtocolConnection {
     /** Whether a session has claimed the client ID of the client's previous connection. */
     boolean clientIdRestored;
 
-    CoreConnection(TransportConnection transport, ProtocolContext context) {
+    CoreConnection(TransportConnection transport, ProtocolContext context, CoreClusterView cluster) {
         super(transport, context, LOG);
         this.context = context;
+        this.cluster = cluster;
         this.login = new LoginSequence(this, context.broker(), context.authenticator());
         setTimeToLive(DEFAULT_TTL_MILLIS);
         // A client that has reconnected may still acknowledge the IDs of its previous connection.
@@ -191,7 +194,7 @@ final class CoreConnection extends ProtocolConnection {
                 setTimeToLive(Math.clamp(ttlMillis, 0, Integer.MAX_VALUE));
                 packet(PacketType.PING, PING_CHANNEL).int64(ttlMillis).end();
             }
-            case PacketType.SUBSCRIBE_TOPOLOGY_V2 -> sendTopology();
+            case PacketType.SUBSCRIBE_TOPOLOGY_V2 -> subscribeTopology(in);
             case PacketType.CHECK_FOR_FAILOVER ->
                 packet(PacketType.CHECK_FOR_FAILOVER_REPLY, LOGIN_CHANNEL).bool(true).end();
             // The client then creates its sessions and consumers again.
@@ -216,10 +219,13 @@ final class CoreConnection extends ProtocolConnection {
         report().setTuning(settings().channelMax(), 0, (int) TimeUnit.MILLISECONDS.toSeconds(millis / 2));
     }
 
-    /** Announces one node without connectors, so the client keeps the address that it connected to. */
-    private void sendTopology() {
-        PacketWriter out = packet(PacketType.CLUSTER_TOPOLOGY_V2, PING_CHANNEL).bool(false);
-        out.string(context.broker().brokerId()).int64(loop().currentTimeMillis()).nulls(2).bool(true).nulls(1).end();
+    private void subscribeTopology(PacketReader in) {
+        in.bool(); // whether the peer is a broker
+        int version = Math.min(VERSION, in.int32());
+        if (announcer == null) {
+            announcer = new CoreClusterAnnouncer(this, cluster, context.broker().brokerId(), version);
+        }
+        announcer.announce();
     }
 
     // ---- sessions
@@ -334,7 +340,8 @@ final class CoreConnection extends ProtocolConnection {
 
     @Override
     protected void closeForced(String reason) {
-        packet(PacketType.DISCONNECT, PING_CHANNEL).nulls(1).end();
+        // The client needs an ID. That of a cluster node would remove the node, and its backup, from the topology.
+        packet(PacketType.DISCONNECT, PING_CHANNEL).nullableSimpleString(context.broker().brokerId()).end();
         close();
     }
 
@@ -351,5 +358,12 @@ final class CoreConnection extends ProtocolConnection {
     @Override
     protected List<CoreSession> channels() {
         return List.copyOf(sessions.values());
+    }
+
+    @Override
+    protected void onClosing() {
+        if (announcer != null) {
+            announcer.close();
+        }
     }
 }

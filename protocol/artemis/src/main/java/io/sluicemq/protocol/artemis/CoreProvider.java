@@ -13,6 +13,16 @@ import java.util.List;
 public final class CoreProvider implements ProtocolProvider {
     static final String NAME = "Core";
 
+    private final CoreClusterView cluster;
+
+    public CoreProvider() {
+        this(CoreClusterView.SINGLE_BROKER);
+    }
+
+    public CoreProvider(CoreClusterView cluster) {
+        this.cluster = cluster;
+    }
+
     @Override
     public MessageFormat format() {
         return CoreMessageFormat.INSTANCE;
@@ -21,6 +31,6 @@ public final class CoreProvider implements ProtocolProvider {
     @Override
     public Protocol create(ProtocolContext context) {
         List<String> signatures = List.of(CoreDialect.ARTEMIS.name(), CoreDialect.HORNETQ.name());
-        return new SignatureProtocol(NAME, 0, signatures, transport -> new CoreConnection(transport, context));
+        return new SignatureProtocol(NAME, 0, signatures, transport -> new CoreConnection(transport, context, cluster));
     }
 }

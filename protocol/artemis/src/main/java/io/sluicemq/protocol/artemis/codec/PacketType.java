@@ -52,6 +52,7 @@ public final class PacketType {
     public static final byte CREATE_SHARED_QUEUE_V2 = -13;
     public static final byte QUEUE_QUERY_RESPONSE_V3 = -14;
     public static final byte BINDING_QUERY_RESPONSE_V4 = -15;
+    public static final byte CLUSTER_TOPOLOGY_V4 = -17;
     public static final byte CREATE_SESSION_V2 = -18;
     public static final byte DISCONNECT_V3 = -19;
     public static final byte CREATE_PRODUCER = -20;

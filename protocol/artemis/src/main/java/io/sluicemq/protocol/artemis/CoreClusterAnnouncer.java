@@ -1,0 +1,103 @@
+package io.sluicemq.protocol.artemis;
+
+import io.sluicemq.api.transport.TransportConnection;
+import io.sluicemq.base.LoopOwned;
+import io.sluicemq.protocol.artemis.CoreClusterView.Node;
+import io.sluicemq.protocol.artemis.codec.PacketType;
+import io.sluicemq.protocol.artemis.codec.PacketWriter;
+import io.sluicemq.protocol.artemis.message.CoreDialect;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Sends the cluster topology to one connection. With {@code reconnectAttempts}, a client tries only the node that it
+ * was connected to and that node's backup, so each node is announced with the next working node as its backup.
+ */
+@LoopOwned
+final class CoreClusterAnnouncer {
+    /** From this version, the topology carries the server's protocol version. */
+    private static final int TOPOLOGY_V4_VERSION = 131;
+
+    private static final int STRING_PARAMETER = 3;
+
+    private final CoreConnection connection;
+    private final TransportConnection.EntryPoint entryPoint;
+    private final CoreClusterView cluster;
+    private final String brokerId;
+    private final int version;
+    private final Runnable unsubscribe;
+    private long eventId;
+
+    /** @param version the protocol version that both sides support */
+    CoreClusterAnnouncer(CoreConnection connection, CoreClusterView cluster, String brokerId, int version) {
+        this.connection = connection;
+        this.entryPoint = connection.transport().entryPoint();
+        this.cluster = cluster;
+        this.brokerId = brokerId;
+        this.version = version;
+        this.unsubscribe = cluster.subscribe(() -> connection.loop().execute(this::announce));
+    }
+
+    void announce() {
+        String own = entryPoint.node().isEmpty() ? cluster.localNode() : entryPoint.node();
+        // A client that uses TLS must never fail over to a plain port.
+        List<Node> nodes = cluster.nodes().stream().filter(node -> node.url().tls() || !entryPoint.tls()).toList();
+        for (Node node : nodes) {
+            // New connections rotate among these, so they must be reachable without the client's own TLS settings.
+            if (!node.name().equals(own) && node.configured() && !node.url().tls()) {
+                send(node.name(), node, backupOf(node.name(), nodes), false);
+            }
+        }
+        // For a node without connectors the client keeps the address that it dialed, which also works behind NAT.
+        Node backup = backupOf(own, nodes);
+        send(own, null, null, backup == null);
+        if (backup != null) {
+            send(own, null, backup, true);
+        }
+    }
+
+    private static @Nullable Node backupOf(String name, List<Node> nodes) {
+        List<Node> others = nodes.stream().filter(node -> !node.name().equals(name)).toList();
+        return others.stream()
+                .filter(node -> node.name().compareTo(name) > 0)
+                .findFirst()
+                .orElse(others.isEmpty() ? null : others.getFirst());
+    }
+
+    private void send(String name, @Nullable Node primary, @Nullable Node backup, boolean last) {
+        // The client ignores an update unless its ID exceeds that of the previous one, even from another leader.
+        eventId = Math.max(eventId + 1, connection.loop().currentTimeMillis());
+        boolean v4 = connection.dialect() == CoreDialect.ARTEMIS && version >= TOPOLOGY_V4_VERSION;
+        PacketWriter out = connection.packet(
+                v4 ? PacketType.CLUSTER_TOPOLOGY_V4 : PacketType.CLUSTER_TOPOLOGY_V2, CoreConnection.PING_CHANNEL);
+        out.bool(false).string(name.isEmpty() ? brokerId : brokerId + "-" + name).int64(eventId);
+        writeConnector(out, primary);
+        writeConnector(out, backup);
+        out.bool(last).nulls(1);
+        if (v4) {
+            // After failoverAttempts, this is the client's only source of the version. It would otherwise send
+            // blocking commits in the old format, which looks like an asynchronous commit.
+            out.nulls(1).int32(version);
+        }
+        out.end();
+    }
+
+    private void writeConnector(PacketWriter out, @Nullable Node node) {
+        out.bool(node != null);
+        if (node != null) {
+            String root = connection.dialect() == CoreDialect.ARTEMIS ? "org.apache.activemq.artemis" : "org.hornetq";
+            out.string(node.name()).string(root + ".core.remoting.impl.netty.NettyConnectorFactory");
+            out.int32(node.url().tls() ? 3 : 2);
+            out.string("host").int8(STRING_PARAMETER).string(node.url().host());
+            out.string("port").int8(STRING_PARAMETER).string(Integer.toString(node.url().port()));
+            if (node.url().tls()) {
+                out.string(connection.dialect() == CoreDialect.ARTEMIS ? "sslEnabled" : "ssl-enabled");
+                out.int8(STRING_PARAMETER).string("true");
+            }
+        }
+    }
+
+    void close() {
+        unsubscribe.run();
+    }
+}
