@@ -26,9 +26,91 @@
   <properties>
     <activemq.version>6.3.3</activemq.version>
     <artemis.version>2.57.0</artemis.version>
+    <activemq5.version>5.19.9</activemq5.version>
+    <hornetq.version>2.4.7.Final</hornetq.version>
   </properties>
 
   <build>
+    <pluginManagement>
+      <plugins>
+        <plugin>
+          <!-- Clients that need their own class loader; see ClientClassLoader. A module binds these to a phase. -->
+          <groupId>org.apache.maven.plugins</groupId>
+          <artifactId>maven-dependency-plugin</artifactId>
+          <executions>
+            <execution>
+              <id>copy-hornetq-client</id>
+              <goals>
+                <goal>copy</goal>
+              </goals>
+              <phase>none</phase>
+              <configuration>
+                <outputDirectory>${project.build.directory}/clients/hornetq</outputDirectory>
+                <artifactItems>
+                  <artifactItem>
+                    <groupId>org.hornetq</groupId>
+                    <artifactId>hornetq-jms-client</artifactId>
+                    <version>${hornetq.version}</version>
+                  </artifactItem>
+                  <artifactItem>
+                    <groupId>org.hornetq</groupId>
+                    <artifactId>hornetq-core-client</artifactId>
+                    <version>${hornetq.version}</version>
+                  </artifactItem>
+                  <artifactItem>
+                    <groupId>org.hornetq</groupId>
+                    <artifactId>hornetq-commons</artifactId>
+                    <version>${hornetq.version}</version>
+                  </artifactItem>
+                  <artifactItem>
+                    <groupId>org.hornetq</groupId>
+                    <artifactId>hornetq-journal</artifactId>
+                    <version>${hornetq.version}</version>
+                  </artifactItem>
+                  <artifactItem>
+                    <groupId>io.netty</groupId>
+                    <artifactId>netty-all</artifactId>
+                    <version>4.0.13.Final</version>
+                  </artifactItem>
+                  <artifactItem>
+                    <groupId>org.jboss.logging</groupId>
+                    <artifactId>jboss-logging</artifactId>
+                    <version>3.1.0.GA</version>
+                  </artifactItem>
+                  <artifactItem>
+                    <groupId>org.jboss.spec.javax.jms</groupId>
+                    <artifactId>jboss-jms-api_2.0_spec</artifactId>
+                    <version>1.0.0.Final</version>
+                  </artifactItem>
+                </artifactItems>
+              </configuration>
+            </execution>
+            <execution>
+              <id>copy-activemq5-client</id>
+              <goals>
+                <goal>copy</goal>
+              </goals>
+              <phase>none</phase>
+              <configuration>
+                <outputDirectory>${project.build.directory}/clients/activemq5</outputDirectory>
+                <artifactItems>
+                  <artifactItem>
+                    <groupId>org.apache.activemq</groupId>
+                    <artifactId>activemq-client</artifactId>
+                    <version>${activemq5.version}</version>
+                  </artifactItem>
+                  <artifactItem>
+                    <groupId>jakarta.jms</groupId>
+                    <artifactId>jakarta.jms-api</artifactId>
+                    <version>2.0.3</version>
+                  </artifactItem>
+                </artifactItems>
+              </configuration>
+            </execution>
+          </executions>
+        </plugin>
+      </plugins>
+    </pluginManagement>
     <plugins>
       <plugin>
         <!-- `mvn test` runs nothing in these modules, so they are compiled in a later phase. -->

@@ -14,9 +14,7 @@
     <!-- Password hashing and TLS need the optimizing compiler. -->
     <test.jit>${test.jit.optimizing}</test.jit>
     <integration.forks>3</integration.forks>
-    <activemq5.version>5.19.9</activemq5.version>
     <broker-j.version>10.1.0</broker-j.version>
-    <hornetq.version>2.4.7.Final</hornetq.version>
     <!-- Tests run against this broker instead of an embedded one, if set. -->
     <interop.uri/>
   </properties>
@@ -249,78 +247,16 @@
         </configuration>
       </plugin>
       <plugin>
-        <!-- Clients that need their own class loader; see ClientClassLoader. -->
         <groupId>org.apache.maven.plugins</groupId>
         <artifactId>maven-dependency-plugin</artifactId>
         <executions>
           <execution>
             <id>copy-hornetq-client</id>
-            <goals>
-              <goal>copy</goal>
-            </goals>
             <phase>process-test-resources</phase>
-            <configuration>
-              <outputDirectory>${project.build.directory}/clients/hornetq</outputDirectory>
-              <artifactItems>
-                <artifactItem>
-                  <groupId>org.hornetq</groupId>
-                  <artifactId>hornetq-jms-client</artifactId>
-                  <version>${hornetq.version}</version>
-                </artifactItem>
-                <artifactItem>
-                  <groupId>org.hornetq</groupId>
-                  <artifactId>hornetq-core-client</artifactId>
-                  <version>${hornetq.version}</version>
-                </artifactItem>
-                <artifactItem>
-                  <groupId>org.hornetq</groupId>
-                  <artifactId>hornetq-commons</artifactId>
-                  <version>${hornetq.version}</version>
-                </artifactItem>
-                <artifactItem>
-                  <groupId>org.hornetq</groupId>
-                  <artifactId>hornetq-journal</artifactId>
-                  <version>${hornetq.version}</version>
-                </artifactItem>
-                <artifactItem>
-                  <groupId>io.netty</groupId>
-                  <artifactId>netty-all</artifactId>
-                  <version>4.0.13.Final</version>
-                </artifactItem>
-                <artifactItem>
-                  <groupId>org.jboss.logging</groupId>
-                  <artifactId>jboss-logging</artifactId>
-                  <version>3.1.0.GA</version>
-                </artifactItem>
-                <artifactItem>
-                  <groupId>org.jboss.spec.javax.jms</groupId>
-                  <artifactId>jboss-jms-api_2.0_spec</artifactId>
-                  <version>1.0.0.Final</version>
-                </artifactItem>
-              </artifactItems>
-            </configuration>
           </execution>
           <execution>
             <id>copy-activemq5-client</id>
-            <goals>
-              <goal>copy</goal>
-            </goals>
             <phase>process-test-resources</phase>
-            <configuration>
-              <outputDirectory>${project.build.directory}/clients/activemq5</outputDirectory>
-              <artifactItems>
-                <artifactItem>
-                  <groupId>org.apache.activemq</groupId>
-                  <artifactId>activemq-client</artifactId>
-                  <version>${activemq5.version}</version>
-                </artifactItem>
-                <artifactItem>
-                  <groupId>jakarta.jms</groupId>
-                  <artifactId>jakarta.jms-api</artifactId>
-                  <version>2.0.3</version>
-                </artifactItem>
-              </artifactItems>
-            </configuration>
           </execution>
         </executions>
       </plugin>

@@ -142,6 +142,14 @@
         <artifactId>maven-dependency-plugin</artifactId>
         <executions>
           <execution>
+            <id>copy-hornetq-client</id>
+            <phase>package</phase>
+          </execution>
+          <execution>
+            <id>copy-activemq5-client</id>
+            <phase>package</phase>
+          </execution>
+          <execution>
             <id>copy-runtime-dependencies</id>
             <goals>
               <goal>copy-dependencies</goal>

@@ -21,6 +21,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.Callable;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
@@ -146,8 +147,30 @@ class ClusterFailoverTest {
             follower.jvm().signal("CONT");
         }
         ReconnectingClient.QPID_JMS.connect(cluster).send("resumed", 0);
+        await().atMost(TIMEOUT).ignoreExceptions().until(() -> cluster.connect("a").isOpen());
         assertThat(drain(cluster.connect("a").createChannel(), "q")).startsWith("confirmed");
         assertThat(leader.failedTasks()).isZero();
+    }
+
+    @Test
+    @Tag("full")
+    void shouldReleaseTheClientsOfASilentFollower() throws Exception {
+        BrokerProcess follower = cluster.fork("b");
+        cluster.start("c");
+        cluster.start("a");
+        cluster.admin("a").init();
+        Channel direct = cluster.connect("a").createChannel();
+        Channel otherFollower = cluster.connect("c").createChannel();
+        publish(direct, "held", "unacknowledged");
+        CompletableFuture<Boolean> delivered = new CompletableFuture<>();
+        cluster.connect("b").createChannel().basicConsume(
+                "held", false, "", false, true, null, (_, _) -> delivered.complete(true), _ -> {});
+        delivered.get();
+
+        follower.jvm().signal("STOP");
+
+        await().atMost(TIMEOUT).until(() -> direct.consumerCount("held") == 0 && direct.messageCount("held") == 1);
+        assertThat(drain(otherFollower, "held")).containsExactly("unacknowledged");
     }
 
     private String why(String node) throws Exception {

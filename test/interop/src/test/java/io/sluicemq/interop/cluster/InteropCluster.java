@@ -54,6 +54,9 @@ final class InteropCluster {
     String listeners = "";
 
     String rootKeys = "";
+    boolean clientUris = true;
+    /** The node that reaches no other, and that no other reaches. */
+    private String isolated = "";
 
     InteropCluster(Path directory, String... names) {
         this.directory = directory;
@@ -96,8 +99,11 @@ final class InteropCluster {
 
     Path writeConfig(String node) throws IOException {
         String nodes = firstPorts.keySet().stream()
-                .map(name -> "%s: {host: 127.0.0.1, port: %d, client-uri: 'amqp://127.0.0.1:%d'}"
-                        .formatted(name, firstPorts.get(name), port(name)))
+                .map(name -> "%s: {host: %s, port: %d%s}".formatted(
+                        name,
+                        !name.equals(node) && List.of(name, node).contains(isolated) ? "127.0.0.2" : "127.0.0.1",
+                        firstPorts.get(name),
+                        clientUris ? ", client-uri: 'amqp://127.0.0.1:" + port(name) + "'" : ""))
                 .collect(Collectors.joining(", "));
         return Files.writeString(directory.resolve(node + ".yaml"), """
                 data: '%s'
@@ -129,6 +135,15 @@ final class InteropCluster {
         String first = firstPorts.keySet().iterator().next();
         admin(first).init();
         awaitServing(first);
+    }
+
+    /** Cuts an embedded node off from the others; an empty name reconnects it. */
+    void isolate(String name) throws Exception {
+        isolated = name;
+        for (String each : embedded.keySet()) {
+            writeConfig(each);
+            node(each).reload();
+        }
     }
 
     SluiceMQ node(String name) {

@@ -1,5 +1,7 @@
 package io.sluicemq.interop.contract;
 
+import io.sluicemq.clients.ClientClassLoader;
+import io.sluicemq.clients.JavaxJmsAdapter;
 import jakarta.jms.Connection;
 import jakarta.jms.JMSException;
 import org.apache.activemq.ActiveMQConnectionFactory;

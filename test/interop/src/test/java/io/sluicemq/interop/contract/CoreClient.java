@@ -1,5 +1,7 @@
 package io.sluicemq.interop.contract;
 
+import io.sluicemq.clients.ClientClassLoader;
+import io.sluicemq.clients.JavaxJmsAdapter;
 import jakarta.jms.Connection;
 import java.lang.invoke.MethodType;
 import java.lang.reflect.InvocationTargetException;
@@ -14,6 +16,9 @@ public enum CoreClient {
     ARTEMIS,
     HORNETQ;
 
+    /** The one property that has no setter. Its presence enables it. */
+    public static final String HA = "HA";
+
     /** HornetQ needs Netty 4.0. */
     private static final class Isolated {
         static final ClassLoader LOADER = new ClientClassLoader("hornetq");
@@ -21,10 +26,14 @@ public enum CoreClient {
 
     /** Returns a connection factory with properties such as {@code ProducerWindowSize}. */
     public Object factory(int port, Map<String, Object> properties) throws Exception {
-        Object factory =
-                this == ARTEMIS ? new ActiveMQConnectionFactory("tcp://127.0.0.1:" + port) : hornetQFactory(port);
+        boolean ha = properties.containsKey(HA);
+        Object factory = this == ARTEMIS
+                ? new ActiveMQConnectionFactory("tcp://127.0.0.1:" + port + (ha ? "?ha=true" : ""))
+                : hornetQFactory(port, ha);
         for (Map.Entry<String, Object> property : properties.entrySet()) {
-            call(factory, "set" + property.getKey(), property.getValue());
+            if (!property.getKey().equals(HA)) {
+                call(factory, "set" + property.getKey(), property.getValue());
+            }
         }
         return factory;
     }
@@ -35,7 +44,7 @@ public enum CoreClient {
         return this == ARTEMIS ? (Connection) connection : JavaxJmsAdapter.adapt(connection);
     }
 
-    private static Object hornetQFactory(int port) throws ReflectiveOperationException {
+    private static Object hornetQFactory(int port, boolean ha) throws ReflectiveOperationException {
         Class<?> transport = Isolated.LOADER.loadClass("org.hornetq.api.core.TransportConfiguration");
         Object[] connectors = (Object[]) java.lang.reflect.Array.newInstance(transport, 1);
         connectors[0] = transport.getConstructor(String.class, Map.class).newInstance(
@@ -43,7 +52,7 @@ public enum CoreClient {
                 Map.of("host", "127.0.0.1", "port", port));
         return Isolated.LOADER.loadClass("org.hornetq.jms.client.HornetQJMSConnectionFactory")
                 .getConstructor(boolean.class, connectors.getClass())
-                .newInstance(false, connectors);
+                .newInstance(ha, connectors);
     }
 
     /** Calls a method of either client by name. */

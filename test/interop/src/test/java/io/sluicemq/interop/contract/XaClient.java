@@ -1,5 +1,6 @@
 package io.sluicemq.interop.contract;
 
+import io.sluicemq.clients.JavaxJmsAdapter;
 import io.sluicemq.interop.qpid.QpidClient;
 import jakarta.jms.XAConnection;
 import java.util.Map;

@@ -28,8 +28,10 @@ final class Amqp010HistoryClient implements HistoryClient {
     }
 
     Amqp010HistoryClient(int port, String queue) throws JMSException, QpidException, URLSyntaxException {
-        connection = new AMQConnection("amqp://guest:guest@/?sync_publish='all'&failover='nofailover'"
-                + "&brokerlist='tcp://127.0.0.1:" + port + "?sasl_mechs='ANONYMOUS''");
+        synchronized (FailoverJmsLibrary.QPID_VERSION_LOCK) {
+            connection = new AMQConnection("amqp://guest:guest@/?sync_publish='all'&failover='nofailover'"
+                    + "&brokerlist='tcp://127.0.0.1:" + port + "?sasl_mechs='ANONYMOUS''");
+        }
         try {
             Thread owner = Thread.currentThread();
             connection.setExceptionListener(cause -> {

@@ -30,5 +30,12 @@ enum ClusterFault {
     /** Like {@link #RESTORE}, but the directory has no local evidence of it, as after a disk snapshot. */
     ROLL_BACK,
     REMOVE_AND_ADD,
-    TRANSFER
+    TRANSFER,
+    ISOLATE_FOLLOWER,
+    /** The syncs of one node are slow, and then those of all nodes. */
+    SLOW_DISK,
+    /** A follower has little space left, and then a node's disk fails for lack of space. */
+    FULL_DISK,
+    /** Restarts one node at a time. The first one upgrades the cluster from record version 1. */
+    ROLLING_UPGRADE
 }

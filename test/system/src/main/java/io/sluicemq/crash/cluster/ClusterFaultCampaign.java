@@ -13,18 +13,19 @@ import java.util.List;
 import java.util.Map;
 import java.util.Random;
 import java.util.concurrent.Callable;
+import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import picocli.CommandLine;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 
-/** Runs one cluster through rounds of faults under load, and stops at the first violation. */
+/** Runs clusters through rounds of faults under load, and stops at the first violation. */
 @Command(
         name = "cluster-faults",
         mixinStandardHelpOptions = true,
         sortOptions = false,
         showDefaultValues = true,
-        description = "Injects faults into three broker processes and checks the history of their clients.",
+        description = "Injects faults into a cluster of broker processes and checks the history of its clients.",
         footer = {
             "",
             "The seed determines the faults, but not their timing.",
@@ -36,15 +37,12 @@ public final class ClusterFaultCampaign implements Callable<Integer> {
     /** From this many rounds on, an AOT cache with the cluster's classes saves more time than it costs. */
     private static final int ROUNDS_FOR_TRAINING = 15;
 
-    private static final HistoryWorkload.Profile LOAD = new HistoryWorkload.Profile(
-            Map.of(
-                    "amqp091", Amqp091HistoryClient::new,
-                    "amqp10", JakartaHistoryClient::amqp10,
-                    "amqp010", Amqp010HistoryClient::new),
-            150,
-            Integer.MAX_VALUE);
+    /** The clients' pauses grow with their number, which keeps the total load constant. */
+    private static final int PAUSE_MILLIS_PER_CLIENT = 50;
+    /** Stops a node that writes a record which the cluster's record version does not allow. */
+    private static final String CHECK_RECORDS = "-ea:io.sluicemq.broker.journal.BrokerJournal";
 
-    @Option(names = "--rounds", description = "Number of faults.")
+    @Option(names = "--rounds", description = "Number of faults, divided among the layouts.")
     private int rounds = 300;
 
     @Option(names = "--seed", description = "Random seed.")
@@ -52,6 +50,12 @@ public final class ClusterFaultCampaign implements Callable<Integer> {
 
     @Option(names = "--faults", split = ",", description = "Faults to inject; each occurs once before any repeats.")
     private List<ClusterFault> faults = new ArrayList<>(List.of(ClusterFault.values()));
+
+    @Option(names = "--layouts", split = ",", description = "Clusters to run, one after the other.")
+    private List<ClusterLayout> layouts = new ArrayList<>(List.of(ClusterLayout.values()));
+
+    @Option(names = "--clients", description = "A regular expression for the names of the clients, such as .*-xa.")
+    private Pattern clients = Pattern.compile("(?!amqp010|amqp10|core|openwire).*");
 
     @Option(names = "--election-millis", description = "The nodes' cluster.election-timeout.")
     private int electionMillis = 1_000;
@@ -72,15 +76,28 @@ public final class ClusterFaultCampaign implements Callable<Integer> {
     }
 
     @Override
-    public Integer call() throws IOException, InterruptedException {
+    public Integer call() throws Exception {
         Path directory = Files.createTempDirectory("sluicemq-cluster-");
         out.println("Running in " + directory + " with seed " + seed);
         var random = new Random(seed);
-        try (var cluster = new ClusterProcesses(directory, Duration.ofMillis(electionMillis));
-                var workload = new HistoryWorkload(cluster, LOAD)) {
-            start(cluster, workload, random, aotCache == null ? directory.resolve("node.aot") : aotCache);
-            runRounds(cluster, workload, random);
-            cluster.checkLogs();
+        Map<String, HistoryClient.Factory> selected = HistoryClients.withoutFailover();
+        selected.putAll(HistoryClients.withFailover());
+        selected.keySet().removeIf(clients.asMatchPredicate().negate());
+        if (selected.isEmpty()) {
+            throw new CommandLine.ParameterException(new CommandLine(this), "--clients matches no client");
+        }
+        var load = new HistoryWorkload.Profile(selected, PAUSE_MILLIS_PER_CLIENT * selected.size(), Integer.MAX_VALUE);
+        try {
+            for (int i = 0; i < Math.min(layouts.size(), rounds); i++) {
+                out.println("Layout " + layouts.get(i) + " with the clients " + String.join(", ", selected.keySet()));
+                Path home = Files.createDirectory(directory.resolve("cluster-" + i));
+                try (var cluster = new ClusterProcesses(home, layouts.get(i), Duration.ofMillis(electionMillis));
+                        var workload = new HistoryWorkload(cluster, load)) {
+                    start(cluster, workload, random, aotCache == null ? directory.resolve("node.aot") : aotCache);
+                    runRounds(cluster, workload, random, Math.ceilDiv(rounds - i, layouts.size()));
+                    cluster.checkLogs();
+                }
+            }
         } catch (AssertionError violation) {
             violation.printStackTrace(out);
             out.println("FAILED; the data directories and logs are in " + directory);
@@ -93,14 +110,23 @@ public final class ClusterFaultCampaign implements Callable<Integer> {
 
     private void start(ClusterProcesses cluster, HistoryWorkload workload, Random random, Path cache)
             throws IOException, InterruptedException {
-        List<String> cached = BrokerJvm.uncachedCommand("-XX:AOTCache=" + cache);
+        if (faults.contains(ClusterFault.SLOW_DISK) || faults.contains(ClusterFault.FULL_DISK)) {
+            cluster.enableDiskFaults();
+        }
+        if (faults.contains(ClusterFault.ROLLING_UPGRADE)) {
+            cluster.oldNodes.addAll(cluster.nodes);
+            cluster.oldNodes.remove("b");
+        }
+        List<String> cached = BrokerJvm.uncachedCommand("-XX:AOTCache=" + cache, CHECK_RECORDS);
         boolean train = !Files.exists(cache) && (aotCache != null || rounds >= ROUNDS_FOR_TRAINING);
         if (train) {
             cluster.useCommand(BrokerJvm.uncachedCommand("-XX:AOTCacheOutput=" + cache));
             cluster.start("b");
             cluster.useCommand(BrokerJvm.uncachedCommand());
         } else {
-            cluster.useCommand(Files.exists(cache) ? cached : BrokerJvm.command());
+            List<String> shared = BrokerJvm.command();
+            shared.add(1, CHECK_RECORDS);
+            cluster.useCommand(Files.exists(cache) ? cached : shared);
         }
         cluster.startAll();
         cluster.initialize();
@@ -109,19 +135,18 @@ public final class ClusterFaultCampaign implements Callable<Integer> {
         if (train) {
             cluster.await("node b leads", () -> cluster.admin("b", "transfer", "b").has("state"));
             workload.awaitProgress();
-            cluster.kill("a");
-            cluster.kill("c");
+            cluster.nodes.stream().filter(node -> !node.equals("b")).forEach(cluster::kill);
             cluster.stop("b");
             cluster.useCommand(cached);
             cluster.startAll();
         }
     }
 
-    private void runRounds(ClusterProcesses cluster, HistoryWorkload workload, Random random)
-            throws IOException, InterruptedException {
+    private void runRounds(ClusterProcesses cluster, HistoryWorkload workload, Random random, int count)
+            throws Exception {
         var injector = new ClusterFaultInjector(cluster, workload, random, Duration.ofMillis(electionMillis), out);
         List<ClusterFault> pending = new ArrayList<>();
-        for (int round = 1; round <= rounds; round++) {
+        for (int round = 1; round <= count; round++) {
             if (pending.isEmpty()) {
                 pending.addAll(faults);
             }
@@ -130,7 +155,7 @@ public final class ClusterFaultCampaign implements Callable<Integer> {
             out.printf("%tT round %d: %s, leader %s%n", System.currentTimeMillis(), round, fault, leader);
             injector.inject(fault, leader);
             workload.awaitProgress();
-            if (round % ROUNDS_PER_AUDIT == 0 || round == rounds) {
+            if (round % ROUNDS_PER_AUDIT == 0 || round == count) {
                 String auditor = cluster.awaitHealthy();
                 long confirmed = workload.audit(auditor, auditor);
                 cluster.await("the journals are identical", () -> compareJournals(cluster));
@@ -141,7 +166,7 @@ public final class ClusterFaultCampaign implements Callable<Integer> {
     }
 
     private static boolean compareJournals(ClusterProcesses cluster) throws IOException {
-        List<String> nodes = ClusterProcesses.NODES;
+        List<String> nodes = cluster.nodes;
         for (int i = 0; i < nodes.size(); i++) {
             Path other = cluster.data(nodes.get((i + 1) % nodes.size())).resolve("log");
             try (Stream<Path> files = Files.list(cluster.data(nodes.get(i)).resolve("log"))) {

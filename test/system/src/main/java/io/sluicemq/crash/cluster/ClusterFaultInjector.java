@@ -3,6 +3,8 @@ package io.sluicemq.crash.cluster;
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
 
 import io.sluicemq.crash.CrashCampaign;
+import io.sluicemq.store.disk.RecordVersion;
+import io.sluicemq.testkit.ClusterHistory;
 import io.sluicemq.testkit.FileTrees;
 import java.io.IOException;
 import java.io.PrintStream;
@@ -11,9 +13,11 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.Collections;
 import java.util.List;
 import java.util.Random;
 import java.util.concurrent.Callable;
+import java.util.concurrent.atomic.AtomicReference;
 import java.util.stream.Stream;
 
 /** Injects one fault into a healthy cluster, requires service wherever a majority remains, and ends the fault. */
@@ -27,6 +31,8 @@ final class ClusterFaultInjector {
     private String leader;
     private String follower;
     private String third;
+    /** The two further nodes of five. One of them is usually down, so that each fault leaves a bare majority. */
+    private List<String> others;
 
     ClusterFaultInjector(
             ClusterProcesses cluster, HistoryWorkload workload, Random random, Duration electionTimeout,
@@ -39,21 +45,27 @@ final class ClusterFaultInjector {
         this.out = out;
     }
 
-    void inject(ClusterFault fault, String currentLeader) throws IOException, InterruptedException {
-        List<String> followers = new ArrayList<>(ClusterProcesses.NODES);
+    void inject(ClusterFault fault, String currentLeader) throws Exception {
+        List<String> followers = new ArrayList<>(cluster.nodes);
         followers.remove(currentLeader);
+        Collections.shuffle(followers, random);
         leader = currentLeader;
-        follower = followers.remove(random.nextInt(2));
-        third = followers.getFirst();
+        follower = followers.removeFirst();
+        third = followers.removeFirst();
+        others = followers;
+        if (!others.isEmpty() && fault != ClusterFault.ROLLING_UPGRADE && random.nextInt(4) > 0) {
+            cluster.kill(others.removeFirst());
+        }
         switch (fault) {
             case KILL_LEADER, KILL_FOLLOWER -> {
                 cluster.kill(fault == ClusterFault.KILL_LEADER ? leader : follower);
                 awaitService();
             }
             case KILL_ALL -> {
-                List.of(follower, leader, third).forEach(cluster::kill);
-                cluster.start(follower);
-                cluster.start(third);
+                cluster.nodes.forEach(cluster::kill);
+                for (String node : Stream.concat(Stream.of(follower, third), others.stream()).toList()) {
+                    cluster.start(node);
+                }
                 awaitService();
             }
             case KILL_SUCCESSOR -> killSuccessor();
@@ -96,6 +108,14 @@ final class ClusterFaultInjector {
             case CORRUPT, WIPE, RESTORE, ROLL_BACK -> loseData(fault);
             case REMOVE_AND_ADD -> removeAndAdd(random.nextBoolean() ? leader : follower);
             case TRANSFER -> operate("transfer", follower, () -> field(third, "leader").equals(follower));
+            case ISOLATE_FOLLOWER -> {
+                partition((sender, receiver, _) -> sender.equals(follower) || receiver.equals(follower));
+                // Every client must find the majority, although the follower still runs.
+                workload.awaitProgress();
+            }
+            case SLOW_DISK -> slowDisks();
+            case FULL_DISK -> fullDisk();
+            case ROLLING_UPGRADE -> rollingUpgrade();
         }
         if (random.nextInt(4) == 0) {
             network.closeConnections();
@@ -123,10 +143,63 @@ final class ClusterFaultInjector {
 
     private void killSuccessor() throws IOException, InterruptedException {
         cluster.kill(leader);
-        cluster.await("a successor is elected", () -> List.of(follower, third).contains(field(third, "leader")));
-        cluster.kill(field(third, "leader").equals(third) ? third : follower);
+        var successor = new AtomicReference<String>();
+        cluster.await("a successor is elected", () -> {
+            successor.set(field(third, "leader"));
+            return !successor.get().isEmpty() && !successor.get().equals(leader);
+        });
+        cluster.kill(successor.get());
         cluster.start(leader);
         workload.awaitConfirm(leader, 0);
+    }
+
+    private void slowDisks() throws IOException, InterruptedException {
+        List<String> slow = new ArrayList<>(cluster.nodes);
+        Collections.shuffle(slow, random);
+        for (String node : slow) {
+            cluster.diskFaults().begin(node, DiskFaultLibrary.Fault.SLOW);
+            if (node.equals(slow.getFirst()) || node.equals(slow.getLast())) {
+                holdUpTo(electionTimeout.multipliedBy(2));
+                awaitService();
+            }
+        }
+        for (String node : slow) {
+            cluster.diskFaults().end(node, DiskFaultLibrary.Fault.SLOW);
+        }
+    }
+
+    private void fullDisk() throws Exception {
+        DiskFaultLibrary disks = cluster.diskFaults();
+        disks.begin(follower, DiskFaultLibrary.Fault.LOW);
+        cluster.await("the leader knows the free space", () -> cluster.status(leader).path("members").valueStream()
+                .anyMatch(member -> member.path("usable_bytes").asLong() >> 20 == 199));
+        workload.awaitConfirm(third, 2 << 20); // needs a new segment
+        disks.end(follower, DiskFaultLibrary.Fault.LOW);
+
+        String full = random.nextBoolean() ? leader : follower;
+        cluster.expectExit(full, () -> disks.begin(full, DiskFaultLibrary.Fault.FULL), "No space left on device");
+        awaitService();
+        disks.end(full, DiskFaultLibrary.Fault.FULL);
+    }
+
+    private void rollingUpgrade() throws Exception {
+        List<String> order = new ArrayList<>(cluster.nodes);
+        order.remove(leader);
+        order.addLast(leader);
+        for (String node : order) {
+            String asked = node.equals(third) ? follower : third;
+            cluster.await("node " + node + " can stop",
+                    () -> cluster.admin(asked, "can-stop", node).path("can_stop").asBoolean());
+            String version = field(node, "record_version");
+            ClusterHistory.check(cluster.oldNodes.isEmpty() || version.equals("1"), "an early version", version);
+            cluster.stop(node);
+            cluster.oldNodes.remove(node);
+            workload.awaitConfirm(asked, 0);
+            cluster.start(node);
+            cluster.await("node " + node + " is back", () -> !field(node, "leader").isEmpty());
+        }
+        cluster.await("the cluster writes the current record version",
+                () -> field(third, "record_version").equals(Integer.toString(RecordVersion.CURRENT.number())));
     }
 
     private void lag() throws InterruptedException {

@@ -4,6 +4,7 @@ import io.sluicemq.management.AdminSocketClient;
 import io.sluicemq.management.AdminSocketUnreachableException;
 import io.sluicemq.testkit.ChildJvm;
 import io.sluicemq.testkit.ClusterHistory;
+import io.sluicemq.testkit.TestCertificates;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.ServerSocket;
@@ -11,9 +12,11 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Random;
+import java.util.Set;
 import java.util.concurrent.Callable;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicReference;
@@ -21,9 +24,8 @@ import java.util.stream.IntStream;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.node.JsonNodeFactory;
 
-/** Three {@code sluicemq serve} processes that reach each other through a {@link PartitionableNetwork}. */
+/** The {@code sluicemq serve} processes that reach each other through a {@link PartitionableNetwork}. */
 final class ClusterProcesses implements AutoCloseable {
-    static final List<String> NODES = List.of("a", "b", "c");
 
     /** A single broker beside the cluster. Only {@link #start} starts it. */
     static final String REMOTE = "remote";
@@ -40,23 +42,36 @@ final class ClusterProcesses implements AutoCloseable {
 
     final PartitionableNetwork network = new PartitionableNetwork();
 
+    final List<String> nodes;
+    /** The nodes that behave like a release with record version 1 at their next start. */
+    final Set<String> oldNodes = new HashSet<>();
+
     private final Path directory;
     private final Map<String, ChildJvm> processes = new ConcurrentHashMap<>();
     private final AtomicReference<Throwable> violation = new AtomicReference<>();
 
     /** Below the ephemeral range, so that no outgoing connection takes the port of a stopped node. */
-    private final int firstPort = new Random()
-            .ints(10_000, 30_000)
-            .filter(first -> IntStream.rangeClosed(first, first + NODES.size() * PORTS_PER_NODE)
-                    .allMatch(ClusterProcesses::isFree))
-            .findFirst()
-            .orElseThrow();
+    private final int firstPort;
 
     private List<String> command = List.of();
+    private DiskFaultLibrary diskFaults;
 
-    ClusterProcesses(Path directory, Duration electionTimeout) throws IOException {
+    ClusterProcesses(Path directory, ClusterLayout layout, Duration electionTimeout) throws IOException {
         this.directory = directory;
-        for (String node : NODES) {
+        this.nodes = layout.nodes();
+        this.firstPort = new Random()
+                .ints(10_000, 30_000)
+                .filter(first -> IntStream.rangeClosed(first, first + nodes.size() * PORTS_PER_NODE)
+                        .allMatch(ClusterProcesses::isFree))
+                .findFirst()
+                .orElseThrow();
+        String tls = "";
+        if (layout == ClusterLayout.FIVE_TLS) {
+            TestCertificates certificates = TestCertificates.in(directory);
+            tls = "  tls: {certificate: '%s', key: '%s', ca: '%s'}%n".formatted(
+                    certificates.certificate("server"), certificates.key("server"), certificates.certificate("ca"));
+        }
+        for (String node : nodes) {
             var config = new StringBuilder(COMMON_SETTINGS + """
                     cluster:
                       node: %s
@@ -64,11 +79,11 @@ final class ClusterProcesses implements AutoCloseable {
                       catch-up-log: 1MiB
                       nodes:
                     """.formatted(node, electionTimeout.toMillis()));
-            for (String peer : NODES) {
+            for (String peer : nodes) {
                 config.append("    %s: {host: 127.0.0.1, port: %d, transfer-port: %d, forward-port: %d}%n"
                         .formatted(peer, route(node, peer, 1), route(node, peer, 2), route(node, peer, 3)));
             }
-            Files.writeString(config(node), config);
+            Files.writeString(config(node), config + tls);
         }
         Files.writeString(config(REMOTE), COMMON_SETTINGS);
     }
@@ -87,7 +102,7 @@ final class ClusterProcesses implements AutoCloseable {
 
     /** Returns the AMQP port. */
     int port(String node) {
-        return firstPort + (node.equals(REMOTE) ? NODES.size() : NODES.indexOf(node)) * PORTS_PER_NODE;
+        return firstPort + (node.equals(REMOTE) ? nodes.size() : nodes.indexOf(node)) * PORTS_PER_NODE;
     }
 
     Path config(String node) {
@@ -111,6 +126,15 @@ final class ClusterProcesses implements AutoCloseable {
         command = next;
     }
 
+    /** Makes the nodes that start from now on subject to {@link #diskFaults}. */
+    void enableDiskFaults() throws IOException, InterruptedException {
+        diskFaults = DiskFaultLibrary.compile(directory);
+    }
+
+    DiskFaultLibrary diskFaults() {
+        return diskFaults;
+    }
+
     /** Starts the node unless it is running, and does not wait for it. */
     void start(String node) throws IOException {
         if (!processes.containsKey(node)) {
@@ -121,26 +145,33 @@ final class ClusterProcesses implements AutoCloseable {
             List<String> line = new ArrayList<>(command);
             line.addAll(List.of("serve", "--config", config(node).toString()));
             line.addAll(List.of("--data", data(node).toString(), "--port", Integer.toString(port(node))));
+            if (oldNodes.contains(node)) {
+                line.addAll(List.of("--set", "cluster.max-record-version=1"));
+            }
             var output = ProcessBuilder.Redirect.appendTo(log(node).toFile());
-            processes.put(node, ChildJvm.start(new ProcessBuilder(line).redirectOutput(output), log(node)));
+            var builder = new ProcessBuilder(line).redirectOutput(output);
+            if (diskFaults != null) {
+                diskFaults.load(builder, node);
+            }
+            processes.put(node, ChildJvm.start(builder, log(node)));
         }
     }
 
     void startAll() throws IOException {
-        for (String node : NODES) {
+        for (String node : nodes) {
             start(node);
         }
     }
 
     /** Creates the cluster from the started nodes. */
     void initialize() throws InterruptedException {
-        for (String node : NODES) {
+        for (String node : nodes) {
             await("node " + node + " starts", () -> status(node).has("state"));
         }
         await("node a creates the cluster", () -> status("a").hasNonNull("cluster_id")
                 || admin("a", "init", "a").has("state"));
         // On a busy machine, an election can interrupt the command before it has added every node.
-        for (String node : NODES) {
+        for (String node : nodes) {
             await("node " + node + " joins", () -> status(node).hasNonNull("cluster_id")
                     || admin("a", "add", node).has("state"));
         }
@@ -162,6 +193,18 @@ final class ClusterProcesses implements AutoCloseable {
         processes.remove(node);
     }
 
+    /** Waits for the node to stop because of the fault, and moves its log with the expected errors aside. */
+    void expectExit(String node, Callable<?> fault, String reason) throws Exception {
+        checkLogs();
+        ChildJvm process = processes.remove(node);
+        try (process) {
+            fault.call();
+            ClusterHistory.check(process.awaitExit(TIMEOUT) && process.exitCode() != 0, "no exit with an error", node);
+        }
+        ClusterHistory.check(Files.readString(log(node)).contains(reason), "the log lacks '" + reason + "'", node);
+        Files.move(log(node), directory.resolve(node + "-" + process.pid() + ".log"));
+    }
+
     void signal(String node, String signal) throws IOException, InterruptedException {
         processes.get(node).signal(signal);
     }
@@ -173,8 +216,9 @@ final class ClusterProcesses implements AutoCloseable {
     /** Does what {@code sluicemq cluster ACTION SUBJECT} does on a node, and throws if that fails. */
     JsonNode admin(String node, String action, String subject) throws IOException {
         try {
-            AdminSocketClient.Response response = action.equals("status")
-                    ? AdminSocketClient.request(data(node), "GET", "/api/cluster", null)
+            AdminSocketClient.Response response = action.equals("status") || action.equals("can-stop")
+                    ? AdminSocketClient.request(data(node), "GET",
+                            action.equals("status") ? "/api/cluster" : "/api/cluster/can-stop?node=" + subject, null)
                     : AdminSocketClient.request(data(node), "POST", "/api/cluster/" + action,
                             JsonNodeFactory.instance.objectNode().put("node", subject));
             if (!response.isSuccess()) {
@@ -186,16 +230,16 @@ final class ClusterProcesses implements AutoCloseable {
         }
     }
 
-    /** Waits until every node sees three working members and the same leader, and returns the leader. */
+    /** Waits until every node sees only working members and the same leader, and returns the leader. */
     String awaitHealthy() throws InterruptedException {
         var leader = new AtomicReference<String>();
         await("all nodes are working members", () -> {
-            leader.set(status(NODES.getFirst()).path("leader").asString(""));
-            for (String node : NODES) {
+            leader.set(status(nodes.getFirst()).path("leader").asString(""));
+            for (String node : nodes) {
                 JsonNode status = status(node);
-                if (!NODES.contains(leader.get())
+                if (!nodes.contains(leader.get())
                         || !status.path("leader").asString("").equals(leader.get())
-                        || status.path("failures_tolerated").asInt() != 1) {
+                        || status.path("failures_tolerated").asInt() != nodes.size() / 2) {
                     throw new IOException(status.toString());
                 }
             }

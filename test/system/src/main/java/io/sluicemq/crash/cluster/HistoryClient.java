@@ -1,13 +1,21 @@
 package io.sluicemq.crash.cluster;
 
-/** One connection of a client library, without automatic reconnection. */
+import java.util.List;
+
+/** One connection of a client library. */
 interface HistoryClient {
     String EXCHANGE = "amq.direct";
     int RECEIVE_MILLIS = 200;
 
     /** Connects a client that publishes with the queue's name as the routing key and consumes from the queue. */
     interface Factory {
-        HistoryClient connect(int port, String queue) throws Exception;
+        /** @param ports those of all nodes; a client without failover uses the first */
+        HistoryClient connect(List<Integer> ports, String queue, boolean consumer) throws Exception;
+    }
+
+    /** Whether the name is that of a topic with a durable subscription instead of a queue. */
+    static boolean isSubscription(String name) {
+        return name.endsWith("-durable");
     }
 
     record Received(byte[] body, boolean redelivered) {}
@@ -21,6 +29,11 @@ interface HistoryClient {
     void commit() throws Exception;
 
     void rollback() throws Exception;
+
+    /** Whether the library reconnects by itself. After an error, the application then rolls back and continues. */
+    default boolean failsOver() {
+        return false;
+    }
 
     void close() throws Exception;
 }

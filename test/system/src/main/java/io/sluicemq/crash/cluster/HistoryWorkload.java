@@ -6,15 +6,18 @@ import io.sluicemq.crash.CrashLoadClient;
 import io.sluicemq.crash.VerifiableBody;
 import io.sluicemq.testkit.ClusterHistory;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.List;
 import java.util.Map;
 import java.util.Random;
+import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.stream.Stream;
+import javax.transaction.xa.XAException;
 
 /**
- * A paced producer and a consumer per protocol, which record a {@link ClusterHistory} and reconnect to random nodes.
+ * A paced producer and a consumer per client, which record a {@link ClusterHistory} and connect to random nodes.
  *
  * <p>Every message also goes to a queue that is consumed only during an audit. Its copy there proves that a message
  * which was delivered and acknowledged long before was committed and has survived the later faults.
@@ -35,6 +38,9 @@ final class HistoryWorkload implements AutoCloseable {
 
     /** The clients that have not completed an operation since {@link #awaitProgress} began, with their last errors. */
     private final Map<String, String> stalled = new ConcurrentHashMap<>();
+
+    /** The queues whose consumer has connected, so that its subscription exists. */
+    private final Set<String> consuming = ConcurrentHashMap.newKeySet();
 
     private volatile boolean auditing;
     private volatile boolean closed;
@@ -60,10 +66,15 @@ final class HistoryWorkload implements AutoCloseable {
                 channel.queueDeclare(RETAINED, true, false, false, null);
                 channel.queueBind(RETAINED, HistoryClient.EXCHANGE, RETAINED);
                 for (String queue : profile.clients().keySet()) {
-                    channel.queueDeclare(queue, true, false, false, null);
+                    boolean subscription = HistoryClient.isSubscription(queue);
+                    if (!subscription) {
+                        channel.queueDeclare(queue, true, false, false, null);
+                    }
                     // A topic is the one kind of exchange that every Jakarta Messaging client can address.
                     for (String exchange : List.of(HistoryClient.EXCHANGE, "amq.topic")) {
-                        channel.queueBind(queue, exchange, queue);
+                        if (!subscription) {
+                            channel.queueBind(queue, exchange, queue);
+                        }
                         channel.queueBind(RETAINED, exchange, queue);
                     }
                 }
@@ -71,32 +82,39 @@ final class HistoryWorkload implements AutoCloseable {
             }
         });
         for (String queue : profile.clients().keySet()) {
-            start(queue, " producer", seeds, (client, random) -> !auditing && produce(client, queue, random));
-            start(queue, " consumer", seeds, (client, random) -> consume(client, queue, 1 + random.nextInt(8)));
+            start(queue, false, seeds,
+                    (client, random) -> !auditing && consuming.contains(queue) && produce(client, queue, random));
+            start(queue, true, seeds, (client, random) -> {
+                consuming.add(queue);
+                return consume(client, queue, 1 + random.nextInt(8));
+            });
         }
     }
 
-    private void start(String queue, String role, Random seeds, Step step) {
+    private void start(String queue, boolean consumer, Random seeds, Step step) {
+        String name = queue + (consumer ? " consumer" : " producer");
         var random = new Random(seeds.nextLong());
         threads.add(Thread.ofPlatform()
                 .daemon()
-                .name(queue + role)
-                .uncaughtExceptionHandler((_, violation) -> cluster.reportViolation(violation))
+                .name(name)
+                .uncaughtExceptionHandler((_, violation) -> cluster.reportViolation(
+                        new AssertionError(name + ": " + violation.getMessage(), violation)))
                 .start(() -> {
                     while (!closed) {
-                        runConnection(queue, queue + role, random, step);
+                        runConnection(queue, consumer, name, random, step);
                     }
                 }));
     }
 
-    private void runConnection(String queue, String name, Random random, Step step) {
+    private void runConnection(String queue, boolean consumer, String name, Random random, Step step) {
         try {
             Thread.sleep(100);
-            String node = ClusterProcesses.NODES.get(random.nextInt(ClusterProcesses.NODES.size()));
-            HistoryClient client = profile.clients().get(queue).connect(cluster.port(node), queue);
+            List<Integer> ports = new ArrayList<>(cluster.nodes.stream().map(cluster::port).toList());
+            Collections.shuffle(ports, random);
+            HistoryClient client = profile.clients().get(queue).connect(ports, queue, consumer);
             try (AutoCloseable _ = client::close) {
                 for (int left = random.nextInt(profile.maxOperations()); left >= 0 && !closed; left--) {
-                    if (step.run(client, random)) {
+                    if (runStep(client, name, random, step)) {
                         stalled.remove(name);
                     }
                     Thread.sleep(random.nextInt(profile.maxPauseMillis()));
@@ -109,6 +127,30 @@ final class HistoryWorkload implements AutoCloseable {
         }
     }
 
+    private boolean runStep(HistoryClient client, String name, Random random, Step step) throws Exception {
+        try {
+            return step.run(client, random);
+        } catch (Exception e) {
+            if (!client.failsOver()) {
+                throw e;
+            }
+            for (Exception error = e; error != null && !closed; error = tryRollback(client)) {
+                stalled.replace(name, error + (error instanceof XAException xa ? ", code " + xa.errorCode : ""));
+                Thread.sleep(100);
+            }
+            return false;
+        }
+    }
+
+    private static Exception tryRollback(HistoryClient client) {
+        try {
+            client.rollback();
+            return null;
+        } catch (Exception e) {
+            return e;
+        }
+    }
+
     private boolean produce(HistoryClient client, String queue, Random random) throws Exception {
         var operation = new ClusterHistory.Operation();
         operation.transactional = random.nextInt(3) == 0;
@@ -116,6 +158,9 @@ final class HistoryWorkload implements AutoCloseable {
         for (int i = operation.transactional ? 3 : 1; i > 0; i--) {
             int bytes = random.nextInt(random.nextInt(100) == 0 ? 300_000 : 1_000);
             client.publish(body(operation, List.of(queue, RETAINED), bytes), operation.transactional);
+            if (operation.transactional) {
+                Thread.sleep(random.nextInt(profile.maxPauseMillis()) / 2); // lets a fault hit the open transaction
+            }
         }
         if (operation.rolledBack) {
             client.rollback();
@@ -191,7 +236,8 @@ final class HistoryWorkload implements AutoCloseable {
         cluster.await("all clients resume", () -> {
             for (Thread thread : threads) {
                 if (stalled.get(thread.getName()) instanceof String lastError) {
-                    var stall = new AssertionError(thread.getName() + " is stalled after " + lastError);
+                    var stall = new AssertionError(
+                            thread.getName() + " is stalled after " + lastError + "; all stalled: " + stalled);
                     stall.setStackTrace(thread.getStackTrace());
                     throw stall;
                 }

@@ -11,7 +11,6 @@ import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Map;
 import java.util.Random;
 import java.util.concurrent.Callable;
 import picocli.CommandLine;
@@ -35,15 +34,8 @@ public final class SoakCampaign implements Callable<Integer> {
     /** Long enough for the pauses of sampling and of a busy machine not to cause elections. */
     private static final Duration ELECTION_TIMEOUT = Duration.ofSeconds(3);
 
-    private static final HistoryWorkload.Profile LOAD = new HistoryWorkload.Profile(
-            Map.of(
-                    "amqp091", Amqp091HistoryClient::new,
-                    "amqp010", Amqp010HistoryClient::new,
-                    "amqp10", JakartaHistoryClient::amqp10,
-                    "core", JakartaHistoryClient::core,
-                    "openwire", JakartaHistoryClient::openWire),
-            2_000,
-            40);
+    private static final HistoryWorkload.Profile LOAD =
+            new HistoryWorkload.Profile(HistoryClients.withoutFailover(), 2_000, 40);
 
     @Option(names = "--minutes", paramLabel = "N", description = "Duration.")
     private int minutes = 60;
@@ -61,7 +53,7 @@ public final class SoakCampaign implements Callable<Integer> {
         }
         Path directory = Files.createTempDirectory("sluicemq-soak-");
         System.out.println("Running in " + directory);
-        try (var cluster = new ClusterProcesses(directory, ELECTION_TIMEOUT);
+        try (var cluster = new ClusterProcesses(directory, ClusterLayout.THREE, ELECTION_TIMEOUT);
                 var workload = new HistoryWorkload(cluster, LOAD)) {
             start(cluster);
             workload.start(new Random());
@@ -88,7 +80,7 @@ public final class SoakCampaign implements Callable<Integer> {
                 bridges:
                   - {name: soak, urls: ['amqp://127.0.0.1:%d'], user: link, password: secret, queues: [%s], forward: always}
                 """.formatted(cluster.port(ClusterProcesses.REMOTE), HistoryWorkload.RETAINED);
-        for (String node : ClusterProcesses.NODES) {
+        for (String node : cluster.nodes) {
             Files.writeString(cluster.config(node), bridge, StandardOpenOption.APPEND);
         }
         cluster.useCommand(BrokerJvm.uncachedCommand(ResourceSample.JVM_OPTIONS.toArray(String[]::new)));
@@ -111,7 +103,7 @@ public final class SoakCampaign implements Callable<Integer> {
             long confirmed = workload.audit(leader, ClusterProcesses.REMOTE);
             System.out.printf("Round %d of %d: %s; %,d confirmed copies delivered so far%n",
                     round, rounds, failover, confirmed);
-            for (String node : ClusterProcesses.NODES) {
+            for (String node : cluster.nodes) {
                 sample(cluster, node, node.equals(leader) ? "leader" : "follower", round, start);
             }
             sample(cluster, ClusterProcesses.REMOTE, "linked", round, start);

@@ -1,4 +1,4 @@
-package io.sluicemq.interop.contract;
+package io.sluicemq.clients;
 
 import jakarta.jms.Connection;
 import jakarta.jms.JMSException;
@@ -11,7 +11,7 @@ import java.util.LinkedHashSet;
 import java.util.Set;
 
 /** Presents a {@code javax.jms} connection from any class loader as a {@code jakarta.jms} connection. */
-final class JavaxJmsAdapter implements InvocationHandler {
+public final class JavaxJmsAdapter implements InvocationHandler {
 
     /** One of the two JMS APIs. */
     private record Api(String packageName, ClassLoader loader) {
@@ -35,7 +35,7 @@ final class JavaxJmsAdapter implements InvocationHandler {
         this.callerApi = callerApi;
     }
 
-    static Connection adapt(Object connection) throws ReflectiveOperationException {
+    public static Connection adapt(Object connection) throws ReflectiveOperationException {
         Api javax = new Api("javax.jms", connection.getClass().getClassLoader());
         return (Connection) convert(connection, javax, new Api("jakarta.jms", Connection.class.getClassLoader()));
     }

@@ -1,4 +1,4 @@
-package io.sluicemq.interop.contract;
+package io.sluicemq.clients;
 
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -11,8 +11,12 @@ import java.util.stream.Stream;
 /** Loads a client whose libraries conflict with the test class path, from {@code target/clients/NAME}. */
 public final class ClientClassLoader extends URLClassLoader {
     public ClientClassLoader(String name) {
+        this(Path.of("target"), name);
+    }
+
+    public ClientClassLoader(Path target, String name) {
         super(name, new URL[0], ClientClassLoader.class.getClassLoader());
-        try (Stream<Path> jars = Files.list(Path.of("target", "clients", name))) {
+        try (Stream<Path> jars = Files.list(target.resolve("clients").resolve(name))) {
             for (Path jar : jars.toList()) {
                 addURL(jar.toUri().toURL());
             }

@@ -1,0 +1,109 @@
+package io.sluicemq.interop.cluster;
+
+import static io.sluicemq.interop.cluster.InteropCluster.TIMEOUT;
+import static io.sluicemq.interop.cluster.InteropCluster.drain;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+
+import com.rabbitmq.client.Channel;
+import io.sluicemq.interop.contract.CoreClient;
+import jakarta.jms.Connection;
+import jakarta.jms.Session;
+import java.nio.file.Path;
+import java.util.EnumMap;
+import java.util.Map;
+import org.apache.activemq.artemis.api.core.client.ActiveMQClient;
+import org.apache.activemq.artemis.api.core.client.ServerLocator;
+import org.apache.activemq.artemis.api.core.client.TopologyMember;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/** Core clients with {@code ha=true&reconnectAttempts=-1}, which know one node and learn the others. */
+@Tag("full")
+class CoreFailoverTest {
+    private InteropCluster cluster;
+
+    @BeforeEach
+    void configure(@TempDir Path directory) {
+        cluster = new InteropCluster(directory, "a", "b", "c");
+    }
+
+    @AfterEach
+    void stop() throws Exception {
+        cluster.stop();
+    }
+
+    @Test
+    void shouldMoveOnWhenTheirNodeStopsOrIsCutOff() throws Exception {
+        cluster.clientUris = false;
+        cluster.startAll();
+        Map<CoreClient, Connection> connections = new EnumMap<>(CoreClient.class);
+        Map<CoreClient, Session> sessions = new EnumMap<>(CoreClient.class);
+        awaitAnnounced();
+        for (CoreClient client : CoreClient.values()) {
+            Connection connection = cluster.closing(client.connect(cluster.port("a"), "guest", "guest",
+                    Map.of(CoreClient.HA, true, "ReconnectAttempts", -1, "RetryInterval", 100L)));
+            Session session = connection.createSession(true, Session.SESSION_TRANSACTED);
+            session.createConsumer(session.createQueue("witness"));
+            connections.put(client, connection);
+            sessions.put(client, session);
+        }
+
+        cluster.node("a").stop();
+        assertResumed("c", "after the stop", connections, sessions);
+
+        cluster.start("a");
+        cluster.lead("b");
+        assertResumed("c", "after the transfer", connections, sessions);
+
+        cluster.isolate("b");
+        assertResumed("c", "after the partition", connections, sessions);
+    }
+
+    private void awaitAnnounced() throws Exception {
+        ServerLocator locator =
+                cluster.closing(ActiveMQClient.createServerLocator("tcp://127.0.0.1:" + cluster.port("a")));
+        locator.createSessionFactory();
+        await().atMost(TIMEOUT).until(() -> locator.getTopology().getMembers().stream()
+                .anyMatch(member -> backupOf(member).equals("b")));
+    }
+
+    private static String backupOf(TopologyMember member) {
+        return member.getBackup() == null ? "" : member.getBackup().getName();
+    }
+
+    private void assertResumed(
+            String node, String text, Map<CoreClient, Connection> connections, Map<CoreClient, Session> sessions)
+            throws Exception {
+        await().atMost(TIMEOUT).ignoreExceptions()
+                .until(() -> cluster.connect(node).createChannel().consumerCount("witness") == sessions.size());
+        Channel reader = cluster.connect(node).createChannel();
+        for (CoreClient client : CoreClient.values()) {
+            connections.get(client).createSession().close(); // waits until the client has restored all sessions
+            Session session = sessions.get(client);
+            session.createProducer(session.createQueue("moved")).send(session.createTextMessage(text));
+            session.commit();
+            assertThat(drain(reader, "moved")).as("%s", client).containsExactly(text);
+        }
+    }
+
+    @Test
+    void shouldAnnounceEveryConfiguredNodeAndReplaceABackupThatFails() throws Exception {
+        cluster.startAll();
+        ServerLocator locator =
+                cluster.closing(ActiveMQClient.createServerLocator("tcp://127.0.0.1:" + cluster.port("a")));
+        locator.createSessionFactory();
+        await().atMost(TIMEOUT).untilAsserted(() -> assertThat(locator.getTopology().getMembers())
+                .map(member -> member.getPrimary().getParams().get("port") + " " + backupOf(member))
+                .containsExactlyInAnyOrder(cluster.port("a") + " b", cluster.port("b") + " c", cluster.port("c") + " a"));
+
+        cluster.node("b").stop();
+
+        await().atMost(TIMEOUT).untilAsserted(() -> assertThat(locator.getTopology().getMembers())
+                .map(member -> member.getPrimary().getParams().get("port") + " " + backupOf(member))
+                .contains(cluster.port("a") + " c"));
+    }
+}

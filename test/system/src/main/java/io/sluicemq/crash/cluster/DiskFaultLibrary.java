@@ -1,0 +1,51 @@
+package io.sluicemq.crash.cluster;
+
+import java.io.IOException;
+import java.io.InputStream;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.Locale;
+
+/** Makes a process's disk slow or full by preloading {@code disk-faults.c}. It needs Linux and a C compiler. */
+record DiskFaultLibrary(Path library) {
+    enum Fault {
+        /** Each sync takes 300 ms longer. */
+        SLOW,
+        /** 199 MiB are free, which is less than a member reserves. */
+        LOW,
+        /** Syncs fail for lack of space. */
+        FULL
+    }
+
+    static DiskFaultLibrary compile(Path directory) throws IOException, InterruptedException {
+        Path source = directory.resolve("disk-faults.c");
+        Path library = directory.resolve("disk-faults.so");
+        try (InputStream in = DiskFaultLibrary.class.getResourceAsStream("disk-faults.c")) {
+            Files.copy(in, source);
+        }
+        var compiler = new ProcessBuilder("cc", "-shared", "-fPIC", "-o", library.toString(), source.toString(), "-ldl");
+        if (compiler.inheritIO().start().waitFor() != 0) {
+            throw new IOException("cannot compile " + source);
+        }
+        return new DiskFaultLibrary(library);
+    }
+
+    void load(ProcessBuilder process, String node) {
+        process.environment().put("LD_PRELOAD", library.toString());
+        for (Fault fault : Fault.values()) {
+            process.environment().put("DISK_" + fault, marker(node, fault).toString());
+        }
+    }
+
+    private Path marker(String node, Fault fault) {
+        return library.resolveSibling(node + "." + fault.name().toLowerCase(Locale.ROOT));
+    }
+
+    Path begin(String node, Fault fault) throws IOException {
+        return Files.createFile(marker(node, fault));
+    }
+
+    void end(String node, Fault fault) throws IOException {
+        Files.delete(marker(node, fault));
+    }
+}

@@ -1,0 +1,111 @@
+package io.sluicemq.crash.cluster;
+
+import io.sluicemq.clients.ClientClassLoader;
+import io.sluicemq.clients.JavaxJmsAdapter;
+import io.sluicemq.testkit.Checkout;
+import jakarta.jms.Connection;
+import java.lang.reflect.Array;
+import java.util.List;
+import java.util.Map;
+import java.util.stream.Collectors;
+import org.apache.activemq.artemis.jms.client.ActiveMQXAConnectionFactory;
+import org.apache.qpid.client.AMQConnectionFactory;
+import org.apache.qpid.jms.JmsConnectionFactory;
+
+/** The JMS client libraries with their usual failover settings. */
+enum FailoverJmsLibrary {
+    QPID_JMS,
+    /** {@code ha=true&reconnectAttempts=-1}, which follows the topology. */
+    ARTEMIS_HA,
+    /** {@code failoverAttempts=-1}, which tries every address of the URL. */
+    ARTEMIS_LIST,
+    HORNETQ,
+    ACTIVEMQ6,
+    ACTIVEMQ5,
+    QPID_010,
+    QPID_091;
+
+    private static final class Isolated {
+        static final ClassLoader HORNETQ = load("hornetq");
+        static final ClassLoader ACTIVEMQ5 = load("activemq5");
+
+        private static ClassLoader load(String name) {
+            return new ClientClassLoader(Checkout.root().resolve("test/system/target"), name);
+        }
+    }
+
+    boolean hasXa() {
+        return this != QPID_JMS && this != QPID_091;
+    }
+
+    /** The Qpid 0-x client reads its protocol version from a system property. */
+    static final Object QPID_VERSION_LOCK = new Object();
+
+    /** @param clientId empty for none */
+    Connection connect(List<Integer> ports, String clientId, boolean xa) throws Exception {
+        if (this == QPID_010 || this == QPID_091) {
+            synchronized (QPID_VERSION_LOCK) {
+                System.setProperty("qpid.amqp.version", this == QPID_010 ? "0-10" : "0-91");
+                try {
+                    return open(factory(ports, clientId, xa), xa);
+                } finally {
+                    System.clearProperty("qpid.amqp.version");
+                }
+            }
+        }
+        Connection connection = open(factory(ports, clientId, xa), xa);
+        try {
+            if (!clientId.isEmpty()) {
+                connection.setClientID(clientId);
+            }
+            return connection;
+        } catch (Exception e) {
+            connection.close();
+            throw e;
+        }
+    }
+
+    private static Connection open(Object factory, boolean xa) throws ReflectiveOperationException {
+        Object connection = factory.getClass().getMethod(xa ? "createXAConnection" : "createConnection").invoke(factory);
+        return connection instanceof Connection jakarta ? jakarta : JavaxJmsAdapter.adapt(connection);
+    }
+
+    private Object factory(List<Integer> ports, String clientId, boolean xa) throws Exception {
+        String tcp = "(" + join(ports, "tcp://127.0.0.1:%d", ",") + ")";
+        return switch (this) {
+            case QPID_JMS -> new JmsConnectionFactory("failover:(" + join(ports, "amqp://127.0.0.1:%d", ",") + ")");
+            case ARTEMIS_HA -> new ActiveMQXAConnectionFactory(tcp + "?ha=true&reconnectAttempts=-1");
+            case ARTEMIS_LIST ->
+                new ActiveMQXAConnectionFactory(tcp + "?failoverAttempts=-1&useTopologyForLoadBalancing=false");
+            case HORNETQ -> hornetQ(ports);
+            case ACTIVEMQ6, ACTIVEMQ5 -> {
+                ClassLoader loader = this == ACTIVEMQ5 ? Isolated.ACTIVEMQ5 : FailoverJmsLibrary.class.getClassLoader();
+                Thread.currentThread().setContextClassLoader(loader); // the client finds its transports there
+                yield loader.loadClass("org.apache.activemq.ActiveMQ" + (xa ? "XA" : "") + "ConnectionFactory")
+                        .getConstructor(String.class)
+                        .newInstance("failover:" + tcp);
+            }
+            case QPID_010, QPID_091 -> new AMQConnectionFactory("amqp://guest:guest@" + clientId
+                    + "/?sync_publish='all'&failover='roundrobin?cyclecount='1000''&brokerlist='"
+                    + join(ports, "tcp://127.0.0.1:%d?sasl_mechs='ANONYMOUS'&connectdelay='500'", ";") + "'");
+        };
+    }
+
+    private static String join(List<Integer> ports, String format, String separator) {
+        return ports.stream().map(format::formatted).collect(Collectors.joining(separator));
+    }
+
+    private static Object hornetQ(List<Integer> ports) throws ReflectiveOperationException {
+        Class<?> transport = Isolated.HORNETQ.loadClass("org.hornetq.api.core.TransportConfiguration");
+        Object[] connectors = (Object[]) Array.newInstance(transport, ports.size());
+        for (int i = 0; i < connectors.length; i++) {
+            connectors[i] = transport.getConstructor(String.class, Map.class).newInstance(
+                    "org.hornetq.core.remoting.impl.netty.NettyConnectorFactory",
+                    Map.of("host", "127.0.0.1", "port", ports.get(i)));
+        }
+        Class<?> type = Isolated.HORNETQ.loadClass("org.hornetq.jms.client.HornetQXAConnectionFactory");
+        Object factory = type.getConstructor(boolean.class, connectors.getClass()).newInstance(true, connectors);
+        type.getMethod("setReconnectAttempts", int.class).invoke(factory, -1);
+        return factory;
+    }
+}
