@@ -13,6 +13,7 @@ import java.util.List;
  * <pre>
  *  payload  = kind (u8) branch number (i64) ...
  *  kind 1   branch:   state (u8) startedMillis (i64) host (text) xid (text) user (text)
+ *                     [direct replies (varint)]
  *  kind 2   held:     queue id (i64) count (varint) send* count (varint) acknowledged position (i64)*
  *  kind 3   resolved: queue id (i64) committed (u8) timeMillis (i64)
  *  send     = position (i64) share, header bytes, body bytes, priority (i32 each) ttlMillis notBeforeMillis (i64 each)
@@ -43,16 +44,23 @@ public sealed interface XaRecord {
         }
     }
 
-    /** Replaces the state of a branch. */
-    record Branch(long branch, State state, long startedMillis, String host, XaId xid, String user)
+    /**
+     * Replaces the state of a branch.
+     *
+     * @param directReplies the number of messages for direct reply-to addresses; older versions skip it
+     */
+    record Branch(long branch, State state, long startedMillis, String host, XaId xid, String user, int directReplies)
             implements XaRecord {
 
         @Override
         public byte[] encode() {
             List<String> texts = List.of(host, xid.toString(), user);
-            ByteBuffer out = begin(1, branch, 9 + texts.stream().mapToInt(NumberCodec::textBytes).sum());
+            ByteBuffer out = begin(1, branch, 14 + texts.stream().mapToInt(NumberCodec::textBytes).sum());
             out.put((byte) List.of(State.values()).indexOf(state)).putLong(startedMillis);
             texts.forEach(text -> NumberCodec.putText(out, text));
+            if (directReplies > 0) {
+                NumberCodec.putVarint(out, directReplies);
+            }
             return Arrays.copyOf(out.array(), out.position());
         }
     }
@@ -108,7 +116,8 @@ public sealed interface XaRecord {
         State state = State.values()[NumberCodec.readVarint(in, State.values().length - 1)];
         try {
             return new Branch(branch, state, NumberCodec.readLong(in), NumberCodec.readText(in),
-                    XaId.parse(NumberCodec.readText(in)), NumberCodec.readText(in));
+                    XaId.parse(NumberCodec.readText(in)), NumberCodec.readText(in),
+                    in.hasRemaining() ? NumberCodec.readVarint(in, Integer.MAX_VALUE) : 0);
         } catch (IllegalArgumentException e) {
             throw new MalformedRecordException("invalid XID: " + e.getMessage());
         }

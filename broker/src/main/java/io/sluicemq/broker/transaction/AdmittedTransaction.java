@@ -49,6 +49,10 @@ public final class AdmittedTransaction {
         return buffer.journalBytes();
     }
 
+    int directReplies() {
+        return buffer.replyCount();
+    }
+
     public long memoryBytes() {
         return buffer.memoryBytes();
     }

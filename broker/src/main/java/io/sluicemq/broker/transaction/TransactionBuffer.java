@@ -120,6 +120,10 @@ final class TransactionBuffer {
         }
     }
 
+    int replyCount() {
+        return replies.size();
+    }
+
     private void grow(Message message, long residentBytes) {
         int messageBytes = message.memoryBytes();
         if (message.chunks() instanceof ChunkedBody body) {

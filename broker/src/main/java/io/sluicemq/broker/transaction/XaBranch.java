@@ -9,6 +9,7 @@ import io.sluicemq.api.session.XaId;
 import io.sluicemq.api.session.XaResult;
 import io.sluicemq.api.session.XaResult.Code;
 import io.sluicemq.api.session.XaSession;
+import io.sluicemq.base.LogEvent;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.eventloop.LoopContext;
@@ -26,6 +27,8 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * The state machine of one branch (X/Open XA, chapter 6). Owned by the resource manager's loop. Requests wait while a
@@ -33,6 +36,7 @@ import org.jspecify.annotations.Nullable;
  */
 @LoopOwned
 final class XaBranch {
+    private static final Logger LOG = LoggerFactory.getLogger(XaBranch.class);
 
     private static final int PARTICIPANT_BYTES = 2048;
 
@@ -66,6 +70,10 @@ final class XaBranch {
     private boolean hasWork;
     private long sends;
     private long acknowledgements;
+    private int directReplies;
+    /** Whether the branch was prepared before a restart, which closed every direct reply-to address. */
+    private boolean restored;
+
     private long chargedBytes;
 
     /** The part of {@link #chargedBytes} that the participants' transactions count as message memory. */
@@ -87,7 +95,9 @@ final class XaBranch {
     }
 
     /** Continues from a recovered state, completing an outcome that the queues had not all applied. */
-    void restore(State recovered, List<XaParticipant.Holdings> holdings) {
+    void restore(State recovered, int replies, List<XaParticipant.Holdings> holdings) {
+        restored = true;
+        directReplies = replies;
         charge(BRANCH_BYTES, true);
         holdings.forEach(each -> charge(add(each), true));
         setState(recovered);
@@ -247,6 +257,7 @@ final class XaBranch {
     private long add(XaParticipant.Holdings holdings) {
         queues.addAll(holdings.queues());
         sends += holdings.sends();
+        directReplies += holdings.directReplies();
         acknowledgements += holdings.acknowledgements();
         long bytes = holdings.messageBytes() + ENTRY_BYTES * (holdings.sends() + holdings.acknowledgements());
         hasWork |= bytes > 0;
@@ -287,6 +298,11 @@ final class XaBranch {
     void complete(State outcome, Consumer<XaResult> reply) {
         if (state == State.PREPARED) {
             home.counters.add(Counter.XA_HEURISTICS, outcome.isHeuristic() ? 1 : 0);
+            if (restored && directReplies > 0 && outcome.commits()) {
+                home.counters.add(Counter.DROPPED_REPLIES, directReplies);
+                LogEvent.XA_REPLIES_DROPPED.log(LOG, "Dropped {} direct replies of branch {}: a restart disconnected"
+                        + " their requesters", directReplies, xid);
+            }
             decide(outcome, () -> reply.accept(XaResult.OK));
         } else if (failure != null) {
             remove();
@@ -404,7 +420,9 @@ final class XaBranch {
 
     /** Returns null before the branch is prepared. */
     XaRecord.@Nullable Branch toRecord() {
-        return state == null ? null : new XaRecord.Branch(number, state, startedMillis, registry.host, xid, user);
+        return state == null
+                ? null
+                : new XaRecord.Branch(number, state, startedMillis, registry.host, xid, user, directReplies);
     }
 
     boolean isInDoubt() {

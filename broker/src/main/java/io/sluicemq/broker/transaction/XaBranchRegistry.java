@@ -202,7 +202,7 @@ public final class XaBranchRegistry implements MemoryHolderTracker.Source {
             queue.messages().holds().byBranch().forEach((branch, hold) -> holdings
                     .computeIfAbsent(branch, _ -> new ArrayList<>())
                     .add(new XaParticipant.Holdings(
-                            Set.of(byId.get(queue.id())), hold.sends().size(), hold.acknowledged().size(), 0)));
+                            Set.of(byId.get(queue.id())), hold.sends().size(), hold.acknowledged().size(), 0, 0)));
         }
         List<XaRecord.Branch> records = recovery.xaBranches(host);
         if (!records.isEmpty() || !holdings.isEmpty()) {
@@ -214,7 +214,8 @@ public final class XaBranchRegistry implements MemoryHolderTracker.Source {
         for (XaRecord.Branch each : records) {
             XaBranch branch = new XaBranch(this, each.branch(), each.xid(), each.user(), each.startedMillis());
             add(branch);
-            branch.restore(each.state(), Objects.requireNonNullElse(holdings.remove(each.branch()), List.of()));
+            branch.restore(each.state(), each.directReplies(),
+                    Objects.requireNonNullElse(holdings.remove(each.branch()), List.of()));
         }
         // A branch without a record was not prepared, or was rolled back.
         holdings.forEach((branch, all) -> all.forEach(each -> resolveQueues(each.queues(), branch, false, () -> {})));

@@ -30,7 +30,7 @@ import org.jspecify.annotations.Nullable;
 final class XaParticipant {
 
     /** A branch's prepared entries in a set of queues. */
-    record Holdings(Set<Queue> queues, long sends, long acknowledgements, long messageBytes) {}
+    record Holdings(Set<Queue> queues, long sends, long acknowledgements, long messageBytes, int directReplies) {}
 
     private static final AdmittedTransaction.Batch NO_SENDS = new AdmittedTransaction.Batch(List.of(), false);
 
@@ -190,7 +190,8 @@ final class XaParticipant {
                     (from, to) -> queue.prepared().hold(branch, PreparedMessages.slice(batch.messages(), from, to),
                             batch.reserved(), PreparedMessages.slice(acknowledged, from, to)));
         };
-        Holdings holdings = new Holdings(batches.keySet(), sends, deliveries.size(), result.memoryBytes());
+        Holdings holdings =
+                new Holdings(batches.keySet(), sends, deliveries.size(), result.memoryBytes(), result.directReplies());
         session.registry.onQueues(loop, batches.keySet(), hold,
                 () -> result.onHeld(new SlicedTask(session.here)).then(() -> held.accept(holdings)).start());
     }

@@ -4,6 +4,7 @@ import static io.sluicemq.broker.engine.JournaledTestBroker.persistent;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.sluicemq.api.BrokerError;
+import io.sluicemq.api.admin.Counter;
 import io.sluicemq.api.consumer.ConsumerOperations.ReplyAddress;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.session.BrokerSession;
@@ -121,6 +122,22 @@ class TransactedReplyTest {
             request(done -> xa.rollback(XID, done));
             assertReceived();
         }
+    }
+
+    /** The requester's address ends with its connection, so the reply has no recipient after a restart. */
+    @Test
+    void shouldCountTheRepliesOfABranchThatCommitsAfterARestart() {
+        request(done -> xa.start(XID, StartMode.NEW, 0, done));
+        responder.does(() -> xa.publish(XID, reply("r")));
+        request(done -> xa.end(XID, EndMode.SUCCESS, done));
+        request(done -> xa.prepare(XID, done));
+
+        JournaledTestBroker restarted = broker.crashAndReopen();
+        TestClient manager = restarted.connect(0);
+        assertThat(manager.<XaResult>asks(done -> manager.client.openXa().commit(XID, false, done::onSuccess))
+                .result().code()).isEqualTo(Code.XA_OK);
+
+        assertThat(restarted.counters().get(Counter.DROPPED_REPLIES)).isOne();
     }
 
     @Test
