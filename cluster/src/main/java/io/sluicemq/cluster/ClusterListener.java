@@ -36,6 +36,9 @@ public interface ClusterListener {
     /** {@link Cluster#documents} may have changed. */
     void onDocumentsChanged();
 
+    /** Blocks until the earlier calls of {@link #onDocumentsChanged} have taken effect. */
+    default void awaitDocuments() {}
+
     /** Returns the documents with which {@link Cluster#init} creates the cluster. May block. */
     Map<String, byte[]> initialDocuments() throws IOException;
 

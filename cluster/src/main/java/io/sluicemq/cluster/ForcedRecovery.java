@@ -10,6 +10,7 @@ import io.sluicemq.store.replica.LogPosition;
 import io.sluicemq.store.replica.Replica;
 import io.sluicemq.store.replica.ReplicaListener;
 import java.io.IOException;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Map;
 
@@ -49,6 +50,7 @@ public final class ForcedRecovery {
         MemberIdentity identity = old.recovered();
         new RaftDirectory(files, identity.clusterId()).format(StoredMembership.ofFounder(identity.memberId()));
         files.writeIdentity(identity);
+        Files.deleteIfExists(files.replacedFile());
         return "Node " + old.node() + " is now the only member of cluster " + identity.clusterId()
                 + ", with the data up to index " + last + ". The old consensus log is in " + setAside
                 + ".\nStart this node. Then start each other node with an empty data directory and run"

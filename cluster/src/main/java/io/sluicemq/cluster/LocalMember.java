@@ -15,6 +15,7 @@ import io.sluicemq.cluster.storage.MemberGenerations;
 import io.sluicemq.cluster.storage.MemberIdentity;
 import io.sluicemq.cluster.storage.RaftDirectory;
 import io.sluicemq.cluster.storage.StoredMembership;
+import io.sluicemq.store.disk.DurableFiles;
 import io.sluicemq.store.disk.RecordVersion;
 import io.sluicemq.store.replica.CorruptReplicaException;
 import io.sluicemq.store.replica.LogPosition;
@@ -23,6 +24,7 @@ import io.sluicemq.store.replica.ReplicaListener;
 import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.net.ServerSocket;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.HashMap;
@@ -58,6 +60,8 @@ final class LocalMember implements RaftEvents, ReplicaListener {
         DISK_FULL,
         REMOVED,
         FOREIGN,
+        /** Forced recovery has created a successor of this node's cluster. */
+        REPLACED,
         CORRUPT,
         STOPPED
     }
@@ -127,7 +131,9 @@ final class LocalMember implements RaftEvents, ReplicaListener {
                         + ", but cluster.node is " + options.get().node());
             }
             identity = stored;
-            if (stored.stage() == MemberIdentity.Stage.JOINING) {
+            if (Files.exists(files.replacedFile())) {
+                stopAsReplaced();
+            } else if (stored.stage() == MemberIdentity.Stage.JOINING) {
                 phase = Phase.JOIN_INTERRUPTED;
             } else {
                 run(stored);
@@ -312,6 +318,12 @@ final class LocalMember implements RaftEvents, ReplicaListener {
             if (monitor.peers().stream().map(monitor::latest).anyMatch(this::isRemovedAccordingTo)) {
                 stop(Phase.REMOVED);
                 LogEvent.CLUSTER_NOT_A_MEMBER.log(LOG, "This node was {}", report().problem());
+            } else if (monitor.peers().stream().map(monitor::latest).map(NodeReport::clusterId)
+                    .anyMatch(member::isReplacedBy)) {
+                // The file keeps this node stopped even if it cannot reach the new cluster later.
+                DurableFiles.sync(Files.write(files.replacedFile(), new byte[0]));
+                DurableFiles.sync(files.cluster());
+                stopAsReplaced();
             } else if (monitor.hasForeignMajority(member)) {
                 // The only member of another cluster would otherwise elect itself and serve this cluster's clients.
                 stop(Phase.FOREIGN);
@@ -355,6 +367,11 @@ final class LocalMember implements RaftEvents, ReplicaListener {
 
     private boolean isLeader() {
         return role(raft) == NodeState.LEADER;
+    }
+
+    private void stopAsReplaced() {
+        stop(Phase.REPLACED);
+        LogEvent.CLUSTER_NOT_A_MEMBER.log(LOG, "This node is {}", report().problem());
     }
 
     /** Member IDs are never reused, so absence from a later committed membership is final. */
@@ -456,7 +473,7 @@ final class LocalMember implements RaftEvents, ReplicaListener {
                 switch (now) {
                     case UNJOINED, JOIN_INTERRUPTED, REMOVED -> NodeState.UNJOINED;
                     case STARTING, COPYING -> NodeState.CATCHING_UP;
-                    case DISK_FULL, FOREIGN, CORRUPT, STOPPED -> NodeState.FAILED;
+                    case DISK_FULL, FOREIGN, REPLACED, CORRUPT, STOPPED -> NodeState.FAILED;
                     case RUNNING -> role(server);
                 };
         return new NodeReport(
@@ -511,6 +528,8 @@ final class LocalMember implements RaftEvents, ReplicaListener {
                         + " MiB are free";
             case REMOVED -> "removed from the cluster";
             case FOREIGN -> "using the data directory of another cluster; empty the directory and replace the node";
+            case REPLACED -> "stopped, because forced recovery on another node has replaced its cluster; restart it"
+                    + " with an empty data directory and run 'sluicemq cluster add'";
             case STARTING -> "verifying its files";
             case CORRUPT, STOPPED -> "stopped";
             case COPYING, RUNNING -> state == NodeState.CATCHING_UP ? "catching up with the leader" : "";

@@ -4,13 +4,16 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 
 import io.sluicemq.api.admin.ClusterStatus;
 import io.sluicemq.api.admin.ClusterStatus.NodeState;
+import io.sluicemq.api.admin.ClusterUnavailableException;
 import io.sluicemq.base.LogEvent;
 import io.sluicemq.cluster.ClusterOptions.MutualTls;
 import io.sluicemq.cluster.ClusterOptions.NodeAddress;
 import io.sluicemq.cluster.net.NodeConnection;
 import io.sluicemq.cluster.net.NodeNetwork;
+import io.sluicemq.cluster.net.NodePayload;
 import io.sluicemq.cluster.net.NodeRequest;
 import io.sluicemq.cluster.raft.RaftMember;
+import io.sluicemq.store.replica.Epoch;
 import io.sluicemq.store.replica.Replica;
 import java.io.IOException;
 import java.net.SocketTimeoutException;
@@ -32,6 +35,8 @@ import org.slf4j.LoggerFactory;
 public final class RatisCluster implements Cluster {
     private static final Logger LOG = LoggerFactory.getLogger(RatisCluster.class);
     private static final long TICK_MILLIS = 100;
+    private static final String BARRIER_DOCUMENT = "barrier";
+    private static final Duration SYNC_TIMEOUT = Duration.ofSeconds(15);
 
     private final ClusterListener listener;
     private final NodeNetwork network;
@@ -135,6 +140,7 @@ public final class RatisCluster implements Cluster {
             case STATUS -> local.report().encode();
             case JOIN -> local.join(NodeReport.decode(payload)).getBytes(UTF_8);
             case ADMIN -> operations.handle(payload);
+            case BARRIER -> NodePayload.encode(out -> out.writeLong(commitBarrier()));
             case APPLICATION -> {
                 if (local.report().state() != NodeState.LEADER) {
                     throw new IOException("node " + options.node() + " is no longer the leader");
@@ -177,7 +183,7 @@ public final class RatisCluster implements Cluster {
     public Map<String, byte[]> documents() {
         Replica replica = local.replica();
         Map<String, byte[]> documents = new HashMap<>(replica == null ? Map.of() : replica.documents());
-        documents.remove(ClusterRecordVersion.DOCUMENT);
+        documents.keySet().removeAll(Set.of(ClusterRecordVersion.DOCUMENT, BARRIER_DOCUMENT));
         return documents;
     }
 
@@ -204,6 +210,37 @@ public final class RatisCluster implements Cluster {
     @Override
     public void transfer(@Nullable String node) {
         operations.execute(MembershipOperations.Operation.TRANSFER, node == null ? "" : node);
+    }
+
+    @Override
+    public void sync() {
+        ClusterStatus status = status();
+        String leader = status.leader();
+        Replica replica = local.replica();
+        if (leader == null || replica == null) {
+            throw new ClusterUnavailableException(status.reason(), null);
+        }
+        try {
+            long index = leader.equals(options.node())
+                    ? commitBarrier()
+                    : NodePayload.decode(network.call(leader, NodeRequest.BARRIER, new byte[0])).readLong();
+            changes.await(() -> replica.applied().index() >= index, SYNC_TIMEOUT, "this node lags behind the leader");
+            replica.flush(); // new files get their names with the marker
+            listener.awaitDocuments();
+        } catch (IOException e) {
+            throw new ClusterUnavailableException("no response from a majority: " + NodePayload.describe(e), e);
+        }
+    }
+
+    /** Only a commit proves that no other leader has confirmed later changes. */
+    private long commitBarrier() throws IOException {
+        Epoch epoch = leadership.liveEpoch();
+        Replica replica = local.replica();
+        if (epoch == null || replica == null) {
+            throw new IOException("node " + options.node() + " is not the leader");
+        }
+        epoch.putDocument(BARRIER_DOCUMENT, new byte[0]);
+        return replica.applied().index();
     }
 
     @Override

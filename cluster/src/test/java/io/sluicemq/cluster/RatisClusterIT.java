@@ -341,7 +341,19 @@ class RatisClusterIT {
         c.start();
         assertThat(nodes.leader().cluster.documents()).containsOnlyKeys("initial", "acknowledged");
         c.awaitState(NodeState.FAILED);
-        c.awaitReason("b belongs to another cluster");
+        c.awaitReason("forced recovery on another node has replaced its cluster");
+        a.start();
+        a.awaitReason("forced recovery on another node has replaced its cluster");
+
+        // The old majority stays stopped without the new cluster.
+        List.of(a, b, c).forEach(LocalNodes.Node::crash);
+        for (LocalNodes.Node old : List.of(a, c)) {
+            old.start();
+            assertThat(old.cluster.status().state()).isEqualTo(NodeState.FAILED);
+            assertThat(old.cluster.status().reason()).contains("forced recovery");
+        }
+        b.start();
+        assertThat(nodes.leader()).isSameAs(b);
         assertThatThrownBy(() -> b.cluster.add("c")).hasMessageContaining("has the data of cluster");
 
         c.wipe();

@@ -19,7 +19,7 @@ import picocli.CommandLine.Spec;
             "",
             "The backup is a verified data directory with the users and every unconsumed",
             "message that was confirmed before the command started. To restore, serve a copy.",
-            "Exit codes: 0 complete, 1 failed or corrupt, 2 unusable source or target.",
+            "Exit codes: 0 complete, 1 failed, corrupt or stale, 2 unusable source or target.",
             "",
             "  sluicemq backup --data data backups/monday"
         })
@@ -36,12 +36,15 @@ final class BackupCommand implements Callable<Integer> {
             description = "Users file, if it is outside the data directory.")
     private @Nullable Path usersFile;
 
+    @Option(names = "--allow-stale", description = "Copy a cluster member that is stopped, lags or has no leader.")
+    private boolean allowStale;
+
     @Parameters(paramLabel = "TARGET", description = "New or empty directory.")
     private Path target;
 
     @Override
     public Integer call() {
         return DataDirectoryBackup.run(
-                data, target, usersFile, spec.commandLine().getOut(), spec.commandLine().getErr());
+                data, target, usersFile, allowStale, spec.commandLine().getOut(), spec.commandLine().getErr());
     }
 }

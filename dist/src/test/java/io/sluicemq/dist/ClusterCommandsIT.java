@@ -108,7 +108,7 @@ class ClusterCommandsIT {
         assertThat(get("a", "/health/ready")).startsWith("503").contains("unjoined");
         assertThat(get("a", "/health/live")).startsWith("200");
         assertThat(local("a", 0, "why")).contains("blocked by the cluster");
-        assertThat(local("a", 0, "cluster init")).contains("leader a");
+        assertThat(local("a", 0, "cluster init")).contains("leader a", "Node c was not added");
         assertThat(local("a", 1, "cluster can-stop b")).contains("Node b cannot stop");
         start("c", "");
         remote("a", "cluster add c");
@@ -126,6 +126,7 @@ class ClusterCommandsIT {
         remote("c", "declare queue q --vhost shop");
         remote("c", "declare queue q --vhost old");
         remote("c", "delete vhost old");
+        remote("c", "pause q --vhost shop");
         remote("c", "limit q max-size-messages=7");
         assertThat(local("c", 0, "user add ann --no-password")).contains("in the cluster");
         local("b", 0, "user grant ann --vhost shop --read q");
@@ -139,8 +140,14 @@ class ClusterCommandsIT {
         awaitText("b", "/api/cluster/can-stop?node=a", "true");
         assertThat(remote("b", "cluster status")).contains("Node b: leader");
 
+        remote("b", "send q confirmed --persistent --vhost shop");
+        local("c", 0, "backup " + dir.resolve("current"));
+
         nodes.remove("a").close();
         nodes.remove("c").close();
+        assertThat(local("b", 1, "backup " + dir.resolve("stale"))).contains("may lack confirmed messages");
+        assertThat(local("c", 1, "backup " + dir.resolve("stale"))).contains("no broker is running", "--allow-stale");
+        local("c", 0, "backup --allow-stale " + dir.resolve("stale"));
         awaitText("b", "/health/ready", "no-quorum");
         assertThat(remote("b", "why")).contains("blocked by the cluster");
         awaitText("b", "/api/why/history", "\"end\":null");
@@ -156,13 +163,24 @@ class ClusterCommandsIT {
         start("b", GUEST + BOB);
         awaitLeader("b");
         assertReplicatedState();
+
+        // The restore of a whole cluster, as the guide describes it.
+        nodes.remove("b").close();
+        Files.move(dir.resolve("b"), dir.resolve("lost"));
+        Files.move(dir.resolve("current"), dir.resolve("b"));
+        start("b", GUEST);
+        local("b", 0, "cluster init");
+        awaitLeader("b");
+        assertThat(get("b", "/api/queues/shop/q")).contains("\"messages\":1", "\"max_messages\":7", "\"paused\":true");
+        assertThat(local("b", 0, "user list")).contains("in shop:");
     }
 
     /** Node b's own file still lists the user that a reload on another node removed. */
     private void assertReplicatedState() throws Exception {
         assertThat(nodes.get("b").users().list()).extracting(UserView::name).containsExactly("ann", "guest");
         assertThat(local("b", 0, "user list")).contains("in shop:");
-        assertThat(get("b", "/api/queues/shop/q")).contains("\"max_messages\":7", "\"max_size_bytes\":5000");
+        assertThat(get("b", "/api/queues/shop/q")).contains("\"max_messages\":7", "\"max_size_bytes\":5000",
+                "\"paused\":true");
         assertThat(get("b", "/api/vhosts/old")).startsWith("404");
         assertThat(dir.resolve("b/settings.json")).content().contains("shop");
     }

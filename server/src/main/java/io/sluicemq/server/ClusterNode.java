@@ -210,6 +210,14 @@ final class ClusterNode implements ClusterListener {
         }
     }
 
+    /** A leader's lifecycle thread is busy with its epoch, but a leader applies its own changes directly. */
+    @Override
+    public void awaitDocuments() {
+        if (isFollower()) {
+            BrokerRuntime.await(CompletableFuture.runAsync(() -> {}, lifecycle), "applying the replicated settings");
+        }
+    }
+
     @Override
     public Map<String, byte[]> initialDocuments() throws IOException {
         return runtime.settings().initialDocuments();

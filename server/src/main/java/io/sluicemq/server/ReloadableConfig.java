@@ -86,9 +86,12 @@ record ReloadableConfig(@Nullable Path file, ConfigLocation location, List<Confi
 
     /** Applies the overrides to settings that were read with {@code problems}, and validates the result. */
     LoadedConfig load(ConfigValues settings, List<ConfigProblem> problems) throws ConfigException {
+        List<ConfigProblem> supplied = RequiredOptionValidator.missing(settings);
         for (ConfigOverride override : overrides) {
             override.apply(settings, problems);
         }
+        supplied.removeAll(RequiredOptionValidator.missing(settings));
+        problems.removeAll(supplied); // the file may leave a required key to an override
         if (problems.isEmpty()) {
             // The YAML reader has checked the file, but an override may have added an incomplete section.
             RequiredOptionValidator.check(settings, problems);

@@ -94,7 +94,7 @@ final class ServerMetricsCollector {
             case UNJOINED -> List.of(NotReadyReason.UNJOINED);
             case CATCHING_UP, LEADER -> List.of(NotReadyReason.CATCHING_UP);
             case NO_QUORUM, UNREACHABLE -> List.of(NotReadyReason.NO_QUORUM);
-            case FAILED -> List.of(NotReadyReason.LOG_FAILED);
+            case FAILED -> List.of(NotReadyReason.JOURNAL_FAILED);
         };
     }
 
@@ -106,8 +106,8 @@ final class ServerMetricsCollector {
         }
         return switch (journal.get().state().kind()) {
             case OPEN -> List.of();
-            case FULL -> List.of(NotReadyReason.LOG_FULL);
-            case FAILED -> List.of(NotReadyReason.LOG_FAILED);
+            case FULL -> List.of(NotReadyReason.JOURNAL_FULL);
+            case FAILED -> List.of(NotReadyReason.JOURNAL_FAILED);
             case CLOSED -> List.of(NotReadyReason.STOPPING);
         };
     }

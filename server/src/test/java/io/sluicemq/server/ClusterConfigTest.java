@@ -11,6 +11,7 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.Map;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -59,5 +60,19 @@ class ClusterConfigTest {
     void shouldRejectAnInvalidSection(String cluster, String root, String expected) {
         assertThatThrownBy(() -> load(cluster, root)).isInstanceOfSatisfying(
                 ConfigException.class, e -> assertThat(e.problems().toString()).contains("node.yaml:2:", expected));
+    }
+
+    @Test
+    void shouldTakeRequiredKeysFromOverrides() throws Exception {
+        Path file = Files.writeString(directory.resolve("all.yaml"), "{data: d, cluster: {nodes: {a: {port: 1}}}}");
+        var host = ConfigOverrideParser.commandLine("--set", List.of("cluster.nodes.a.host=x"));
+        for (var node : List.of(
+                ConfigOverrideParser.commandLine("--set", List.of("cluster.node=a")),
+                ConfigOverrideParser.environment(Map.of("SLUICEMQ__CLUSTER__NODE", "a")))) {
+            var config = new ReloadableConfig(file, ConfigLocation.of("test"), List.of(host, node));
+            assertThat(config.read().cluster().options().node()).isEqualTo("a");
+        }
+        assertThatThrownBy(new ReloadableConfig(file, ConfigLocation.of("test"), List.of(host))::read)
+                .hasMessageContaining("cluster has no 'node'");
     }
 }

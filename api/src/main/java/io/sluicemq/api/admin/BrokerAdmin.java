@@ -13,6 +13,7 @@ import java.util.Collection;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -164,8 +165,19 @@ public interface BrokerAdmin {
             AdminCaller caller, String virtualHost, Destination destination, AdminPublishRequest publication);
 
     /** Fetches and settles up to {@code max} (at least 1) messages from a queue's head; fewer if they are large. */
+    default CompletableFuture<List<MessageView>> get(
+            AdminCaller caller, String virtualHost, String queue, int max, GetMode mode, int maxBodyBytes) {
+        return get(caller, virtualHost, queue, max, mode, maxBodyBytes, _ -> CompletableFuture.completedFuture(true));
+    }
+
+    /**
+     * Like the other {@code get}, but settles the messages only once the recipient has them.
+     *
+     * @param recipient called on an event loop; a result of false returns the messages to the queue and fails the get
+     */
     CompletableFuture<List<MessageView>> get(
-            AdminCaller caller, String virtualHost, String queue, int max, GetMode mode, int maxBodyBytes);
+            AdminCaller caller, String virtualHost, String queue, int max, GetMode mode, int maxBodyBytes,
+            Function<List<MessageView>, CompletableFuture<Boolean>> recipient);
 
     /** The outcome applied to fetched messages. */
     enum GetMode {
@@ -188,7 +200,7 @@ public interface BrokerAdmin {
     CompletableFuture<MessageMoveResult> move(AdminCaller caller, String virtualHost, String queue, long max,
             MoveTarget to);
 
-    /** Pauses or resumes dispatch. A paused queue still accepts messages. The state does not survive a restart. */
+    /** Pauses or resumes dispatch. A paused queue still accepts messages. A durable queue keeps the state. */
     CompletableFuture<@Nullable Void> pause(AdminCaller caller, String virtualHost, String queue, boolean paused);
 
     /** Closes a connection and sends the reason to its client; the result is false if it does not exist. */

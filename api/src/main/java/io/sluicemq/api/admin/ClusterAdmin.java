@@ -26,6 +26,9 @@ public interface ClusterAdmin {
     /** Transfers leadership to the node, or to the most up-to-date follower if it is null. */
     void transfer(@Nullable String node);
 
+    /** Returns once this node's files contain every change that was confirmed before the call. */
+    void sync();
+
     /** Returns why stopping the node would leave no majority, or empty if it can stop. Queries the members. */
     Optional<String> stopObjection(String node);
 }

@@ -3,9 +3,9 @@ package io.sluicemq.api.admin;
 /** A reason the broker cannot accept messages. The constant names appear in health check responses. */
 public enum NotReadyReason {
     STOPPING("the broker is shutting down"),
-    LOG_FAILED("the journal has failed"),
+    JOURNAL_FAILED("the journal has failed"),
     /** The disk is full, or the journal has reached its size limit. */
-    LOG_FULL("the journal or its disk is full"),
+    JOURNAL_FULL("the journal or its disk is full"),
     MEMORY_ALARM("a memory alarm is active"),
     UNJOINED("this node is not a member of the cluster"),
     NO_QUORUM("this node cannot reach a majority of the cluster"),

@@ -473,10 +473,11 @@ public final class EngineAdmin implements BrokerAdmin {
 
     @Override
     public CompletableFuture<List<MessageView>> get(
-            AdminCaller actor, String virtualHost, String queue, int max, GetMode mode, int maxBodyBytes) {
+            AdminCaller actor, String virtualHost, String queue, int max, GetMode mode, int maxBodyBytes,
+            Function<List<MessageView>, CompletableFuture<Boolean>> recipient) {
         CompletableFuture<List<MessageView>> result =
                 actions.begin(actor, virtualHost,
-                        action -> new GetOperation(action, queue, max, mode, maxBodyBytes).next());
+                        action -> new GetOperation(action, queue, max, mode, maxBodyBytes, recipient).next());
         return switch (mode) {
             case REQUEUE -> result;
             case ACCEPT -> audited(actor, virtualHost, queue, "consumed messages from the queue", result);

@@ -9,6 +9,8 @@ import io.sluicemq.api.consumer.Delivery;
 import io.sluicemq.base.LoopOwned;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -24,17 +26,19 @@ final class GetOperation {
     private final int max;
     private final GetMode mode;
     private final int maxBodyBytes;
+    private final Function<List<MessageView>, CompletableFuture<Boolean>> recipient;
     private final List<Delivery> taken = new ArrayList<>();
     private final List<MessageView> views = new ArrayList<>();
     private long bytes;
 
     GetOperation(AdminActions.AdminAction<List<MessageView>> action, String queue, int max, GetMode mode,
-            int maxBodyBytes) {
+            int maxBodyBytes, Function<List<MessageView>, CompletableFuture<Boolean>> recipient) {
         this.action = action;
         this.queue = queue;
         this.max = max;
         this.mode = mode;
         this.maxBodyBytes = maxBodyBytes;
+        this.recipient = recipient;
     }
 
     void next() {
@@ -55,7 +59,7 @@ final class GetOperation {
             return;
         }
         if (delivery == null) {
-            settle();
+            handOver();
             return;
         }
         MessageViewMapper.load(action, delivery, maxBodyBytes, view -> onView(delivery, view), this::fail);
@@ -68,7 +72,7 @@ final class GetOperation {
         if (action.isDone() || taken.size() < max && bytes < MessageViewMapper.MAX_BYTES) {
             action.loop().execute(() -> action.guarded(this::resume)); // yield to other work
         } else {
-            settle();
+            handOver();
         }
     }
 
@@ -83,6 +87,17 @@ final class GetOperation {
     private void release() {
         taken.forEach(each -> each.settle(Delivery.Outcome.RELEASED));
         taken.clear();
+    }
+
+    private void handOver() {
+        recipient.apply(List.copyOf(views)).thenAccept(received -> action.loop().execute(() -> action.guarded(() -> {
+            if (received && !action.isDone()) {
+                settle();
+            } else {
+                release();
+                action.failed(new BrokerError.Unavailable("the messages did not reach the caller"));
+            }
+        })));
     }
 
     private void settle() {

@@ -297,6 +297,12 @@ public final class CheckpointCoordinator {
         return chunk(1 + record.length).put(type).put(record).flip();
     }
 
+    private static ByteBuffer chunk(TopologyRecord record) {
+        byte[] bytes = record.encode();
+        return chunk(1 + Integer.BYTES + bytes.length)
+                .put(CheckpointChunkType.TOPOLOGY).putInt(bytes.length).put(bytes).flip();
+    }
+
     private static ByteBuffer chunk(int bytes) {
         return ByteBuffer.allocate(bytes).order(ByteOrder.LITTLE_ENDIAN);
     }
@@ -343,10 +349,11 @@ public final class CheckpointCoordinator {
                     if (snapshot != null && queue.hasPrepared()) {
                         queue.prepared().snapshot(held -> chunks.add(chunk(CheckpointChunkType.XA, held.encode())));
                     }
+                    if (snapshot != null && queue.consumers().isPausedByOperator()) {
+                        chunks.add(chunk(new TopologyRecord.QueuePaused(queue.id(), true)));
+                    }
                     if (snapshot != null && queue.persistence().needsTombstone()) {
-                        byte[] record = queue.persistence().tombstone().encode();
-                        chunks.add(chunk(1 + Integer.BYTES + record.length)
-                                .put(CheckpointChunkType.TOPOLOGY).putInt(record.length).put(record).flip());
+                        chunks.add(chunk(queue.persistence().tombstone()));
                     } else if (snapshot != null && queue.hasBridges()) {
                         queue.bridges().snapshot(
                                 transfers -> chunks.add(chunk(CheckpointChunkType.LINK, transfers.encode())));

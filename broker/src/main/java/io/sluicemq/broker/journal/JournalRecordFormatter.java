@@ -111,6 +111,7 @@ public final class JournalRecordFormatter {
                     + "' declared" + (queue.declaredBy() == null ? "" : " by '" + queue.declaredBy() + "'")
                     + ", id " + queue.id() + arguments(queue.arguments());
             case TopologyRecord.QueueDeleted queue -> "queue " + queue.id() + " deleted";
+            case TopologyRecord.QueuePaused queue -> "queue " + queue.id() + (queue.paused() ? " paused" : " resumed");
             case TopologyRecord.ExchangeDeclared exchange -> exchange.type() + " exchange '" + exchange.name()
                     + "' in vhost '" + exchange.host() + "' declared" + arguments(exchange.arguments());
             case TopologyRecord.AddressDeclared address -> "address '" + address.name() + "' in vhost '"

@@ -19,6 +19,7 @@ import org.jspecify.annotations.Nullable;
  *  5 Bound             flags(u8; 1 toExchange) host(text) source(text) destination(text) routingKey(text) arguments
  *  6 Unbound           the same
  *  7 AddressDeclared   types(u8; 1 anycast, 2 multicast; 0 deletes the declaration) host(text) name(text)
+ *  9 QueuePaused       id(i64) paused(u8)
  *
  *  ownership  0 not recorded, 16 ordinary, 32 internal, 48 queue of an address, 64 subscription of declaredBy
  *  text       bytes(varint) UTF-8
@@ -65,6 +66,9 @@ public sealed interface TopologyRecord {
 
     record QueueDeleted(long id) implements TopologyRecord {}
 
+    /** An operator has paused or resumed delivery. Needs record version 2. */
+    record QueuePaused(long id, boolean paused) implements TopologyRecord {}
+
     /** @param type the protocol name of the type, such as {@code topic} */
     record ExchangeDeclared(
             String host,
@@ -109,6 +113,7 @@ public sealed interface TopologyRecord {
                 ArgumentCodec.write(out, queue.arguments);
             }
             case QueueDeleted queue -> out.octet(2).fixed(queue.id, Long.BYTES);
+            case QueuePaused queue -> out.octet(9).fixed(queue.id, Long.BYTES).octet(queue.paused ? 1 : 0);
             case ExchangeDeclared exchange -> {
                 out.octet(3).octet(flags(exchange.durable, exchange.autoDelete, exchange.internal));
                 ArgumentCodec.write(out.text(exchange.host).text(exchange.name).text(exchange.type),
@@ -160,6 +165,7 @@ public sealed interface TopologyRecord {
                 String host = NumberCodec.readText(in);
                 yield new AddressDeclared(host, NumberCodec.readText(in), (types & 1) != 0, (types & 2) != 0);
             }
+            case 9 -> new QueuePaused(NumberCodec.readLong(in), readFlags(in, 1) != 0);
             default -> throw new MalformedRecordException("unknown topology record kind " + (kind & 0xFF));
         };
         if (in.hasRemaining()) {

@@ -37,6 +37,9 @@ public final class QueuePersistence {
         queue.journaled.restore(messages);
         queue.dequeue.deadLetterBacklog().restore(messages.deadLetters());
         recoveredAsDeleted = messages.isQueueDeleted();
+        if (messages.isPaused()) {
+            queue.consumerOperations.pauseDeliveries(true);
+        }
         queue.pager.restoreCharges(messages.takeCharges());
         for (int level = 0; level < queue.ready.levels(); level++) {
             PagedIndex index = messages.level(level);

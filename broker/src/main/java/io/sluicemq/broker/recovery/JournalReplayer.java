@@ -322,6 +322,11 @@ public final class JournalReplayer implements JournalReplayVisitor {
                     host(queue.host()).deleted(queue);
                 }
             }
+            case TopologyRecord.QueuePaused(long id, boolean paused) -> {
+                if (queues.get(id) instanceof RecoveredQueue queue) {
+                    queue.messages().setPaused(paused);
+                }
+            }
             case TopologyRecord.ExchangeDeclared declared -> host(declared.host()).declared(declared);
             case TopologyRecord.AddressDeclared declared -> host(declared.host()).declared(declared);
             case TopologyRecord.ExchangeDeleted deleted -> host(deleted.host()).deleted(deleted);

@@ -13,6 +13,8 @@ import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.eventloop.CrossLoopCallback;
 import io.sluicemq.broker.eventloop.LoopContext;
 import io.sluicemq.broker.eventloop.QueueProxy;
+import io.sluicemq.broker.journal.BrokerJournal;
+import io.sluicemq.broker.journal.TopologyRecord;
 import io.sluicemq.broker.queue.Queue;
 import io.sluicemq.broker.queue.options.ArgumentValidator;
 import io.sluicemq.broker.queue.options.QueueOptions;
@@ -23,6 +25,7 @@ import io.sluicemq.broker.settings.DeferralQueue;
 import io.sluicemq.broker.vhost.QueueRedeclarationCheck;
 import io.sluicemq.broker.vhost.TopologyWriter;
 import io.sluicemq.broker.vhost.VirtualHost;
+import io.sluicemq.store.disk.RecordVersion;
 import java.util.List;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
@@ -347,9 +350,25 @@ public final class SessionTopology implements TopologyOperations {
         if (!rejectIf(authorizer.control(name), callback)
                 && accessibleQueue(name, callback) instanceof QueueProxy proxy) {
             session.runOn(proxy, callback, (queue, response) -> {
+                if (queue.isRemoved()) {
+                    response.failed(queue.loop(), host.noQueue(name));
+                    return;
+                }
+                if (queue.isJournaled() && paused != queue.consumers().isPausedByOperator()) {
+                    BrokerJournal journal = proxy.home().requireJournal();
+                    if (!journal.canWrite(RecordVersion.V2)) {
+                        response.failed(queue.loop(), new BrokerError.Unavailable(RecordVersion.V2.refusal("a pause")));
+                        return;
+                    }
+                    journal.append(new TopologyRecord.QueuePaused(queue.id(), paused));
+                }
                 queue.consumers().pauseDeliveries(paused);
-                response.complete(queue.loop(), queue.isRemoved() ? host.noQueue(name) : null, null);
+                proxy.whenDurable(() -> respond(queue, response));
             });
         }
+    }
+
+    private static void respond(Queue queue, CrossLoopCallback<@Nullable Void> response) {
+        response.done(queue.loop(), null);
     }
 }

@@ -14,5 +14,7 @@ public enum NodeRequest {
     /** Returns the term and index at which the consensus log ends. */
     LAST_ENTRY,
     /** Exchanges the generations that two members know. Precedes each vote request. */
-    GENERATIONS
+    GENERATIONS,
+    /** Makes the leader commit an entry, and returns an index that covers everything confirmed before. */
+    BARRIER
 }

@@ -37,6 +37,11 @@ public record MemberFiles(Path data) {
         return cluster().resolve("member");
     }
 
+    /** Exists once this member has learned that forced recovery has replaced its cluster. */
+    public Path replacedFile() {
+        return cluster().resolve("replaced");
+    }
+
     /** Returns whether the directory holds any cluster state, intact or not. */
     public boolean hasClusterState() {
         return Files.exists(identityFile()) || Files.exists(raft()) || hasMarker();

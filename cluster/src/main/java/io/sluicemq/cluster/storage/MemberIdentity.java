@@ -27,10 +27,24 @@ public record MemberIdentity(UUID clusterId, String memberId, Stage stage) {
         return nodeOf(memberId);
     }
 
-    /** Returns the identity after forced recovery. The new cluster ID keeps the first half of the old one. */
+    /**
+     * Returns the identity after forced recovery. The new cluster ID keeps the first 64 bits of the old one, and the
+     * next 16 bits count the recoveries.
+     */
     public MemberIdentity recovered() {
-        UUID successor = new UUID(clusterId.getMostSignificantBits(), UUID.randomUUID().getLeastSignificantBits());
-        return create(successor, node(), Stage.MEMBER);
+        long low = (recoveries(clusterId) + 1) << 48 | (UUID.randomUUID().getLeastSignificantBits() & (1L << 48) - 1);
+        return create(new UUID(clusterId.getMostSignificantBits(), low), node(), Stage.MEMBER);
+    }
+
+    private static long recoveries(UUID cluster) {
+        return cluster.getLeastSignificantBits() >>> 48;
+    }
+
+    /** Returns whether forced recovery has replaced this cluster. Two recoveries of one cluster replace each other. */
+    public boolean isReplacedBy(String otherClusterId) {
+        return isRelatedTo(otherClusterId)
+                && !otherClusterId.equals(clusterId.toString())
+                && recoveries(UUID.fromString(otherClusterId)) >= recoveries(clusterId);
     }
 
     /** Returns whether a cluster is this one, or is connected to it by forced recovery. */

@@ -38,7 +38,7 @@ final class ForwardedHttpCodec {
         if (response.stream() == null) {
             out.write(response.bytes());
         } else {
-            response.stream().writeTo(out);
+            ApiResponse.send(response.stream(), out);
         }
     }
 

@@ -24,6 +24,9 @@ final class ForwardedResponse {
     private static final Logger LOG = LoggerFactory.getLogger(ForwardedResponse.class);
     private static final byte MORE = 0;
     private static final byte LAST = 1;
+    /** The body is complete, and the follower's next call confirms that its client has it. */
+    private static final byte CONFIRM = 2;
+
     private static final byte[] FAILED = {};
 
     /** As long as a direct client may take by default to read a response. */
@@ -49,6 +52,10 @@ final class ForwardedResponse {
         return part[part.length - 1] == LAST;
     }
 
+    static boolean needsConfirmation(byte[] part) {
+        return part[part.length - 1] == CONFIRM;
+    }
+
     void start() {
         writer.start();
     }
@@ -71,7 +78,7 @@ final class ForwardedResponse {
     }
 
     private void write(ApiResponse response) throws IOException {
-        PartStream out = new PartStream();
+        PartStream out = new PartStream(response.stream() instanceof ApiResponse.ConfirmedBody);
         try {
             ForwardedHttpCodec.writeResponse(new DataOutputStream(out), response);
             out.endPart(LAST);
@@ -97,6 +104,20 @@ final class ForwardedResponse {
     private final class PartStream extends OutputStream {
 
         private final ByteArrayOutputStream part = new ByteArrayOutputStream();
+        private final boolean confirmed;
+
+        PartStream(boolean confirmed) {
+            this.confirmed = confirmed;
+        }
+
+        /** The follower fetches the empty part only after it has flushed the one before. */
+        @Override
+        public void flush() throws IOException {
+            if (confirmed) {
+                endPart(CONFIRM);
+                endPart(MORE);
+            }
+        }
 
         @Override
         public void write(int value) throws IOException {

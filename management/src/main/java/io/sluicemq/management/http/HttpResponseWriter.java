@@ -40,7 +40,7 @@ final class HttpResponseWriter {
     /** A failure must not close the stream, which would make a partial body look complete. */
     private static void stream(OutputStream out, Callback callback, ApiResponse.BodyWriter body) {
         try {
-            body.writeTo(out);
+            ApiResponse.send(body, out);
             out.close();
             callback.succeeded();
         } catch (IOException e) {

@@ -86,22 +86,32 @@ public final class LeaderForwarder {
             return ForwardedResponse.isLast(part)
                     ? first
                     : new ApiResponse(first.status(), first.contentType(), new byte[0], first.headers(),
-                            out -> copyParts(id, first.bytes(), out));
+                            out -> copyParts(id, first.bytes(), ForwardedResponse.needsConfirmation(part), out));
         } catch (IOException e) {
             throw new ClusterUnavailableException(
                     "no response from the leader (" + e.getMessage() + "); the outcome of the operation is unknown", e);
         }
     }
 
-    private void copyParts(String id, byte[] first, OutputStream out) throws IOException {
+    private void copyParts(String id, byte[] first, boolean complete, OutputStream out) throws IOException {
+        boolean flushed = false;
         try {
             out.write(first);
+            boolean confirm = complete;
             byte[] part;
             do {
+                if (confirm) {
+                    out.flush();
+                    flushed = true;
+                }
                 part = call(NEXT_PART, id, _ -> {});
                 out.write(part, 0, part.length - 1);
+                confirm = ForwardedResponse.needsConfirmation(part);
             } while (!ForwardedResponse.isLast(part));
         } catch (IOException e) {
+            if (flushed) {
+                return; // the leader may have removed the messages, so the client must not discard them
+            }
             try {
                 call(CANCEL, id, _ -> {}); // otherwise the leader holds the rest until its timeout
             } catch (IOException notCancelled) {

@@ -27,7 +27,7 @@ public record RabbitMqHealthHttpRoutes(BrokerAdmin broker, ServerAdmin server, H
 
     private static final String CHECKS = "/api/health/checks/";
 
-    private static final Set<NotReadyReason> ALARMS = Set.of(NotReadyReason.MEMORY_ALARM, NotReadyReason.LOG_FULL);
+    private static final Set<NotReadyReason> ALARMS = Set.of(NotReadyReason.MEMORY_ALARM, NotReadyReason.JOURNAL_FULL);
 
     private static final Map<String, Integer> DAYS = Map.of("days", 1, "weeks", 7, "months", 30, "years", 365);
 
@@ -80,7 +80,7 @@ public record RabbitMqHealthHttpRoutes(BrokerAdmin broker, ServerAdmin server, H
         ObjectNode json = result(found.stream().map(NotReadyReason::description).collect(Collectors.joining("; ")));
         found.stream().filter(ALARMS::contains).forEach(alarm -> json.withArrayProperty("alarms").addObject()
                 .put("node", server.nodeName())
-                .put("resource", alarm == NotReadyReason.LOG_FULL ? "disk" : "memory"));
+                .put("resource", alarm == NotReadyReason.JOURNAL_FULL ? "disk" : "memory"));
         return json;
     }
 

@@ -112,15 +112,15 @@ class HealthHttpRoutesTest {
     @Test
     void shouldReportFullJournalInsteadOfMemoryAlarm() {
         alarm = Optional.of(new ResourceAlarmView("no room on the disk of /var/lib/secret", 10));
-        reasons = List.of(NotReadyReason.LOG_FULL);
+        reasons = List.of(NotReadyReason.JOURNAL_FULL);
 
-        assertThat(text(get("/health/ready"))).contains("log-full").doesNotContain("memory", "secret");
+        assertThat(text(get("/health/ready"))).contains("journal-full").doesNotContain("memory", "secret");
     }
 
     @Test
     void shouldReportJournalFailureAndShutdown() {
-        reasons = List.of(NotReadyReason.LOG_FAILED);
-        assertThat(text(get("/health/ready"))).contains("log-failed");
+        reasons = List.of(NotReadyReason.JOURNAL_FAILED);
+        assertThat(text(get("/health/ready"))).contains("journal-failed");
 
         reasons = List.of(NotReadyReason.STOPPING);
         ping = new CompletableFuture<>(); // the probe must not wait for stopping loops

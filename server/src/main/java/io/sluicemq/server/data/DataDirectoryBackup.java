@@ -1,5 +1,8 @@
 package io.sluicemq.server.data;
 
+import io.sluicemq.cluster.ClusterDirectory;
+import io.sluicemq.management.AdminSocketClient;
+import io.sluicemq.management.AdminSocketUnreachableException;
 import io.sluicemq.server.config.format.ConfigException;
 import io.sluicemq.server.config.stored.StoredSettings;
 import io.sluicemq.server.config.user.UserConfigKeys;
@@ -43,10 +46,16 @@ public final class DataDirectoryBackup {
      * @return 0 if the backup is complete and intact, 1 if it failed, 2 if an argument is unusable
      */
     public static int run(Path data, Path target, @Nullable Path usersFile, PrintWriter out, PrintWriter err) {
+        return run(data, target, usersFile, false, out, err);
+    }
+
+    /** @param allowStale whether to copy a cluster member that may lack confirmed changes */
+    public static int run(
+            Path data, Path target, @Nullable Path usersFile, boolean allowStale, PrintWriter out, PrintWriter err) {
         DataDirectoryBackup backup = new DataDirectoryBackup(data, target, out, err);
         try {
             backup.checkArguments(usersFile);
-            return backup.copy(usersFile) ? 0 : 1;
+            return backup.syncMember(allowStale) && backup.copy(usersFile) ? 0 : 1;
         } catch (DataDirectoryException e) {
             err.println("sluicemq: " + e.getMessage());
             return 2;
@@ -78,6 +87,26 @@ public final class DataDirectoryBackup {
                         && list(target).stream().allMatch(each -> each.endsWith("lost+found")))) {
             throw new DataDirectoryException("backup target " + target + " is not an empty directory");
         }
+    }
+
+    /** Brings a cluster member's files up to date, and returns whether the backup may continue. */
+    private boolean syncMember(boolean allowStale) {
+        if (!ClusterDirectory.isMember(data)) {
+            return true;
+        }
+        String reason;
+        try {
+            AdminSocketClient.Response response = AdminSocketClient.request(data, "POST", "/api/cluster/sync", null);
+            if (response.isSuccess()) {
+                return true;
+            }
+            reason = response.reason();
+        } catch (AdminSocketUnreachableException e) {
+            reason = e.getMessage();
+        }
+        err.println("sluicemq: this cluster member may lack confirmed messages (" + reason + ")"
+                + (allowStale ? "" : "; back up a member that follows a leader, or add --allow-stale"));
+        return allowStale;
     }
 
     private static List<Path> list(Path directory) throws IOException {

@@ -78,6 +78,8 @@ public final class UsersFileEditor {
             try {
                 List<ConfigProblem> problems = new ArrayList<>();
                 ConfigValues settings = YamlConfigReader.read(config, ServerConfigKeys.ROOT, problems);
+                // The broker may get the node's name from its command line or environment.
+                problems.removeIf(problem -> problem.key().equals("cluster.node"));
                 ServerConfig read = ServerConfig.of(settings, problems);
                 dir = dir == null ? read.data() : dir;
                 found = found == null && read.usersFileRequired() ? read.usersFile() : found;

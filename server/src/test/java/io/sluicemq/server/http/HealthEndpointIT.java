@@ -77,7 +77,7 @@ class HealthEndpointIT {
             HttpTestClient.Response full = readyUntil(http, 503);
             assertThat(full.json().path("status").asString()).isEqualTo("not ready");
             assertThat(full.json().path("reasons").size()).isEqualTo(1);
-            assertThat(full.json().path("reasons").get(0).path("reason").asString()).isEqualTo("log-full");
+            assertThat(full.json().path("reasons").get(0).path("reason").asString()).isEqualTo("journal-full");
             assertThat(full.http().body()).doesNotContain(dir.toString());
             assertThat(http.get("/health/live").status()).isEqualTo(200);
             PrometheusScrape scrape = PrometheusScrape.of(http.get("/metrics").http().body());

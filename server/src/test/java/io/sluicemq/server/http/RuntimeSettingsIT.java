@@ -126,6 +126,26 @@ class RuntimeSettingsIT {
     }
 
     @Test
+    void shouldKeepQueuesPausedAfterACrashAndARestart() throws Exception {
+        restart("data", "");
+        for (String queue : List.of("paused", "resumed")) {
+            fill(connect("/"), queue, 1, null);
+            assertThat(http.post("/api/queues/%2F/" + queue + "/pause", "{}").status()).isEqualTo(204);
+        }
+        assertThat(http.post("/api/queues/%2F/resumed/resume", "{}").status()).isEqualTo(204);
+
+        restoreBackup("");
+        assertThat(connect("/").basicGet("paused", true)).isNull();
+        restart("copy", ""); // from the final checkpoint
+        assertThat(connect("/").basicGet("paused", true)).isNull();
+        assertThat(connect("/").basicGet("resumed", true)).isNotNull();
+
+        assertThat(http.post("/api/queues/%2F/paused/resume", "{}").status()).isEqualTo(204);
+        restart("copy", "");
+        assertThat(connect("/").basicGet("paused", true)).isNotNull();
+    }
+
+    @Test
     void shouldLoadSettingsWithoutPolicies() {
         StoredSettings stored = StoredSettings.parse("""
                 {"format": 1, "configuration": {}, "virtual-hosts": {"a": {"description": "", "tags": []}},

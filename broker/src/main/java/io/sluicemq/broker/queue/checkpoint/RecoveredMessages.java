@@ -44,6 +44,7 @@ public final class RecoveredMessages {
     private final List<RecoveredDeadLetter> deadLetters = new ArrayList<>(0);
     private final RecoveredHolds holds = new RecoveredHolds();
     private boolean queueDeleted;
+    private boolean paused;
 
     /** A message that had left the queue but had not reached its dead-letter target. */
     public record RecoveredDeadLetter(ScheduledMessage entry, DeadLetterMark mark) {}
@@ -104,6 +105,15 @@ public final class RecoveredMessages {
     /** Limits recovery to the queue's pending dead letters. */
     public void onQueueDeleted() {
         queueDeleted = true;
+    }
+
+    public void setPaused(boolean value) {
+        paused = value;
+    }
+
+    /** Whether an operator had paused delivery. */
+    public boolean isPaused() {
+        return paused;
     }
 
     public boolean isQueueDeleted() {

@@ -52,6 +52,11 @@ public final class ClusterHttpRoutes {
                 HttpRoute.get("/api/cluster/operation", AdminRole.ADMINISTRATOR,
                         "Waits for a change that returned 202", call -> await(call, call.query("id")))
                         .with("id", "string", "the `operation` of that response"),
+                HttpRoute.post("/api/cluster/sync", AdminRole.ADMINISTRATOR,
+                        "Waits until this node's files contain every confirmed change", "empty", call -> {
+                            ApiException.run(() -> cluster().sync());
+                            return status(call);
+                        }),
                 route("init", "Creates the cluster from this node's data", "empty", _ -> cluster().init()),
                 route("add", "Copies the data to a node and makes it a member", NODE,
                         node -> cluster().add(required(node))),

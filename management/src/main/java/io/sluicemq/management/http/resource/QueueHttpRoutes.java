@@ -24,12 +24,15 @@ import io.sluicemq.management.http.route.ListPaginator;
 import io.sluicemq.management.http.route.RecordJson;
 import io.sluicemq.management.http.snapshot.BrokerSnapshotCache;
 import io.sluicemq.management.http.snapshot.BrokerSnapshotCache.SortEntry;
+import java.io.IOException;
+import java.io.OutputStream;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Semaphore;
+import java.util.concurrent.TimeUnit;
 import java.util.function.Function;
 import java.util.function.Supplier;
 import tools.jackson.databind.node.ArrayNode;
@@ -41,6 +44,7 @@ public final class QueueHttpRoutes {
     private static final int MAX_MESSAGES = 1000;
     private static final int MAX_BODY_BYTES = 1 << 20;
     private static final int DEFAULT_BODY_BYTES = 50_000;
+    private static final long SETTLE_TIMEOUT_SECONDS = 10;
     private static final String ONE = "/api/queues/{vhost}/{name}";
 
     private final BrokerAdmin broker;
@@ -276,8 +280,42 @@ public final class QueueHttpRoutes {
                         + "': expected one of ack_requeue_true, ack_requeue_false, reject_requeue_true,"
                         + " reject_requeue_false");
         };
-        return messages(call, () -> broker.get(
-                call.actor(), info.virtualHost(), info.name(), count(call), mode, truncate(call)));
+        if (mode == GetMode.REQUEUE) {
+            return messages(call, () -> broker.get(
+                    call.actor(), info.virtualHost(), info.name(), count(call), mode, truncate(call)));
+        }
+        return consume(call, info, mode);
+    }
+
+    /** Removes the messages only after the client has been sent them, so that an aborted response loses none. */
+    private ApiResponse consume(ApiRequest call, QueueDescriptor info, GetMode mode) {
+        var fetched = new CompletableFuture<List<MessageView>>();
+        var sent = new CompletableFuture<Boolean>();
+        var settled = new CompletableFuture<Boolean>();
+        ApiResponse.BodyWriter body = Objects.requireNonNull(messages(call, () -> {
+            broker.get(call.actor(), info.virtualHost(), info.name(), count(call), mode, truncate(call),
+                    views -> fetched.complete(views) ? sent : CompletableFuture.completedFuture(false))
+                    .whenComplete((_, failure) -> {
+                        settled.complete(true);
+                        if (failure != null) {
+                            fetched.completeExceptionally(failure);
+                        }
+                    });
+            return fetched;
+        }).stream());
+        return ApiResponse.streamedJson(new ApiResponse.ConfirmedBody() {
+            @Override
+            public void writeTo(OutputStream out) throws IOException {
+                body.writeTo(out);
+            }
+
+            /** If the removal fails now, the client has the messages and they are delivered again. */
+            @Override
+            public void onSent(boolean complete) {
+                sent.complete(complete);
+                settled.completeOnTimeout(false, SETTLE_TIMEOUT_SECONDS, TimeUnit.SECONDS).join();
+            }
+        });
     }
 
     private ApiResponse browse(ApiRequest call) {

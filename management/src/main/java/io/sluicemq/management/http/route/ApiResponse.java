@@ -27,6 +27,28 @@ public record ApiResponse(
         void writeTo(OutputStream out) throws IOException;
     }
 
+    /** A body whose sender must learn whether all of it was written to the client's socket. */
+    public interface ConfirmedBody extends BodyWriter {
+        /** Called once after {@link #writeTo}, even if that fails, and before the response ends. May block. */
+        void onSent(boolean complete);
+    }
+
+    /** Writes a body, and tells a {@link ConfirmedBody} whether that and the flush succeeded. */
+    public static void send(BodyWriter body, OutputStream out) throws IOException {
+        if (!(body instanceof ConfirmedBody confirmed)) {
+            body.writeTo(out);
+            return;
+        }
+        boolean complete = false;
+        try {
+            body.writeTo(out);
+            out.flush();
+            complete = true;
+        } finally {
+            confirmed.onSent(complete);
+        }
+    }
+
     private static final byte[] EMPTY = {};
 
     public static final String JSON = "application/json";
@@ -79,7 +101,7 @@ public record ApiResponse(
         }
         ByteArrayOutputStream out = new ByteArrayOutputStream();
         try {
-            stream.writeTo(out);
+            send(stream, out);
         } catch (IOException e) {
             throw new UncheckedIOException(e);
         }

@@ -7,6 +7,7 @@ import io.sluicemq.base.option.ConfigSectionList;
 import io.sluicemq.base.option.ConfigSectionMap;
 import io.sluicemq.base.option.ConfigValues;
 import io.sluicemq.base.option.Option;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Set;
 
@@ -18,6 +19,13 @@ public final class RequiredOptionValidator {
     /** Checks every section that is present, recursively. */
     public static void check(ConfigValues settings, List<ConfigProblem> problems) {
         check("", settings, problems);
+    }
+
+    /** Returns the problems that {@link #check} would report. */
+    public static List<ConfigProblem> missing(ConfigValues settings) {
+        List<ConfigProblem> problems = new ArrayList<>();
+        check(settings, problems);
+        return problems;
     }
 
     private static void check(String prefix, ConfigValues settings, List<ConfigProblem> problems) {

@@ -17,6 +17,8 @@ import io.sluicemq.server.ReloadResult;
 import io.sluicemq.server.SluiceMQ;
 import io.sluicemq.testkit.TestCertificates;
 import jakarta.jms.JMSContext;
+import java.io.IOException;
+import java.io.InputStream;
 import java.lang.management.ManagementFactory;
 import java.net.URI;
 import java.net.http.HttpClient;
@@ -84,6 +86,12 @@ class ClusterForwardingTest {
 
     private static HttpResponse<String> askFollower(String method, String path, String password, String body)
             throws Exception {
+        return askFollower(method, path, password, body, HttpResponse.BodyHandlers.ofString());
+    }
+
+    private static <T> HttpResponse<T> askFollower(
+            String method, String path, String password, String body, HttpResponse.BodyHandler<T> handler)
+            throws Exception {
         String login = Base64.getEncoder().encodeToString(("guest:" + password).getBytes(StandardCharsets.UTF_8));
         return http.send(
                 HttpRequest.newBuilder(URI.create("http://127.0.0.1:" + cluster.httpPort("b") + path))
@@ -91,7 +99,7 @@ class ClusterForwardingTest {
                         .header("Content-Type", "application/json")
                         .method(method, HttpRequest.BodyPublishers.ofString(body))
                         .build(),
-                HttpResponse.BodyHandlers.ofString());
+                handler);
     }
 
     @Test
@@ -141,6 +149,22 @@ class ClusterForwardingTest {
         assertThat(response.statusCode()).isEqualTo(200);
         assertThat(JsonMapper.shared().readTree(response.body()).valueStream()
                 .map(message -> message.path("payload").asString().equals(body))).hasSize(11).containsOnly(true);
+    }
+
+    @Test
+    void shouldLoseNoMessageIfAFailoverAbortsAGetThroughAFollower() throws Exception {
+        Channel channel = cluster.connect("a").createChannel();
+        for (int i = 0; i < 11; i++) {
+            publish(channel, "aborted", "\1".repeat(1 << 20));
+        }
+        // The response is far larger than the sockets' buffers, so the leader is still sending it.
+        try (InputStream body = askFollower("POST", "/api/queues/%2F/aborted/get", "guest",
+                "{\"count\": 11, \"ackmode\": \"ack_requeue_false\", \"truncate\": 1048576}",
+                HttpResponse.BodyHandlers.ofInputStream()).body()) {
+            cluster.lead("c");
+            assertThatThrownBy(body::readAllBytes).isInstanceOf(IOException.class);
+        }
+        assertThat(cluster.connect("c").createChannel().queueDelete("aborted").getMessageCount()).isEqualTo(11);
     }
 
     @Test

@@ -127,7 +127,15 @@ public final class ClusterCommand extends CommandGroup {
                 "",
                 "  sluicemq cluster init"
             })
-    static final class Init extends Action {}
+    static final class Init extends Action {
+        @Override
+        int print(JsonNode response) {
+            response.path("members").valueStream().filter(member -> !member.path("voter").asBoolean()).forEach(
+                    member -> err().println("Node " + text(member, "name") + " was not added; start it and run"
+                            + " 'sluicemq cluster add " + text(member, "name") + "'."));
+            return super.print(response);
+        }
+    }
 
     @Command(
             name = "status",

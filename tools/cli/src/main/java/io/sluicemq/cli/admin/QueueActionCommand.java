@@ -34,7 +34,7 @@ public abstract class QueueActionCommand extends BrokerCommand {
             description = "Pause delivery from a queue.",
             footer = {
                 "",
-                "Publishing continues. The pause lasts until 'sluicemq resume' or a broker restart.",
+                "Publishing continues. The pause lasts until 'sluicemq resume', also across restarts.",
                 "",
                 "  sluicemq pause orders"
             })

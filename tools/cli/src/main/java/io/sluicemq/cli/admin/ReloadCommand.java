@@ -1,5 +1,6 @@
 package io.sluicemq.cli.admin;
 
+import io.sluicemq.cli.http.BrokerConnectionOptions;
 import io.sluicemq.cli.http.HttpApiClient;
 import io.sluicemq.cli.http.RequestFailedException;
 import io.sluicemq.cli.text.JsonYamlCodec;
@@ -16,7 +17,8 @@ import tools.jackson.databind.node.ObjectNode;
 /**
  * {@code sluicemq reload}: reloads the configuration file of a local broker.
  *
- * <p>Exit codes: 0 reloaded, 1 the broker is unreachable or has no file, 2 usage error or invalid configuration.
+ * <p>Exit codes: 0 reloaded, 1 the broker is unreachable or has no file, or a declaration was not applied,
+ * 2 usage error or invalid configuration.
  */
 @Command(
         name = "reload",
@@ -60,9 +62,12 @@ public final class ReloadCommand implements Callable<Integer> {
     }
 
     private int print(JsonNode response) {
+        int result = texts(response, "applied").stream().anyMatch(each -> each.contains("(not applied: "))
+                ? BrokerConnectionOptions.EXIT_FAILED
+                : 0;
         if (output.isStructured()) {
             output.print(response);
-            return response.has("problems") ? spec.exitCodeOnInvalidInput() : 0;
+            return response.has("problems") ? spec.exitCodeOnInvalidInput() : result;
         }
         PrintWriter out = spec.commandLine().getOut();
         PrintWriter err = spec.commandLine().getErr();
@@ -78,7 +83,7 @@ public final class ReloadCommand implements Callable<Integer> {
         if (!needRestart.isEmpty()) {
             out.println("Restart required for: " + String.join(", ", needRestart) + ".");
         }
-        return 0;
+        return result;
     }
 
     private static List<String> texts(JsonNode response, String key) {
