@@ -10,6 +10,7 @@ import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.base.option.HostPort;
 import java.util.Objects;
+import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
@@ -20,6 +21,8 @@ import org.jspecify.annotations.Nullable;
  */
 @LoopOwned
 final class RelayedConnection implements ProtocolEngine {
+
+    private static final long RETRY_NANOS = TimeUnit.MILLISECONDS.toNanos(250);
 
     private final String node;
     private final TransportConnection client;
@@ -54,15 +57,20 @@ final class RelayedConnection implements ProtocolEngine {
         if (leader == null) {
             startWaiting("the cluster has no leader");
         } else if (!accepted) {
-            closeUpstream();
-            upstream = new Upstream(leader);
-            upstream.awaitLeader("no response");
-            connector.connect(leader.url(), leader.tls(), client.loop(), upstream);
+            connect(leader).awaitLeader("no response");
         } else if (requireNonNull(upstream).leader.node().equals(leader.node())) {
             stopWaiting();
         } else {
             close();
         }
+    }
+
+    private Upstream connect(ClientRelay.Leader leader) {
+        closeUpstream();
+        Upstream attempt = new Upstream(leader);
+        upstream = attempt;
+        connector.connect(leader.url(), leader.tls(), client.loop(), attempt);
+        return attempt;
     }
 
     private void startWaiting(String reason) {
@@ -156,6 +164,16 @@ final class RelayedConnection implements ProtocolEngine {
             }
         }
 
+        /** Core clients need a long time to recover if their connection closes before its first response. */
+        private void retry(String problem) {
+            awaitLeader(problem);
+            client.loop().schedule(RETRY_NANOS, () -> {
+                if (upstream == this) {
+                    connect(leader);
+                }
+            });
+        }
+
         @Override
         public ProtocolEngine onConnected(TransportConnection connected) {
             transport = connected;
@@ -170,7 +188,7 @@ final class RelayedConnection implements ProtocolEngine {
 
         @Override
         public void onConnectFailed(String reason) {
-            awaitLeader(reason);
+            retry(reason);
         }
 
         @Override
@@ -205,7 +223,7 @@ final class RelayedConnection implements ProtocolEngine {
             if (upstream == this && accepted) {
                 close();
             } else {
-                awaitLeader(Objects.requireNonNullElse(transport().failure(), "connection closed"));
+                retry(Objects.requireNonNullElse(transport().failure(), "connection closed"));
             }
         }
 

@@ -1,6 +1,7 @@
 package io.sluicemq.transport;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 
 import io.netty.buffer.ByteBuf;
@@ -12,6 +13,7 @@ import io.sluicemq.api.transport.Protocol;
 import io.sluicemq.api.transport.TransportConnection;
 import io.sluicemq.base.TaskFailureHandler;
 import java.io.IOException;
+import java.net.ConnectException;
 import java.net.InetAddress;
 import java.net.ServerSocket;
 import java.net.Socket;
@@ -82,6 +84,37 @@ class ClientRelayIT {
             elect("c", StubProtocol.echo());
             assertThat(client.getInputStream().read()).isEqualTo(-1);
         }
+    }
+
+    @Test
+    void shouldConnectAgainIfTheLeaderDropsAWaitingClient() throws Exception {
+        try (ServerSocket leader = new ServerSocket(0, 1, InetAddress.getLoopbackAddress());
+                var _ = connect(follower)) {
+            leader.setSoTimeout(30_000);
+            announce("a", leader.getLocalPort());
+            leader.accept().close();
+            try (Socket second = leader.accept()) {
+                assertThat(second.getInputStream().readNBytes(3)).asString().isEqualTo("SMR");
+            }
+        }
+    }
+
+    @Test
+    void shouldRefuseConnectionsWhileSuspended() throws Exception {
+        elect("a", StubProtocol.echo());
+        follower.suspend(true);
+        await().untilAsserted(
+                () -> assertThatThrownBy(() -> connect(follower).close()).isInstanceOf(ConnectException.class));
+
+        follower.resume();
+        awaitAcceptingLoop();
+        try (Socket client = connect(follower)) {
+            assertThat(client.getInputStream().readNBytes(FRAME.length)).isEqualTo(FRAME);
+        }
+    }
+
+    private void awaitAcceptingLoop() {
+        CompletableFuture.runAsync(() -> {}, loops.loop(0).eventLoop()).join();
     }
 
     @Test

@@ -349,7 +349,9 @@ public final class SessionTopology implements TopologyOperations {
     public void pauseQueue(String name, boolean paused, Callback<@Nullable Void> callback) {
         if (!rejectIf(authorizer.control(name), callback)
                 && accessibleQueue(name, callback) instanceof QueueProxy proxy) {
-            session.runOn(proxy, callback, (queue, response) -> {
+            CrossLoopCallback<@Nullable Void> response = session.crossLoop(callback);
+            Queue queue = proxy.queue();
+            proxy.run(session.loop(), () -> {
                 if (queue.isRemoved()) {
                     response.failed(queue.loop(), host.noQueue(name));
                     return;
@@ -363,12 +365,8 @@ public final class SessionTopology implements TopologyOperations {
                     journal.append(new TopologyRecord.QueuePaused(queue.id(), paused));
                 }
                 queue.consumers().pauseDeliveries(paused);
-                proxy.whenDurable(() -> respond(queue, response));
+                proxy.whenDurable(() -> response.done(queue.loop(), null));
             });
         }
-    }
-
-    private static void respond(Queue queue, CrossLoopCallback<@Nullable Void> response) {
-        response.done(queue.loop(), null);
     }
 }

@@ -106,6 +106,8 @@ enum FailoverJmsLibrary {
         Class<?> type = Isolated.HORNETQ.loadClass("org.hornetq.jms.client.HornetQXAConnectionFactory");
         Object factory = type.getConstructor(boolean.class, connectors.getClass()).newInstance(true, connectors);
         type.getMethod("setReconnectAttempts", int.class).invoke(factory, -1);
+        // If a reconnect is interrupted, each session waits this long in turn before the next attempt.
+        type.getMethod("setCallTimeout", long.class).invoke(factory, 10_000L);
         return factory;
     }
 }
