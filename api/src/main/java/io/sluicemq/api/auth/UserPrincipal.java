@@ -5,7 +5,7 @@ import io.sluicemq.base.SnapshotRef;
 /**
  * An authenticated user.
  *
- * @param anonymous whether the user gave no name, in which case a message's user-id cannot be validated
+ * @param anonymous whether the user gave no name
  * @param access the user's permissions, which may change while the user is connected
  */
 public record UserPrincipal(String name, boolean anonymous, SnapshotRef<UserAccess> access, ResourceQuotas usage) {
@@ -26,7 +26,7 @@ public record UserPrincipal(String name, boolean anonymous, SnapshotRef<UserAcce
 
     /** Returns whether this user may send a message with the given user ID. */
     public boolean maySendAs(String userId) {
-        return anonymous || name.equals(userId);
+        return name.equals(userId);
     }
 
     @Override

@@ -315,11 +315,12 @@ final class Authorizer {
                 || exchange.equals(TOPIC_EXCHANGE) && key != null && granted.allows(Permission.WRITE, key);
     }
 
-    /** A temporary queue with a binding is a subscriber, which trusts that its messages come through the exchange. */
+    /** A temporary queue with a binding or an address is a subscriber, which relies on where its messages come from. */
     static boolean acceptsReplies(RoutingTable<QueueProxy> table, String exchange, String key) {
         if (exchange.equals(DEFAULT_EXCHANGE)) {
             return table.queue(key) instanceof QueueProxy queue && queue.ownership().is(Ownership.Kind.TEMPORARY)
-                    && !table.hasBindingsToQueue(key);
+                    && !table.hasBindingsToQueue(key)
+                    && !queue.queue().spec().arguments().containsKey(QueueSpec.SUBSCRIPTION_TOPIC);
         }
         return table.exchange(exchange) instanceof Exchange<QueueProxy> topic
                 && topic.spec().ownership().is(Ownership.Kind.TEMPORARY);

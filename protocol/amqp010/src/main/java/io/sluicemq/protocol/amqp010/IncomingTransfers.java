@@ -173,7 +173,7 @@ final class IncomingTransfers extends ParkingProducer implements BodyAssembler.L
         String claimed;
         byte[] stored;
         try {
-            claimed = user.anonymous() ? "" : header.properties().text("user-id", user.name());
+            claimed = header.properties().text("user-id", user.name());
             stored = header.toStoredForm(transfer.exchange());
         } catch (MalformedInputException e) {
             session.fail(transfer.id(), ExecutionError.ILLEGAL_ARGUMENT, String.valueOf(e.getMessage()));

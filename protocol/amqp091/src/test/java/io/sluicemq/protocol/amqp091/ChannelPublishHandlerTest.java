@@ -299,7 +299,7 @@ class ChannelPublishHandlerTest {
     }
 
     @Test
-    void shouldNotCheckTheUserIdOfAnonymousUsers() {
+    void shouldCheckTheUserIdOfAnonymousUsers() {
         peer = new Amqp091TestPeer(
                 loop, broker,
                 new Amqp091TestPeer.PlainAuthenticator(
@@ -308,7 +308,7 @@ class ChannelPublishHandlerTest {
         peer.handshake(out -> {}, 0, 0, 0);
         peer.openChannel(1);
         publish(properties(BasicProperty.USER_ID, "somebody"));
-        assertThat(broker.published).hasSize(1);
+        assertThat(broker.published).isEmpty();
     }
 
     /** RabbitMQ, sender-selected distribution. */

@@ -119,7 +119,7 @@ final class CoreNames {
 
     /** Returns the broker's name of a queue. A temporary queue never hides an ordinary one. */
     private String queueName(String name) {
-        if (name.length() != GENERATED_LENGTH || addresses.queueExists(name)) {
+        if (name.length() != GENERATED_LENGTH || addresses.queueExists(name) || addresses.addressExists(name)) {
             return name;
         }
         String temporary = temporaryQueueName(name);
@@ -176,10 +176,11 @@ final class CoreNames {
 
     // ---- topics
 
-    /** Returns the broker's name of a topic, which differs for a temporary topic that exists. */
+    /** Returns the broker's name of a topic, which differs for a temporary topic. That never hides an address. */
     String topicName(String name) {
         String temporary = name.length() == GENERATED_LENGTH ? addresses.temporaryTopicName(name) : null;
-        return temporary != null && resolver.exchangeExists(temporary) ? temporary : name;
+        return temporary != null && resolver.exchangeExists(temporary) && !addresses.addressExists(name)
+                && !resolver.exchangeExists(name) ? temporary : name;
     }
 
     List<QueueSpec> subscribers(String topic) {

@@ -42,7 +42,7 @@ public final class JmsRules {
     public static Map<String, @Nullable Object> removeOtherUsers(
             Map<String, @Nullable Object> headers, UserPrincipal user) {
         for (String name : USER_ID_HEADERS) {
-            if (!(headers.get(name) instanceof String claimed && user.name().equals(claimed))) {
+            if (!(headers.get(name) instanceof String claimed && user.maySendAs(claimed))) {
                 headers.remove(name);
             }
         }

@@ -296,7 +296,7 @@ public final class OpenWireHeader {
     /** Applies {@link JmsRules#removeOtherUsers} to the userID field and the properties. */
     public OpenWireHeader withoutOtherUsers(UserPrincipal user) {
         OpenWireHeader header =
-                userId() instanceof String claimed && !user.name().equals(claimed) ? withUserId(null) : this;
+                userId() instanceof String claimed && !user.maySendAs(claimed) ? withUserId(null) : this;
         return propertiesBytes() > 0 && propertyCodec().seek(USER_ID_PROPERTY)
                 ? header.withProperties(JmsRules.removeOtherUsers(properties(), user))
                 : header;

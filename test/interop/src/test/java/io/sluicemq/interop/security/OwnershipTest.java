@@ -1,0 +1,294 @@
+package io.sluicemq.interop.security;
+
+import static io.sluicemq.interop.security.SecuredBroker.ANN;
+import static io.sluicemq.interop.security.SecuredBroker.BOSS;
+import static io.sluicemq.interop.security.SecuredBroker.PASSWORD;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import com.rabbitmq.client.AMQP;
+import com.rabbitmq.client.Channel;
+import io.sluicemq.api.users.PermissionPatterns;
+import jakarta.jms.Connection;
+import jakarta.jms.ConnectionFactory;
+import jakarta.jms.JMSException;
+import jakarta.jms.JMSSecurityException;
+import jakarta.jms.Message;
+import jakarta.jms.MessageConsumer;
+import jakarta.jms.Session;
+import java.nio.file.Path;
+import java.util.ArrayDeque;
+import java.util.Deque;
+import java.util.List;
+import java.util.Map;
+import org.apache.activemq.artemis.api.core.ActiveMQException;
+import org.apache.activemq.artemis.api.core.ActiveMQSecurityException;
+import org.apache.activemq.artemis.api.core.QueueConfiguration;
+import org.apache.activemq.artemis.api.core.RoutingType;
+import org.apache.activemq.artemis.api.core.SimpleString;
+import org.apache.activemq.artemis.api.core.client.ActiveMQClient;
+import org.apache.activemq.artemis.api.core.client.ClientSession;
+import org.apache.activemq.artemis.api.core.client.ServerLocator;
+import org.apache.activemq.artemis.jms.client.ActiveMQConnectionFactory;
+import org.apache.qpid.jms.JmsConnectionFactory;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+
+/** A name or an argument that a client chooses is no proof of a right. */
+class OwnershipTest {
+
+    private static final String CONFIGURATION = """
+            anonymous-login: true
+            address-settings:
+              - {match: parked, dead-letter-address: graveyard}
+            """;
+
+    @TempDir
+    private static Path directory;
+
+    private static SecuredBroker broker;
+
+    private final Deque<AutoCloseable> open = new ArrayDeque<>();
+
+    private interface ChannelAction {
+        void run(Channel channel) throws Exception;
+    }
+
+    @BeforeAll
+    static void start() {
+        broker = new SecuredBroker(directory, CONFIGURATION);
+    }
+
+    @AfterAll
+    static void stop() {
+        broker.close();
+    }
+
+    @BeforeEach
+    void revoke() {
+        broker.grant("", "", "");
+    }
+
+    @AfterEach
+    void disconnect() throws Exception {
+        while (!open.isEmpty()) {
+            open.pop().close();
+        }
+    }
+
+    private Channel channel(String user) throws Exception {
+        com.rabbitmq.client.Connection connection = broker.rabbit(user);
+        open.push(connection);
+        return connection.createChannel();
+    }
+
+    private void assertRefused(ChannelAction action) throws Exception {
+        Channel channel = channel(ANN);
+        assertThatThrownBy(() -> {
+            action.run(channel);
+            channel.basicQos(1); // a publish has no response
+        }).hasStackTraceContaining("reply-code=403");
+    }
+
+    private static String server() {
+        return "127.0.0.1:" + broker.broker.amqpPort();
+    }
+
+    private ClientSession core(String user) throws Exception {
+        ServerLocator locator = ActiveMQClient.createServerLocator("tcp://" + server());
+        open.push(locator);
+        return locator.createSessionFactory().createSession(user, PASSWORD, false, true, true, false, 0);
+    }
+
+    /** @param user null to log in anonymously */
+    private Session jms(String protocol, String user, String clientId) throws JMSException {
+        ConnectionFactory factory = switch (protocol) {
+            case "Core" -> new ActiveMQConnectionFactory("tcp://" + server());
+            case "OpenWire" -> new org.apache.activemq.ActiveMQConnectionFactory("tcp://" + server());
+            default -> new JmsConnectionFactory("amqp://" + server() + "?amqp.saslMechanisms=PLAIN,ANONYMOUS");
+        };
+        Connection connection = factory.createConnection(user, user == null ? null : PASSWORD);
+        open.push(connection);
+        if (clientId != null) {
+            connection.setClientID(clientId);
+        }
+        connection.start();
+        return connection.createSession(false, Session.AUTO_ACKNOWLEDGE);
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"bank", ""})
+    void shouldRefuseAnExchangeThatIsNamedLikeATemporaryTopic(String alternate) throws Exception {
+        assertRefused(channel -> channel.exchangeDeclare(
+                "temporary-topic-x", "fanout", false, false, Map.of("alternate-exchange", alternate)));
+        assertRefused(channel -> channel.exchangeDeclare("temporary-topic-x", "fanout"));
+    }
+
+    @Test
+    void shouldNeitherListNorFeedAnotherUsersSubscription() throws Exception {
+        Session owner = jms("AMQP", BOSS, null);
+        owner.createConsumer(owner.createTopic("prices"));
+        SimpleString prices = SimpleString.of("prices");
+        String queue = core(BOSS).addressQuery(prices).getQueueNames().getFirst().toString();
+        ClientSession ann = core(ANN);
+
+        assertThat(queue).startsWith("amq.gen-");
+        assertThatThrownBy(() -> ann.addressQuery(prices)).isInstanceOf(ActiveMQSecurityException.class);
+        assertRefused(channel -> channel.basicPublish("", queue, null, new byte[0]));
+        broker.grant("", "prices", "prices");
+        assertThat(ann.addressQuery(prices).getQueueNames()).isEmpty();
+        assertThat(ann.queueQuery(SimpleString.of(queue)).isExists()).isFalse();
+        assertRefused(channel -> channel.basicPublish("", queue, null, new byte[0]));
+    }
+
+    @Test
+    void shouldAcceptRepliesOnlyWhileATemporaryQueueIsNoSubscriber() throws Exception {
+        Channel owner = channel(BOSS);
+        String queue = owner.queueDeclare().getQueue();
+        Channel replier = channel(ANN);
+        replier.confirmSelect();
+        replier.basicPublish("", queue, null, new byte[0]);
+        replier.waitForConfirmsOrDie();
+
+        owner.queueBind(queue, "amq.fanout", "");
+        replier.basicPublish("", queue, null, new byte[0]);
+
+        assertThatThrownBy(replier::waitForConfirmsOrDie).hasStackTraceContaining("reply-code=403");
+        assertThat(owner.messageCount(queue)).isOne();
+    }
+
+    @Test
+    void shouldNotRefuseAReplyToARequesterThatIsGone() throws Exception {
+        Channel owner = channel(BOSS);
+        String queue = owner.queueDeclare().getQueue();
+        owner.queueDelete(queue);
+        Channel replier = channel(ANN);
+        replier.confirmSelect();
+
+        replier.basicPublish("", queue, null, new byte[0]);
+
+        assertThat(replier.waitForConfirms()).isTrue();
+    }
+
+    @Test
+    void shouldGrantOnlyRepliesForTheNameOfATemporaryTopic() throws Exception {
+        String topic = jms("AMQP", BOSS, null).createTemporaryTopic().getTopicName();
+        Session ann = jms("AMQP", ANN, null);
+
+        ann.createProducer(ann.createTopic(topic)).send(ann.createMessage());
+        assertThatThrownBy(() -> ann.createConsumer(ann.createTopic(topic))).isInstanceOf(JMSSecurityException.class);
+        assertRefused(channel -> channel.queueBind(channel.queueDeclare().getQueue(), topic, ""));
+        assertRefused(channel -> channel.queueDeclare("", false, true, true, Map.of("x-dead-letter-exchange", topic)));
+        assertRefused(channel -> channel.exchangeDelete(topic));
+    }
+
+    @Test
+    void shouldNotLetATemporaryTopicTakeTheNameOfAnotherTopic() throws Exception {
+        QueueConfiguration temporary = QueueConfiguration.of("invoices.europe.germany.berlin.north")
+                .setTemporary(true).setDurable(false).setFilterString("_AMQX=-1");
+        ClientSession ann = core(ANN);
+
+        assertThatThrownBy(() -> ann.createQueue(temporary)).isInstanceOf(ActiveMQException.class)
+                .hasMessageContaining("UUID");
+    }
+
+    @Test
+    void shouldKeepSubscriptionsForTheirOwnersAcrossARestart() throws Exception {
+        broker.grant("", "", "news");
+        for (String user : List.of(BOSS, ANN)) {
+            Session session = jms("AMQP", user, user);
+            session.createDurableSubscriber(session.createTopic("news"), "daily").close();
+        }
+        core(BOSS).createQueue(QueueConfiguration.of("archive").setAddress("news")
+                .setRoutingType(RoutingType.MULTICAST));
+        disconnect();
+        broker.close();
+        broker = new SecuredBroker(directory, CONFIGURATION);
+        broker.grant("", "", "news");
+
+        for (String queue : List.of("subscription:boss:daily", "archive")) {
+            assertRefused(channel -> channel.queueDelete(queue));
+            assertRefused(channel -> channel.queuePurge(queue));
+        }
+        assertRefused(channel -> channel.basicGet("subscription:boss:daily", true));
+        assertThatThrownBy(() -> core(ANN).deleteQueue("boss.daily")).isInstanceOf(ActiveMQSecurityException.class);
+        for (String protocol : List.of("AMQP", "Core", "OpenWire")) {
+            Session impostor = jms(protocol, ANN, BOSS);
+            assertThatThrownBy(() -> impostor.createDurableSubscriber(impostor.createTopic("news"), "daily"))
+                    .as(protocol).isInstanceOf(JMSSecurityException.class);
+            assertThatThrownBy(() -> impostor.unsubscribe("daily")).as(protocol).isInstanceOf(JMSException.class);
+            disconnect();
+        }
+        channel(BOSS).queueDeclarePassive("subscription:boss:daily");
+        assertThat(channel(ANN).basicGet("archive", true)).as("the topic's readers share its queue").isNull();
+        jms("AMQP", ANN, ANN).unsubscribe("daily");
+    }
+
+    @Test
+    void shouldShareASharedSubscriptionBetweenUsers() throws Exception {
+        broker.grant("", "", "jobs");
+        Session owner = jms("AMQP", BOSS, null);
+        Session ann = jms("AMQP", ANN, null);
+        MessageConsumer first = owner.createSharedConsumer(owner.createTopic("jobs"), "workers");
+        MessageConsumer second = ann.createSharedConsumer(ann.createTopic("jobs"), "workers");
+        first.close();
+
+        owner.createProducer(owner.createTopic("jobs")).send(owner.createMessage());
+
+        assertThat(second.receive(10_000)).isNotNull();
+        second.close();
+    }
+
+    @Test
+    void shouldNotGrantReadAccessForATopicArgument() throws Exception {
+        broker.grant("orders", "", "mine");
+        assertRefused(channel -> channel.queueDeclare("orders", true, false, false, Map.of("x-topic", "mine")));
+        assertThatThrownBy(() -> core(ANN).createQueue(QueueConfiguration.of("orders").setAddress("mine")))
+                .isInstanceOf(ActiveMQSecurityException.class);
+
+        channel(BOSS).queueDeclare("orders", true, false, false, Map.of("x-topic", "mine"));
+        assertRefused(channel -> channel.basicGet("orders", true));
+    }
+
+    @Test
+    void shouldNotLetAnArgumentReplaceTheConfigurePermission() throws Exception {
+        assertRefused(channel -> channel.queueDeclare(
+                "graveyard", true, false, false, Map.of("x-made-by-use", true, "x-max-length", 0)));
+    }
+
+    @Test
+    void shouldRefuseAPassiveDeclarationWhetherOrNotTheResourceExists() throws Exception {
+        channel(BOSS).queueDeclare("secret", false, false, false, Map.of());
+        for (String name : List.of("secret", "missing")) {
+            assertRefused(channel -> channel.queueDeclarePassive(name));
+            assertRefused(channel -> channel.exchangeDeclarePassive(name));
+        }
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"AMQP", "Core", "OpenWire"})
+    void shouldNotLetAProducerSetTheValidatedUser(String protocol) throws Exception {
+        String queue = "validated." + protocol;
+        broker.users().grant(ANN, "/", new PermissionPatterns(List.of(), List.of(queue), List.of()), "the test");
+        Session reader = jms("Core", BOSS, null);
+        MessageConsumer consumer = reader.createConsumer(reader.createQueue(queue));
+        for (String user : new String[] {ANN, null}) {
+            Session session = jms(protocol, user, null);
+            Message message = session.createMessage();
+            message.setStringProperty("_AMQ_VALIDATED_USER", BOSS);
+            session.createProducer(session.createQueue(queue)).send(message);
+        }
+        channel(ANN).basicPublish("", queue,
+                new AMQP.BasicProperties.Builder().headers(Map.of("_AMQ_VALIDATED_USER", BOSS)).build(), new byte[0]);
+
+        for (int i = 0; i < 3; i++) {
+            assertThat(consumer.receive(10_000).getStringProperty("JMSXUserID")).isNull();
+        }
+    }
+}
