@@ -145,6 +145,19 @@ class RoutingRulesTest {
     }
 
     @Test
+    void shouldTellACoreConsumerTheOriginalAddressOfACopy() throws Exception {
+        start(DIVERTS);
+        declare("orders.new");
+        ContractSession receiver = session(ContractClient.ARTEMIS, "app");
+        receiver.send(queue("orders.new"), "1");
+
+        assertThat(receiver.consume(queue("orders.audit")).receive().properties())
+                .containsEntry("_AMQ_ORIG_ADDRESS", "orders.new");
+        assertThat(receiver.consume(queue("orders.new")).receive().properties())
+                .doesNotContainKey("_AMQ_ORIG_ADDRESS");
+    }
+
+    @Test
     void shouldNeedReadPermissionForTheTopicToCreateItsQueue() throws Exception {
         start("");
         declare("Consumer.granted.VirtualTopic.X");

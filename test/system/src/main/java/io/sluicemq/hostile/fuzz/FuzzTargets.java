@@ -140,7 +140,7 @@ final class FuzzTargets {
             return false;
         }
         for (CoreDialect dialect : CoreDialect.values()) {
-            byte[] header = OutgoingCoreMessage.of(message, Delivery.NEVER, dialect, 16).header();
+            byte[] header = OutgoingCoreMessage.of(message, Delivery.NEVER, dialect, 16, false).header();
             CoreHeader.read(new PacketReader(header), dialect);
         }
         return readAll(message);

@@ -31,8 +31,10 @@ public record OutgoingCoreMessage(
      *
      * @param expiresAtMillis see {@link Delivery#expiresAtMillis}
      * @param largeBytes the body size above which the client expects a large message
+     * @param diverted whether a divert has brought the message to the consumer's queue
      */
-    public static OutgoingCoreMessage of(Message message, long expiresAtMillis, CoreDialect dialect, int largeBytes) {
+    public static OutgoingCoreMessage of(
+            Message message, long expiresAtMillis, CoreDialect dialect, int largeBytes, boolean diverted) {
         ForeignMessageCache.Converted<byte[]> content = message.format() instanceof CoreMessageFormat
                 ? new ForeignMessageCache.Converted<>(message.header(), new Body.Data(message.bodyPrefix()))
                 : FOREIGN.convert(message);
@@ -48,10 +50,13 @@ public record OutgoingCoreMessage(
         boolean large = message.chunks() != null || length > Math.clamp(largeBytes, 1, FramedBody.MIN_BYTES);
         long expiration = expiration(message, header.expiration(), expiresAtMillis);
         if (large || dialect == CoreDialect.HORNETQ || expiration != header.expiration()
-                || !message.deaths().isEmpty() || !header.hasValidPriority()) {
+                || diverted || !message.deaths().isEmpty() || !header.hasValidPriority()) {
             Map<String, @Nullable Object> properties = header.properties();
             if (large && !header.isCompressed()) {
                 properties.put(CoreHeader.LARGE_SIZE, (long) length);
+            }
+            if (diverted) {
+                properties.put("_AMQ_ORIG_ADDRESS", message.address());
             }
             addOrigin(message, dialect, properties);
             if (dialect == CoreDialect.HORNETQ) {
