@@ -107,6 +107,7 @@ class XaOperationsTest {
 
     /** The messages of the branches total more than the message memory. */
     @ParameterizedTest
+    @Tag("full")
     @EnumSource(names = {"ARTEMIS", "ACTIVEMQ_6", "QPID_0_10"})
     void shouldRaiseNoAlarmForEndedBranchesOfClosedConnections(XaClient client) throws Exception {
         Path config = Files.writeString(directory.resolve("sluicemq.yaml"), """
@@ -117,11 +118,11 @@ class XaOperationsTest {
                 SluiceMQ.builder().config(config).port(0).httpPort(0).data(directory.resolve("data")).start()) {
             XaQueues.prepare(broker.amqpPort()); // declares the queues
             Xid xid = null;
-            for (int connections = 0; connections < 10; connections++) {
+            for (int connections = 0; connections < 4; connections++) {
                 try (XaWorker worker = client.connect(broker.amqpPort())) {
                     for (int i = 0; i < 8; i++) {
                         xid = worker.begin();
-                        worker.send("out", "m".repeat(30_000));
+                        worker.send("out", "m".repeat(80_000));
                         worker.end(xid);
                     }
                 }
