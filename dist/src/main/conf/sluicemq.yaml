@@ -168,6 +168,9 @@ limits:
   #max-transaction-size: 1GiB
   # Maximum time that a transaction with publishes or acknowledgements may be idle before it is rolled back.
   #transaction-timeout: 30m
+  # Journal space for blocked publishes, at most an eighth of `storage.max-size`. A connection may use about a
+  # sixteenth of it before the broker pauses the connection. With 0, they stay in memory.
+  #blocked-publish-disk: 1GiB
   # Maximum memory used by messages. From 80% of it, the producers of the largest queues are blocked.
   #message-memory: 40%
   # Maximum memory used by queue, exchange and binding definitions. Above it new ones are refused. If it is

@@ -136,6 +136,9 @@ public enum LogEvent {
             "A blocked producer disconnected, and its parked, unconfirmed messages were dropped. At most one line"
                     + " per 30 s per event loop.",
             "None, if the producer uses confirms and resends."),
+    BLOCKED_PUBLISH_UNREADABLE(3128, Level.ERROR,
+            "A blocked, unconfirmed publish could not be read back from the journal and was rejected.",
+            "Check the disk. The producer receives an error and can send the message again."),
 
     // ---- 4: queues and consumers
 

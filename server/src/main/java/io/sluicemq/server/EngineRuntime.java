@@ -112,6 +112,7 @@ final class EngineRuntime {
         engine.hostLimits(config.hostLimits());
         engine.topologyMemory().limit(config.limits().topologyMemory());
         engine.connectionMemory().limit(config.limits().connectionMemory());
+        engine.blockedPublishDisk().limit(withinStorage(config, config.limits().blockedPublishDisk(), 8));
         operations = engine.operations(Amqp091MessageFormat::message);
         linkConnector = new TcpConnector(loops, factory.settings().handshakeTimeout());
         links = new BridgeEngine(new BridgeEnvironment(
@@ -122,10 +123,13 @@ final class EngineRuntime {
 
     /** A transaction that filled the journal would block its own producer and could never end. */
     private long maxTransactionBytes(ServerConfig config) {
-        long configured = config.limits().maxTransactionSize();
+        return withinStorage(config, config.limits().maxTransactionSize(), 2);
+    }
+
+    private long withinStorage(ServerConfig config, long configured, int divisor) {
         long storage = config.storage().maxSize();
         boolean capped = store != null && storage != StorageConfigKeys.NO_MAX_SIZE;
-        return capped ? Math.min(configured, storage / 2) : configured;
+        return capped ? Math.min(configured, storage / divisor) : configured;
     }
 
     NettyLoopGroup loops() {

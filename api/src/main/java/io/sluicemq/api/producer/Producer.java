@@ -14,11 +14,15 @@ import org.jspecify.annotations.Nullable;
 @LoopOwned
 public abstract class Producer {
 
+    /** Covers what is in flight when a producer is stopped, so that brief blocking needs no disk. */
+    private static final long MAX_RESIDENT_BYTES = 2L << 20;
+
     private final Loop loop;
     private int throttlingQueues;
     private int routedQueues = 1;
     private boolean throttled;
     private long parkedBytes;
+    private long chargedBytes;
     private int parkedMessages;
     private @Nullable BlockedReason blockedReason;
     private @Nullable ProducerCredits credit;
@@ -73,6 +77,12 @@ public abstract class Producer {
 
     /** Called when a publish is parked until its address has capacity. */
     public final void onParked(BlockedReason reason, int bytes) {
+        onParked(reason, bytes, bytes);
+    }
+
+    /** @param charged see {@link #chargedBytes} */
+    public final void onParked(BlockedReason reason, int bytes, int charged) {
+        chargedBytes += charged;
         blockedReason = reason;
         parkedBytes += bytes;
         parkedMessages++;
@@ -81,6 +91,11 @@ public abstract class Producer {
 
     /** Called when a parked publish is admitted or rejected. */
     public final void onUnparked(int bytes) {
+        onUnparked(bytes, bytes);
+    }
+
+    public final void onUnparked(int bytes, int charged) {
+        chargedBytes -= charged;
         parkedBytes -= bytes;
         parkedMessages--;
         if (parkedMessages == 0) {
@@ -91,6 +106,21 @@ public abstract class Producer {
 
     public final long parkedBytes() {
         return parkedBytes;
+    }
+
+    /** Returns the size of the parked publishes, without what they keep in the journal within the disk allowance. */
+    public final long chargedBytes() {
+        return chargedBytes;
+    }
+
+    /** Returns the size of its connection's blocked publishes above which this producer's move to the journal. */
+    public long maxResidentBytes() {
+        return MAX_RESIDENT_BYTES;
+    }
+
+    /** Returns whether the broker parks its publishes during a memory alarm, because it has no credit to withhold. */
+    public boolean waitsForAlarms() {
+        return false;
     }
 
     public final int parkedMessages() {

@@ -79,6 +79,16 @@ public interface ProducerOperations {
      */
     void checkResourceAlarm(String exchange, String routingKey);
 
+    /** Returns whether the broker can park a further publish in the journal; see {@link Producer#waitsForAlarms}. */
+    default boolean canParkOnDisk() {
+        return false;
+    }
+
+    /** Returns the memory that this client's publishes may use while they are parked on disk. */
+    default long parkingLimitBytes() {
+        return fairShareBytes();
+    }
+
     /** Returns this client's fair share of {@linkplain #addBufferedBytes buffered} bytes. */
     long fairShareBytes();
 

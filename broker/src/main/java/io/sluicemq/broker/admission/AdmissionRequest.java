@@ -138,6 +138,20 @@ public abstract class AdmissionRequest {
         return 1;
     }
 
+    /** The number of messages that {@code why} shows for this request. */
+    protected int reportedMessages() {
+        return publishes();
+    }
+
+    protected long reportedBytes() {
+        return sizeBytes();
+    }
+
+    /** The size that counts as parked, including a body that is in the journal. */
+    public long sizeBytes() {
+        return memoryBytes();
+    }
+
     final long bytesIn(CapacityAccount account) {
         if (account.kind().isMulticast()) {
             return exchangeBytes(account);

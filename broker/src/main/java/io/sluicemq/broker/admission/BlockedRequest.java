@@ -3,6 +3,7 @@ package io.sluicemq.broker.admission;
 import static java.util.Objects.requireNonNull;
 
 import io.sluicemq.api.admin.Counter;
+import io.sluicemq.api.producer.Producer;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.capacity.CapacityAccount;
@@ -102,10 +103,10 @@ public final class BlockedRequest implements CapacityRequest.Requester {
         admission.memory.charge(bytes);
         admission.addBlockedBytes(bytes);
         admission.counters.add(Counter.PARKED_MESSAGES, request.publishes());
-        admission.counters.add(Counter.PARKED_BYTES, bytes);
+        admission.counters.add(Counter.PARKED_BYTES, request.sizeBytes());
         request.onBlocked(full);
         if (request.producer() != null) {
-            request.producer().onParked(full.blockedReason(), Math.toIntExact(bytes));
+            request.producer().onParked(full.blockedReason(), Math.toIntExact(request.sizeBytes()));
         }
     }
 
@@ -117,9 +118,9 @@ public final class BlockedRequest implements CapacityRequest.Requester {
         admission.memory.release(bytes);
         admission.addBlockedBytes(-bytes);
         admission.counters.add(Counter.PARKED_MESSAGES, -request.publishes());
-        admission.counters.add(Counter.PARKED_BYTES, -bytes);
+        admission.counters.add(Counter.PARKED_BYTES, -request.sizeBytes());
         if (request.producer() != null) {
-            request.producer().onUnparked(Math.toIntExact(bytes));
+            request.producer().onUnparked(Math.toIntExact(request.sizeBytes()));
         }
     }
 
@@ -251,6 +252,9 @@ public final class BlockedRequest implements CapacityRequest.Requester {
         if (request.producer() != null) {
             return request.producer().description();
         }
+        if (key instanceof Producer spooling) {
+            return spooling.description();
+        }
         return admission.isInternal() ? "dead-lettering from " + key : String.valueOf(key);
     }
 
@@ -263,7 +267,7 @@ public final class BlockedRequest implements CapacityRequest.Requester {
     public int parkedMessages() {
         int messages = 0;
         for (BlockedRequest each : waitQueue.requests()) {
-            messages += waitQueue.first(each) == this ? each.request.publishes() : 0;
+            messages += waitQueue.first(each) == this ? each.request.reportedMessages() : 0;
         }
         return messages;
     }
@@ -272,7 +276,7 @@ public final class BlockedRequest implements CapacityRequest.Requester {
     public long parkedBytes() {
         long bytes = 0;
         for (BlockedRequest each : waitQueue.requests()) {
-            bytes += waitQueue.first(each) == this ? each.request.memoryBytes() : 0;
+            bytes += waitQueue.first(each) == this ? each.request.reportedBytes() : 0;
         }
         return bytes;
     }

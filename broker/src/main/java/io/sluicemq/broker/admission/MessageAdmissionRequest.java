@@ -82,7 +82,12 @@ public abstract class MessageAdmissionRequest extends AdmissionRequest {
     }
 
     @Override
-    public final long memoryBytes() {
+    public long sizeBytes() {
+        return message.sizeBytes();
+    }
+
+    @Override
+    public long memoryBytes() {
         return message.memoryBytes();
     }
 

@@ -57,14 +57,15 @@ public final class PublishDeferrer {
     }
 
     /** Returns the route that replaces a message's route, or null. */
-    public @Nullable RoutingResult divert(Message message, RoutingResult route, @Nullable CapacityAccount exchange) {
+    public @Nullable RoutingResult divert(
+            Message message, int sizeBytes, RoutingResult route, @Nullable CapacityAccount exchange) {
         QueueProxy target = used ? queues.apply(DeferralQueue.nameFor(message)) : null;
         if (target == null || route.size() == 0 || target.queue().isRemoved()) {
             return null;
         }
         // Admission control must still reject a message that its address can never hold.
         boolean follows = target.queue().account().usedMessages() > 0
-                && accounts(route, exchange).allMatch(account -> account.canEverFit(message.sizeBytes(), 1));
+                && accounts(route, exchange).allMatch(account -> account.canEverFit(sizeBytes, 1));
         return follows || declared.contains(target.queue().name()) ? RoutingResult.of(target) : null;
     }
 

@@ -333,6 +333,11 @@ public final class BrokerEngine implements BridgeBroker {
         return contexts[0].memory.budget().of(Budget.CONNECTIONS);
     }
 
+    /** The journal space of blocked publishes. */
+    public SharedBudget blockedPublishDisk() {
+        return contexts[0].memory.budget().of(Budget.BLOCKED_PUBLISHES);
+    }
+
     @Override
     public void retireLinkQueues(Loop loop, BiPredicate<String, TopologyOperations.QueueSpec> obsolete) {
         linkQueues.forEach((host, queues) -> host.change(loop,

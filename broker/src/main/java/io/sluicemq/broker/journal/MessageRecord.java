@@ -210,6 +210,11 @@ public final class MessageRecord {
         }
     }
 
+    /** Writes a payload without queues, whose {@link #length} is that for 0 queues. */
+    public static void encode(ByteBuffer target, Message message, byte[] names) {
+        encode(target, message, names, new long[0], 0, 0, null);
+    }
+
     private static void putTexts(ByteBuffer target, List<String> texts) {
         NumberCodec.putVarint(target, texts.size());
         for (int i = 0; i < texts.size(); i++) {

@@ -18,12 +18,15 @@ public enum Budget {
     /** The recent duplicate IDs that applications have set. */
     DUPLICATE_IDS,
     /** The recent sequence numbers of producers. */
-    PRODUCER_SEQUENCES;
+    PRODUCER_SEQUENCES,
+    /** The journal space of blocked publishes. */
+    BLOCKED_PUBLISHES;
 
     /** Returns the initial limit in bytes. A budget with its own setting is unlimited until that is applied. */
     long limitBytes(MessageMemoryLimits limits) {
         return switch (this) {
             case TOPOLOGY, CONNECTIONS -> Quota.UNLIMITED;
+            case BLOCKED_PUBLISHES -> 1L << 30;
             case XA -> limits.xaBytes();
             case TRANSACTIONS -> limits.unpageableTransactionBytes();
             case UNACKNOWLEDGED -> limits.unackedEntryBytes();

@@ -40,32 +40,46 @@ final class PublishHandler {
     private final InputBudget.Account input;
     final DuplicateDetector duplicates;
 
-    PublishHandler(LoopContext context, AdmissionController admission, InputBudget.Account input, String virtualHost) {
-        this.input = input;
-        this.duplicates = new DuplicateDetector(context, virtualHost);
+    final PublishSpool spool;
+
+    PublishHandler(SessionProducers session, LoopContext context, SpoolReader reader) {
+        this.duplicates = new DuplicateDetector(context, session.host().name());
         this.context = context;
-        this.admission = admission;
+        this.admission = session.admission();
+        this.input = session.input();
+        this.spool = new PublishSpool(session, context, this, reader);
     }
 
-    /** @param exchange the exchange's account, or null */
+    /**
+     * @param exchange the exchange's account, or null
+     * @param maySpool false for a publish that precedes the spooled ones, and for a link, which cancels blocked ones
+     */
     void publish(Message message, RoutingResult route, @Nullable CapacityAccount exchange,
-            @Nullable Completion completion, @Nullable Producer producer) {
+            @Nullable Completion completion, @Nullable Producer producer, boolean maySpool) {
         if (producer != null && producer.credit() instanceof CreditReservation credit) {
-            publishOnCredit(message, route, exchange, completion, producer, credit);
+            publishOnCredit(message, route, exchange, completion, producer, credit, maySpool);
             return;
         }
         RoutingResult deferred = admission.divert(message, route, exchange);
-        if (deferred != null && !admission.mustFollow(producer == null ? this : producer, route.targets())) {
-            publish(message, deferred, null, completion, producer, null);
+        if (maySpool && producer != null
+                && (spool.mustTake(producer, route) || (deferred != null && spool.shouldTake(producer, message)))) {
+            spool.add(message, route, exchange, completion, producer, context.loop.nanoTime());
+        } else if (deferred != null && !admission.mustFollow(producer == null ? this : producer, route.targets())) {
+            admit(message, deferred, null, completion, producer, null, false);
         } else {
-            publish(message, route, exchange, completion, producer, null);
+            admit(message, route, exchange, completion, producer, null, maySpool);
         }
     }
 
     private void publishOnCredit(
             Message message, RoutingResult route, @Nullable CapacityAccount exchange, @Nullable Completion completion,
-            Producer producer, CreditReservation credit) {
+            Producer producer, CreditReservation credit, boolean maySpool) {
         credit.onRouted(route);
+        if (maySpool && spool.mustTake(producer, route)) {
+            credit.spendBlocked();
+            spool.add(message, route, exchange, completion, producer, blockedSinceNanos(credit));
+            return;
+        }
         if (!admission.isIdle() && admission.mustFollow(producer, route.targets())) {
             credit.spendBlocked();
         } else {
@@ -78,13 +92,13 @@ final class PublishHandler {
                 return;
             }
         }
-        publish(message, route, exchange, completion, producer, credit);
+        admit(message, route, exchange, completion, producer, credit, maySpool);
     }
 
     /** @param credit the producer's credit, which does not cover this message, or null */
-    void publish(
+    void admit(
             Message message, RoutingResult route, @Nullable CapacityAccount exchange, @Nullable Completion completion,
-            @Nullable Producer producer, @Nullable CreditReservation credit) {
+            @Nullable Producer producer, @Nullable CreditReservation credit, boolean maySpool) {
         Object key = producer == null ? this : producer;
         boolean limited = exchange != null || route.isLimited();
         if (!limited && (admission.isIdle() || !admission.mustFollow(key, route.targets()))) {
@@ -99,11 +113,25 @@ final class PublishHandler {
                 return;
             }
         }
-        PublishRequest publish = new PublishRequest(message, route, exchange, completion, producer);
-        if (credit != null && credit.isTimedOut()) {
-            admission.submit(publish, key, credit.takeBlockedSinceNanos());
+        long sinceNanos = blockedSinceNanos(credit);
+        if (maySpool && producer != null && route.size() > 0 && spool.shouldTake(producer, message)) {
+            spool.add(message, route, exchange, completion, producer, sinceNanos);
         } else {
-            admission.submit(publish, key);
+            admission.submit(new PublishRequest(message, route, exchange, completion, producer), key, sinceNanos);
+        }
+    }
+
+    private long blockedSinceNanos(@Nullable CreditReservation credit) {
+        return credit != null && credit.isTimedOut() ? credit.takeBlockedSinceNanos() : context.loop.nanoTime();
+    }
+
+    /** Counts a blocked publish of a connection that has closed, and fails its confirm. */
+    void onDropped(@Nullable Completion completion) {
+        context.counters.increment(Counter.DROPPED_UNCONFIRMED);
+        if (completion != null) {
+            // Use a separate task to avoid calling the protocol re-entrantly.
+            context.loop.execute(() -> completion.fail(
+                    context.loop, new BrokerError.Unavailable("connection closed while the publish was blocked")));
         }
     }
 
@@ -112,7 +140,7 @@ final class PublishHandler {
      *
      * @param reserved for each target, whether capacity is reserved in it; null if in none
      */
-    private void proceed(
+    void proceed(
             Message message, RoutingResult route, boolean @Nullable [] reserved, @Nullable Completion completion,
             @Nullable Producer producer) {
         if (completion == null && producer != null && producer.reportsQueueOverflow() && route.rejectsOverflow()) {
@@ -282,7 +310,7 @@ final class PublishHandler {
 
         @Override
         public void resubmit() {
-            publish(message(), route, exchange, completion, producer);
+            publish(message(), route, exchange, completion, producer, false);
             message().releaseBody();
             if (completion != null) {
                 completion.succeed(context.loop);
@@ -292,13 +320,7 @@ final class PublishHandler {
         @Override
         protected void onCancelled() {
             message().releaseBody();
-            context.counters.increment(Counter.DROPPED_UNCONFIRMED);
-            if (completion != null) {
-                // Use a separate task to avoid calling the protocol re-entrantly.
-                context.loop.execute(() -> completion.fail(
-                        context.loop,
-                        new BrokerError.Unavailable("connection closed while the publish was blocked")));
-            }
+            PublishHandler.this.onDropped(completion);
         }
     }
 }

@@ -6,6 +6,7 @@ import io.sluicemq.api.Completion;
 import io.sluicemq.api.admin.Counter;
 import io.sluicemq.api.bridge.BridgeQueueSpec;
 import io.sluicemq.api.consumer.ConsumerOperations.ReplyAddress;
+import io.sluicemq.api.message.BodyStore;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.producer.Producer;
 import io.sluicemq.api.producer.ProducerCredits;
@@ -76,7 +77,7 @@ public final class SessionProducers
                 context.loop, context.counters, context.memory, context.metrics.blockedNanos,
                 spec.name(), false);
         admission.chargeTo(input);
-        this.publisher = new PublishHandler(context, admission, input, host.name());
+        this.publisher = new PublishHandler(this, context, registry.spoolReader);
         this.alarm = new SessionAlarmState(context, spec);
     }
 
@@ -131,6 +132,16 @@ public final class SessionProducers
 
     SessionAlarmState alarm() {
         return alarm;
+    }
+
+    void refreshAlarm() {
+        alarm.refresh();
+        publisher.spool.onAlarmChanged();
+    }
+
+    @Override
+    public boolean canParkOnDisk() {
+        return publisher.spool.hasCapacity(BodyStore.THRESHOLD_BYTES);
     }
 
     @Override
@@ -207,7 +218,7 @@ public final class SessionProducers
             producer.onRouted(route.size());
         }
         publisher.publish(message, route, host.multicastAccount(message.exchange(), message.routingKey()), completion,
-                producer);
+                producer, true);
         return result;
     }
 
@@ -334,7 +345,11 @@ public final class SessionProducers
 
     @Override
     public boolean congested(Runnable resume) {
-        return context.crossLoop.congested(resume);
+        return publisher.spool.congested(resume) || context.crossLoop.congested(resume);
+    }
+
+    boolean awaitsJournal() {
+        return publisher.spool.awaitsJournal();
     }
 
     @Override
@@ -363,12 +378,21 @@ public final class SessionProducers
     @Override
     public void spill() {
         listener.spillInput();
+        publisher.spool.write();
         alarm.transactions.pageOutAll();
     }
 
     @Override
     public void onInputWait(boolean waiting) {
         listener.onInputWait(waiting);
+    }
+
+    @Override
+    public long parkingLimitBytes() {
+        // Most connections park nothing, so an equal share applies only when memory is short.
+        return context.memory.input().isTight() || context.memory.holders().isReserveLow()
+                ? fairShareBytes()
+                : context.memory.fairShareBytes(1, false);
     }
 
     @Override
@@ -408,9 +432,9 @@ public final class SessionProducers
         producer.onRouted(route.size());
         alarm.onPublish(route, message.durable());
         if (onCredit) {
-            publisher.publish(message, route, multicast, completion, producer);
+            publisher.publish(message, route, multicast, completion, producer, false);
         } else {
-            publisher.publish(message, route, multicast, completion, producer, null);
+            publisher.admit(message, route, multicast, completion, producer, null, false);
         }
     }
 
@@ -418,7 +442,7 @@ public final class SessionProducers
     public void abortBlockedPublishes() {
         context.loop.assertCurrent();
         List.copyOf(credits).forEach(CreditReservation::close);
-        int dropped = admission.close();
+        int dropped = publisher.spool.close() + admission.close();
         if (dropped > 0) {
             registry.logDropped(session, dropped);
         }

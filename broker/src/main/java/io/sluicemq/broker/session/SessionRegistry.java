@@ -45,11 +45,13 @@ public final class SessionRegistry {
     /** The registries of all loops, by loop index. */
     final SessionRegistry[] peers;
 
+    final SpoolReader spoolReader;
     private final CreditRegistry credits;
     private final LogRateLimiter droppedLines = new LogRateLimiter(TimeUnit.SECONDS.toNanos(30));
 
     public SessionRegistry(LoopContext context, CreditRegistry credits, SessionRegistry[] peers) {
         this.context = context;
+        this.spoolReader = new SpoolReader(context);
         this.credits = credits;
         this.peers = peers;
         context.alarms.listener(this::refreshAlarms);
@@ -148,7 +150,7 @@ public final class SessionRegistry {
 
     private void refreshAlarms() {
         for (ServerSession session : sessions.toArray(ServerSession[]::new)) {
-            session.producers().alarm().refresh();
+            session.producers().refreshAlarm();
         }
         credits.resourcesRecovered();
     }

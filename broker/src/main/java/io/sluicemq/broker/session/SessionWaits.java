@@ -26,7 +26,7 @@ final class SessionWaits {
         Map<WaitReason, String> waits = new EnumMap<>(WaitReason.class);
         waits.putAll(reported);
         RoutingResult route = session.producers().alarm().route();
-        if (context.journalBackpressure.isParking()
+        if ((context.journalBackpressure.isParking() || session.producers().awaitsJournal())
                 && (waits.remove(WaitReason.CONGESTION) != null
                         || route.mustPark(context.journalBackpressure, false))) {
             waits.put(WaitReason.JOURNAL_CAPACITY, "");

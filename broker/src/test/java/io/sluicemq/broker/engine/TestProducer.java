@@ -11,9 +11,15 @@ final class TestProducer extends Producer {
 
     final List<BrokerError> refusals = new ArrayList<>();
     int parkedChanges;
+    boolean waitsForAlarms;
 
     TestProducer(Loop loop) {
         super(loop);
+    }
+
+    @Override
+    public boolean waitsForAlarms() {
+        return waitsForAlarms;
     }
 
     @Override

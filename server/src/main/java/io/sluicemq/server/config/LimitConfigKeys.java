@@ -80,6 +80,14 @@ public final class LimitConfigKeys {
             .atLeast(1L)
             .defaultsTo(1L << 30);
 
+    public static final Option<Long> BLOCKED_PUBLISH_DISK = Option.of(
+            "blocked-publish-disk",
+            OptionType.SIZE,
+            "Journal space for blocked publishes, at most an eighth of `storage.max-size`. A connection may use about a"
+                    + " sixteenth of it before the broker pauses the connection. With 0, they stay in memory.")
+            .atLeast(0L)
+            .defaultsTo(1L << 30);
+
     public static final Option<Duration> TRANSACTION_TIMEOUT = Option.of(
             "transaction-timeout",
             OptionType.OPTIONAL_TIMEOUT,
@@ -132,6 +140,7 @@ public final class LimitConfigKeys {
             MAX_MESSAGE_SIZE,
             MAX_TRANSACTION_SIZE,
             TRANSACTION_TIMEOUT,
+            BLOCKED_PUBLISH_DISK,
             MESSAGE_MEMORY,
             TOPOLOGY_MEMORY,
             CONNECTION_MEMORY);

@@ -30,6 +30,7 @@ public record LimitsConfig(
         int maxMessageSize,
         long maxTransactionSize,
         Duration transactionTimeout,
+        long blockedPublishDisk,
         long messageMemory,
         long topologyMemory,
         long connectionMemory) {
@@ -87,6 +88,7 @@ public record LimitsConfig(
                 Math.toIntExact(limits.get(LimitConfigKeys.MAX_MESSAGE_SIZE)),
                 limits.get(LimitConfigKeys.MAX_TRANSACTION_SIZE),
                 limits.get(LimitConfigKeys.TRANSACTION_TIMEOUT),
+                limits.get(LimitConfigKeys.BLOCKED_PUBLISH_DISK),
                 plan.messageBytes(),
                 plan.topologyBytes(),
                 plan.connectionBytes());

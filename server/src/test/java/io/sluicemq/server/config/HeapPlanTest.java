@@ -18,6 +18,7 @@ class HeapPlanTest {
         for (Budget budget : Budget.values()) {
             long limit = memory.of(budget).limit();
             sum += switch (budget) {
+                case BLOCKED_PUBLISHES -> 0; // journal space
                 case TOPOLOGY -> plan.topologyBytes();
                 case CONNECTIONS -> plan.connectionBytes();
                 case DUPLICATE_IDS, PRODUCER_SEQUENCES -> limit;

@@ -115,6 +115,7 @@ class ServerConfigTest {
                   max-message-size: 10MB
                   max-transaction-size: 2MiB
                   transaction-timeout: none
+                  blocked-publish-disk: 3MiB
                   message-memory: 25%
                 """);
 
@@ -141,7 +142,7 @@ class ServerConfigTest {
         assertThat(config.limits())
                 .isEqualTo(new LimitsConfig(
                         10, 5, Duration.ofMillis(500), 7, 65535, 1 << 20, Duration.ofMinutes(2), 10_000_000, 2 << 20,
-                        Duration.ZERO, memory, topologyMemory, connectionMemory));
+                        Duration.ZERO, 3 << 20, memory, topologyMemory, connectionMemory));
     }
 
     @Test

@@ -25,8 +25,6 @@ final class PublishedMessageModel {
     int group = -1;
     /** The charge in each queue's account. */
     int bytes;
-    /** Its size without a chunked body. */
-    int memoryBytes;
     /** Whether a confirm was requested. */
     boolean confirmed = true;
 

@@ -66,6 +66,12 @@ public final class SimulatedBroker {
         BrokerConfig config = new BrokerConfig(List.of("/"), plan.memoryBytes(), () -> "name-" + names++)
                 .withFormats(List.of(SimulatedMessageFormat.FORMAT));
         engine = new BrokerEngine(settings.apply(config), all, store, state -> {});
+        // The oracles expect one blocked request for each publish. SpoolWorkload grants an allowance.
+        engine.blockedPublishDisk().limit(0);
+    }
+
+    public void allowBlockedPublishesOnDisk() {
+        engine.blockedPublishDisk().limit(1L << 30);
     }
 
     public boolean hasFailed() {

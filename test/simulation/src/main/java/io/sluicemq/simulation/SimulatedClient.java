@@ -272,7 +272,6 @@ final class SimulatedClient implements SessionListener {
         Completion completion = confirms ? confirm(sent, channel) : null;
         Message message = message(target, sent);
         sent.bytes = message.sizeBytes();
-        sent.memoryBytes = message.memoryBytes();
         Producer producer = channels.producer(channel);
         CapacityRequest.Requester before = channels.latest(channel);
         if (link != null) {

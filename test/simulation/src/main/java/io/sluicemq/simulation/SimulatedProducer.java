@@ -64,8 +64,8 @@ final class SimulatedProducer extends Producer {
                     "%s is parked and unconfirmed, but not blocked", sent);
             if (each != null) {
                 InvariantViolationError.unless(
-                        each.bytes() == sent.memoryBytes && sent.addresses().containsAll(each.queues()),
-                        "%s of %d bytes waits for %s with %d bytes", sent, sent.memoryBytes, each.queues(), each.bytes());
+                        each.bytes() == sent.bytes && sent.addresses().containsAll(each.queues()),
+                        "%s of %d bytes waits for %s with %d bytes", sent, sent.bytes, each.queues(), each.bytes());
                 found.put(sent, each);
             }
         });

@@ -188,7 +188,7 @@ final class SimulatedProducerSet {
         long bytes = 0;
         for (PublishedMessageModel sent : channel.parked()) {
             BlockedRequestView each = waiting.get(sent);
-            bytes += sent.memoryBytes;
+            bytes += sent.bytes;
             List<QueueModel> shared = sent.copies.stream().map(copy -> copy.queue)
                     .filter(queue -> each.queues().contains(queue.name) && before.contains(queue)).toList();
             InvariantViolationError.unless(!each.behind() || !shared.isEmpty(),

@@ -272,7 +272,8 @@ final class Amqp010Session implements ProtocolChannel, CommandQueue.Handler<Sess
     @Override
     public boolean isBlocked(SessionInput input) {
         return input instanceof SessionInput.Transfer transfer
-                && connection.inbound().isBlockedByAlarm(transfer.exchange(), transfer.key());
+                && connection.inbound().isBlockedByAlarm(
+                        transfer.exchange(), transfer.key(), outgoing.transaction() != null || dtx.current() != null);
     }
 
     @Override

@@ -293,6 +293,11 @@ final class IncomingTransfers extends ParkingProducer implements BodyAssembler.L
     }
 
     @Override
+    public boolean waitsForAlarms() {
+        return true;
+    }
+
+    @Override
     public String description() {
         return "session " + session.channel();
     }

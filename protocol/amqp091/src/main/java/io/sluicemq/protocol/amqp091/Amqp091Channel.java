@@ -216,7 +216,7 @@ final class Amqp091Channel implements ProtocolChannel, CommandQueue.Handler<Park
     // ---- parking
 
     private boolean isBlockedByAlarm(ShortString exchange, ShortString routingKey) {
-        return connection.inbound().isBlockedByAlarm(exchange.value(), routingKey.value());
+        return connection.inbound().isBlockedByAlarm(exchange.value(), routingKey.value(), transaction != null);
     }
 
     @Override

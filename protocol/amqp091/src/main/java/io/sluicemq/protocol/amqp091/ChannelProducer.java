@@ -30,6 +30,11 @@ final class ChannelProducer extends ParkingProducer {
     }
 
     @Override
+    public boolean waitsForAlarms() {
+        return true;
+    }
+
+    @Override
     public String description() {
         return "channel " + channel.number();
     }

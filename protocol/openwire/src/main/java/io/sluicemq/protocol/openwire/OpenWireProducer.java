@@ -161,7 +161,7 @@ final class OpenWireProducer extends ParkingProducer {
     }
 
     private void admit(CommandEnvelope request, SendMessage send, List<PublishDestination> targets, long delayMillis) {
-        if (dispatcher.backlog().mustWait(targets)) {
+        if (dispatcher.backlog().mustWait(targets, send.header().hasTransaction())) {
             Runnable later = () -> publishAll(request, send, targets, delayMillis);
             dispatcher.backlog().park(send.header().transaction(), targets, request.sizeBytes(), later);
         } else {
@@ -329,6 +329,11 @@ final class OpenWireProducer extends ParkingProducer {
     @Override
     public void onRejected(BrokerError error) {
         connection.notifyListener(OpenWireError.of(error));
+    }
+
+    @Override
+    public boolean waitsForAlarms() {
+        return true;
     }
 
     @Override

@@ -12,7 +12,7 @@ import org.jspecify.annotations.Nullable;
 /** The sends that wait for a resource alarm to clear, and the commands of the transactions that they belong to. */
 @LoopOwned
 final class PublishBacklog implements CommandQueue.Handler<PublishBacklog.Entry> {
-    record Entry(List<PublishDestination> targets, int sizeBytes, Runnable action) {}
+    record Entry(List<PublishDestination> targets, boolean transactional, int sizeBytes, Runnable action) {}
 
     private final OpenWireConnection connection;
     private final CommandQueue<Entry> queue;
@@ -29,15 +29,15 @@ final class PublishBacklog implements CommandQueue.Handler<PublishBacklog.Entry>
         return !queue.mustWait();
     }
 
-    boolean mustWait(List<PublishDestination> targets) {
-        return queue.mustWait() || hasAlarm(targets);
+    boolean mustWait(List<PublishDestination> targets, boolean transactional) {
+        return queue.mustWait() || hasAlarm(targets, transactional);
     }
 
     void park(@Nullable TransactionKey key, List<PublishDestination> targets, int sizeBytes, Runnable action) {
         if (key != null) {
             waiting.merge(key, 1, Integer::sum);
         }
-        queue.park(new Entry(targets, sizeBytes, () -> {
+        queue.park(new Entry(targets, key != null, sizeBytes, () -> {
             if (key != null && waiting.merge(key, -1, Integer::sum) == 0) {
                 waiting.remove(key);
             }
@@ -54,10 +54,10 @@ final class PublishBacklog implements CommandQueue.Handler<PublishBacklog.Entry>
         }
     }
 
-    private boolean hasAlarm(List<PublishDestination> targets) {
+    private boolean hasAlarm(List<PublishDestination> targets, boolean transactional) {
         for (int i = 0; i < targets.size(); i++) {
             PublishDestination target = targets.get(i);
-            if (connection.inbound().isBlockedByAlarm(target.exchange(), OpenWireProducer.keyOf(target))) {
+            if (connection.inbound().isBlockedByAlarm(target.exchange(), OpenWireProducer.keyOf(target), transactional)) {
                 return true;
             }
         }
@@ -84,7 +84,7 @@ final class PublishBacklog implements CommandQueue.Handler<PublishBacklog.Entry>
 
     @Override
     public boolean isBlocked(Entry entry) {
-        return hasAlarm(entry.targets());
+        return hasAlarm(entry.targets(), entry.transactional());
     }
 
     @Override

@@ -274,7 +274,7 @@ class FlowControlRegressionTest {
         int messages = 400;
         try (EmbeddedBroker broker = EmbeddedBroker.start(builder -> memory
                 ? builder.limit(LimitConfigKeys.MESSAGE_MEMORY, 1L << 20)
-                : builder.addressSettings(
+                : builder.limit(LimitConfigKeys.BLOCKED_PUBLISH_DISK, 0L).addressSettings(
                         AddressOptions.match("full").maxSizeMessages(10).fullPolicy(AddressFullPolicy.BLOCK)))) {
             InteropFixture lab = InteropFixture.at(broker);
             lab.channel().queueDeclare(lab.deleteAfterTest("full"), false, false, false, Map.of());

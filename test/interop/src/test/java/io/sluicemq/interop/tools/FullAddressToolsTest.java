@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.sluicemq.api.admin.Counter;
 import io.sluicemq.broker.settings.AddressConfigKeys.UncooperativeProducerAction;
 import io.sluicemq.broker.settings.AddressFullPolicy;
+import io.sluicemq.campaign.EmbeddedBroker;
 import io.sluicemq.interop.lab.BackgroundPublisher;
 import io.sluicemq.interop.lab.DeliveryRecorder;
 import io.sluicemq.interop.lab.DisabledOnRabbitMq;
@@ -12,6 +13,7 @@ import io.sluicemq.interop.lab.InteropExtension;
 import io.sluicemq.interop.lab.InteropFixture;
 import io.sluicemq.interop.lab.Spec;
 import io.sluicemq.server.AddressOptions;
+import io.sluicemq.server.config.LimitConfigKeys;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.file.Files;
@@ -97,11 +99,20 @@ class FullAddressToolsTest {
         assertThat(lab.depth(queue)).isZero();
     }
 
-    /** Publishes are parked up to the limit; the client is then read in slices and receives connection.blocked. */
+    /** Beyond the disk allowance and the parking limit, the client is read in slices and gets connection.blocked. */
     @ParameterizedTest
     @EnumSource
     @Spec({"RabbitMQ connection.blocked", "0-9-1 §4.2.7"})
-    void shouldReadAnUncooperativePublisherInSlices(Client client, InteropFixture lab) throws Exception {
+    void shouldReadAnUncooperativePublisherInSlices(Client client) throws Exception {
+        try (EmbeddedBroker broker =
+                EmbeddedBroker.startSmall(builder -> builder.limit(LimitConfigKeys.BLOCKED_PUBLISH_DISK, 0L))) {
+            InteropFixture lab = InteropFixture.at(broker);
+            publishUntilPaused(client, lab);
+            lab.cleanUp();
+        }
+    }
+
+    private void publishUntilPaused(Client client, InteropFixture lab) throws Exception {
         String queue = lab.queue();
         lab.limit(limited(queue, AddressFullPolicy.BLOCK));
 

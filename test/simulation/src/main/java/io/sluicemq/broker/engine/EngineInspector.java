@@ -90,7 +90,7 @@ public final class EngineInspector {
      * @param holder identifies the request at gates
      * @param internal whether it is a dead-lettered message
      * @param publishes its message count; 0 for a credit request
-     * @param bytes its message memory
+     * @param bytes its size
      * @param behind whether it has a predecessor
      * @param mustBeBehind whether an earlier request of its producer is blocked on one of its queues
      */
@@ -158,7 +158,7 @@ public final class EngineInspector {
                 mustBeBehind |= !taken.add(target);
             }
             all.add(new BlockedRequestView(
-                    blocked, admission.isInternal(), queues, accounts, request.publishes(), request.memoryBytes(),
+                    blocked, admission.isInternal(), queues, accounts, request.publishes(), request.sizeBytes(),
                     blocked.hasPredecessor(),
                     mustBeBehind,
                     blocked.mayRetry()));

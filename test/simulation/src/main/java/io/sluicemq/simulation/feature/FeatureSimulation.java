@@ -49,7 +49,7 @@ public final class FeatureSimulation {
         policies = new PolicyWorkload(this);
         workloads = List.of(
                 new XaWorkload(this), new LastValueWorkload(this), new DuplicateIdWorkload(this),
-                new DeferralWorkload(this), new ConsumerTimeoutWorkload(this), policies);
+                new DeferralWorkload(this), new ConsumerTimeoutWorkload(this), new SpoolWorkload(this), policies);
     }
 
     /** Runs consecutive seeds, prints each failure and the counts, and returns whether all seeds passed. */

@@ -7,6 +7,7 @@ import io.sluicemq.api.Callback;
 import io.sluicemq.api.Completion;
 import io.sluicemq.api.consumer.Delivery;
 import io.sluicemq.api.message.Message;
+import io.sluicemq.api.producer.Producer;
 import io.sluicemq.api.session.BrokerSession;
 import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
 import io.sluicemq.api.topology.TopologyOperations.QueueStatus;
@@ -99,6 +100,12 @@ abstract class FeatureWorkload {
         unless(unconfirmed == 0, "%d publishes to the empty queues %s have no response", unconfirmed, queues);
     }
 
+    /** Returns the producer of the publishes, or null for none. */
+    @Nullable
+    Producer producer() {
+        return null;
+    }
+
     boolean mayPublish() {
         return unconfirmed < MAX_UNCONFIRMED;
     }
@@ -123,7 +130,7 @@ abstract class FeatureWorkload {
         client.loop.run(() -> {
             Completion completion = countedCompletion(client, confirmed, rejected);
             Message sent = SimulatedBodies.chunkSome(client.session, message);
-            unless(client.session.producers().publish(sent, completion).queueCount() == 1,
+            unless(client.session.producers().publish(sent, completion, producer()).queueCount() == 1,
                     "a message for %s has no route", message.routingKey());
             completion.seal();
         });

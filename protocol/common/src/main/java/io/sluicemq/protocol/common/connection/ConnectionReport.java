@@ -85,7 +85,10 @@ public final class ConnectionReport {
 
     /** Describes a reason for {@link ConnectionDetails.Channel#blockedOn}; empty for null. */
     public static String blockedOn(@Nullable BlockedReason reason) {
-        return reason == null ? "" : "capacity in '" + reason.address() + "' (" + reason.limit() + ")";
+        if (reason == null || reason.address().isEmpty()) {
+            return reason == null ? "" : reason.limit();
+        }
+        return "capacity in '" + reason.address() + "' (" + reason.limit() + ")";
     }
 
     ConnectionDetails details(ProtocolConnection connection) {

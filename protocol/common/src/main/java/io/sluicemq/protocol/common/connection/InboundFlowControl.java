@@ -1,5 +1,6 @@
 package io.sluicemq.protocol.common.connection;
 
+import io.sluicemq.api.producer.Producer;
 import io.sluicemq.api.session.WaitReason;
 import io.sluicemq.base.LoopOwned;
 import java.util.LinkedHashSet;
@@ -120,15 +121,18 @@ public final class InboundFlowControl {
         return alarm != null;
     }
 
-    /** Announces a publish, and returns whether it must wait for {@link ProtocolChannel#resume}. */
-    public boolean isBlockedByAlarm(String exchange, String routingKey) {
+    /**
+     * Announces a publish, and returns whether it must wait for {@link ProtocolChannel#resume}. Outside a transaction,
+     * the broker parks it instead while it can use the disk; see {@link Producer#waitsForAlarms}.
+     */
+    public boolean isBlockedByAlarm(String exchange, String routingKey, boolean transactional) {
         connection.session().producers().checkResourceAlarm(exchange, routingKey);
         if (alarm == null) {
             return false;
         }
         hasPublished = true;
         updateBlocked();
-        return true;
+        return transactional || !connection.session().producers().canParkOnDisk();
     }
 
     /**

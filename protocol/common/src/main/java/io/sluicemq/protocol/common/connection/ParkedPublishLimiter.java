@@ -15,7 +15,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Limits the memory used by one connection's parked publishes, which wait for capacity in a full address so that the
- * connection's other traffic can continue.
+ * connection's other traffic can continue. What the broker has moved to the journal does not count.
  *
  * <p>The soft limit covers the data in flight when a client is stopped, and is lower for clients that do not support
  * flow control. Above it, the address's settings select the last resort: close the channel with the most parked bytes,
@@ -70,6 +70,8 @@ public final class ParkedPublishLimiter {
     private boolean ended;
     /** Whether a producer with flow control has parked a publish since none was parked. */
     private boolean flowAware;
+    /** Whether a publish has moved to the journal since none was parked. */
+    private boolean usesDisk;
 
     ParkedPublishLimiter(ProtocolConnection connection, ReadPauseTracker pauses) {
         this.connection = connection;
@@ -94,6 +96,9 @@ public final class ParkedPublishLimiter {
     }
 
     private long softLimit() {
+        if (usesDisk) {
+            return Math.min(FLOW_AWARE_LIMIT_BYTES, connection.session().producers().parkingLimitBytes());
+        }
         return Math.min(
                 flowAware ? FLOW_AWARE_LIMIT_BYTES : connection.limits().maxParkedBytes(),
                 connection.session().producers().fairShareBytes());
@@ -105,6 +110,7 @@ public final class ParkedPublishLimiter {
         }
         bytes += deltaBytes;
         if (deltaMessages > 0) {
+            usesDisk = producer.chargedBytes() < producer.parkedBytes() || (usesDisk && !isEmpty());
             flowAware = producer.supportsFlow() || (flowAware && !isEmpty());
             producers.add(producer);
             onParked(producer, deltaBytes);
@@ -177,7 +183,7 @@ public final class ParkedPublishLimiter {
         long sum = 0;
         for (ParkingProducer each : producers) {
             if (each.isOpen()) {
-                sum += each.parkedBytes();
+                sum += each.chargedBytes();
             }
         }
         return sum;
@@ -186,7 +192,7 @@ public final class ParkedPublishLimiter {
     private void closeLargestProducer() {
         ParkingProducer largest = null;
         for (ParkingProducer each : producers) {
-            boolean larger = largest == null || each.parkedBytes() > largest.parkedBytes();
+            boolean larger = largest == null || each.chargedBytes() > largest.chargedBytes();
             if (each.isOpen() && Objects.requireNonNull(each.blockedReason()).closesChannel() && larger) {
                 largest = each;
             }
@@ -250,7 +256,9 @@ public final class ParkedPublishLimiter {
     }
 
     private static String describe(BlockedReason reason) {
-        return "address '" + reason.address() + "' in vhost '" + reason.virtualHost() + "' is full: " + reason.limit();
+        return reason.address().isEmpty()
+                ? reason.limit()
+                : "address '" + reason.address() + "' in vhost '" + reason.virtualHost() + "' is full: " + reason.limit();
     }
 
     /** Stops tracking when the connection closes; the broker drops the parked publishes. */

@@ -87,6 +87,11 @@ public abstract class ParkingProducer extends Producer {
         return support != FlowSupport.NONE;
     }
 
+    @Override
+    public final long maxResidentBytes() {
+        return supportsFlow() ? super.maxResidentBytes() : connection.limits().maxParkedBytes() / 4;
+    }
+
     // ---- publishing
 
     /**
@@ -138,7 +143,7 @@ public abstract class ParkingProducer extends Producer {
 
     @Override
     protected final void onParkedChanged() {
-        long bytes = parkedBytes() - countedBytes;
+        long bytes = chargedBytes() - countedBytes;
         int messages = parkedMessages() - countedMessages;
         countedBytes += bytes;
         countedMessages += messages;

@@ -1,0 +1,536 @@
+package io.sluicemq.broker.session;
+
+import static java.util.Objects.requireNonNull;
+
+import io.sluicemq.api.BrokerError;
+import io.sluicemq.api.Completion;
+import io.sluicemq.api.admin.Counter;
+import io.sluicemq.api.message.Message;
+import io.sluicemq.api.producer.BlockedReason;
+import io.sluicemq.api.producer.Producer;
+import io.sluicemq.base.LoopOwned;
+import io.sluicemq.base.SharedBudget;
+import io.sluicemq.broker.admission.AdmissionController;
+import io.sluicemq.broker.admission.MessageAdmissionRequest;
+import io.sluicemq.broker.admission.PublishDeferrer;
+import io.sluicemq.broker.admission.RouteProbe;
+import io.sluicemq.broker.capacity.CapacityAccount;
+import io.sluicemq.broker.eventloop.LoopContext;
+import io.sluicemq.broker.eventloop.QueueProxy;
+import io.sluicemq.broker.eventloop.RoutingResult;
+import io.sluicemq.broker.journal.BrokerJournal;
+import io.sluicemq.broker.journal.MalformedRecordException;
+import io.sluicemq.broker.memory.Budget;
+import io.sluicemq.store.disk.RecordVersion;
+import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.IdentityHashMap;
+import java.util.LinkedHashMap;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.SequencedSet;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Keeps a session's blocked publishes in the journal once they exceed a small part of its memory, within a disk
+ * allowance. Beyond the allowance they stay in memory and count against the connection's parking limit.
+ *
+ * <p>A producer's publishes with a common target queue form a lane, which keeps their order. Only the first few of a lane
+ * are submitted to admission control, by their size alone; {@link SpoolReader} reads them back when they are admitted.
+ *
+ * <p>Invariant: a lane covers a queue until its last publish to that queue is stored or rejected, and every later publish
+ * of its producer to that queue joins it. Owned by the session's loop.
+ */
+@LoopOwned
+final class PublishSpool {
+
+    /** Heap size of a publish in the journal, including its confirm. */
+    private static final int ENTRY_BYTES = 112;
+    /** Heap size of a lane with one submitted request. */
+    private static final int LANE_BYTES = 1024;
+    /** Heap size of a destination, and of each of its queues. */
+    private static final int DESTINATION_BYTES = 256;
+    private static final int TARGET_BYTES = 16;
+    private static final int BATCH_BYTES = 64 << 10;
+    private static final int MAX_SUBMITTED = 256;
+    private static final int CONNECTIONS_PER_ALLOWANCE = 16;
+
+    private final SessionProducers session;
+    private final LoopContext context;
+    private final PublishHandler publisher;
+    private final SpoolReader reader;
+    private final Map<Producer, List<Lane>> lanes = new LinkedHashMap<>(0);
+    private long diskBytes;
+    private long unwrittenBytes;
+    private int submitted;
+    private boolean submitScheduled;
+    private int pendingWrites;
+    private @Nullable Runnable onCaughtUp;
+
+    PublishSpool(SessionProducers session, LoopContext context, PublishHandler publisher, SpoolReader reader) {
+        this.session = session;
+        this.context = context;
+        this.publisher = publisher;
+        this.reader = reader;
+    }
+
+    /** Whether a further blocked publish of this size would move to the journal. */
+    boolean hasCapacity(long bytes) {
+        // A record does not identify its publisher, which a no-local consumer needs to know.
+        return context.journal() instanceof BrokerJournal journal && journal.canWrite(RecordVersion.V2)
+                && !context.alarms.hasDiskAlarm() && !session.usesNoLocal()
+                && diskBytes + bytes <= allowance().limit() / CONNECTIONS_PER_ALLOWANCE;
+    }
+
+    private SharedBudget.Share allowance() {
+        return session.host().shares().of(Budget.BLOCKED_PUBLISHES);
+    }
+
+    /** Whether a publish must follow a spooled one, or wait here for a memory alarm to clear. */
+    boolean mustTake(Producer producer, RoutingResult route) {
+        if (!lanes.isEmpty() && lanes.getOrDefault(producer, List.of()).stream().anyMatch(lane -> lane.covers(route))) {
+            return true;
+        }
+        return context.alarms.hasMemoryAlarm() && route.size() > 0 && producer.waitsForAlarms()
+                && session.alarm().reason(route, false) != null && hasCapacity(0);
+    }
+
+    /** Whether a publish must count against the disk allowance if it blocks. */
+    boolean shouldTake(Producer producer, Message message) {
+        if (message.memoryBytes() < message.sizeBytes()) {
+            return hasCapacity(message.sizeBytes()); // its body is in the journal already
+        }
+        long maxBytes = context.memory.input().isTight()
+                ? 0
+                : Math.min(producer.maxResidentBytes(), session.fairShareBytes() / 4);
+        return session.admission().blockedBytes() + message.sizeBytes() > maxBytes && hasCapacity(message.sizeBytes());
+    }
+
+    /** Takes a publish, which is stored at once if nothing blocks it. */
+    void add(Message message, RoutingResult route, @Nullable CapacityAccount exchange,
+            @Nullable Completion completion, Producer producer, long sinceNanos) {
+        Lane lane = laneFor(producer, route);
+        int overheadBytes = ENTRY_BYTES + (lane.latest == null ? LANE_BYTES : 0);
+        if (lane.latest == null || !lane.latest.matches(message, route, exchange)) {
+            Message address = RouteProbe.of(message.exchange(), message.routingKey()).scope(message.scope());
+            lane.latest = new Destination(route, exchange, address);
+            overheadBytes += DESTINATION_BYTES + address.routingKey().length() + TARGET_BYTES * route.size();
+        }
+        Entry entry = new Entry(lane.latest, message, completion, sinceNanos, overheadBytes);
+        if (completion != null) {
+            completion.addPending();
+        }
+        message.retainBody();
+        lane.add(entry);
+        lane.submit();
+        if (entry.message != null) {
+            park(lane, entry, message);
+        }
+    }
+
+    private Lane laneFor(Producer producer, RoutingResult route) {
+        List<Lane> all = lanes.computeIfAbsent(producer, _ -> new ArrayList<>(1));
+        List<Lane> covering = all.stream().filter(lane -> lane.covers(route)).toList();
+        if (covering.isEmpty()) {
+            all.add(new Lane(producer));
+            return all.getLast();
+        }
+        for (Lane other : covering.subList(1, covering.size())) {
+            covering.getFirst().absorb(other);
+            all.remove(other);
+        }
+        return covering.getFirst();
+    }
+
+    private void park(Lane lane, Entry entry, Message message) {
+        entry.onDisk = hasCapacity(entry.sizeBytes) && allowance().tryAcquire(entry.sizeBytes, 0);
+        long batchBytes = Math.min(BATCH_BYTES, session.parkingLimitBytes() / 4);
+        entry.chargedBytes = entry.overheadBytes;
+        if (!entry.onDisk || lane.reason.closesChannel()) { // the operator prefers an error to a long backlog
+            entry.chargedBytes += entry.sizeBytes;
+        } else if (message.chunks() != null) {
+            entry.chargedBytes += message.memoryBytes();
+        } else {
+            entry.chargedBytes += (int) (SpooledBatch.OVERHEAD_BYTES * Math.min(1, 1.0 * entry.sizeBytes / batchBytes));
+        }
+        if (entry.onDisk && message.chunks() == null) {
+            lane.unwritten.add(entry);
+            unwrittenBytes += entry.sizeBytes;
+        }
+        diskBytes += entry.onDisk ? entry.sizeBytes : 0;
+        adjustMemory(entry.overheadBytes + message.memoryBytes());
+        context.counters.increment(Counter.PARKED_MESSAGES);
+        context.counters.add(Counter.PARKED_BYTES, entry.sizeBytes);
+        if (unwrittenBytes > batchBytes) {
+            write();
+        }
+        lane.producer.onParked(lane.reason, entry.sizeBytes, entry.chargedBytes);
+    }
+
+    /** Moves the publishes that wait for a full batch to the journal. */
+    void write() {
+        if (unwrittenBytes > 0 && !context.alarms.hasDiskAlarm()) {
+            unwrittenBytes = 0;
+            lanes.values().forEach(all -> all.forEach(Lane::write));
+        }
+    }
+
+    void adjustMemory(long deltaBytes) {
+        session.input().adjust(deltaBytes);
+        context.memory.adjust(deltaBytes);
+    }
+
+    /** Returns whether reading must pause because the journal is behind; if so, {@code resume} runs once afterwards. */
+    boolean congested(Runnable resume) {
+        if (!awaitsJournal()) {
+            return false;
+        }
+        onCaughtUp = resume;
+        return true;
+    }
+
+    /** A disk alarm blocks the producer instead, because a read pause would also stop its acknowledgements. */
+    boolean awaitsJournal() {
+        return pendingWrites > 0 && !context.alarms.hasDiskAlarm();
+    }
+
+    void onWriteChanged(int delta) {
+        pendingWrites += delta;
+        if (onCaughtUp != null && !awaitsJournal()) {
+            context.loop.execute(onCaughtUp);
+            onCaughtUp = null;
+        }
+    }
+
+    void onAlarmChanged() {
+        onWriteChanged(0);
+        submitLater();
+    }
+
+    private void submitLater() {
+        if (!submitScheduled && !lanes.isEmpty()) {
+            submitScheduled = true;
+            context.loop.execute(() -> {
+                submitScheduled = false;
+                allLanes().forEach(Lane::submit);
+            });
+        }
+    }
+
+    private List<Lane> allLanes() {
+        return lanes.values().stream().flatMap(List::stream).toList();
+    }
+
+    /** Drops the publishes that admission control does not know yet, and returns their number. */
+    int close() {
+        int dropped = 0;
+        for (Lane lane : allLanes()) {
+            for (; !lane.waiting.isEmpty(); dropped++) {
+                lane.cancel(lane.removeFirst());
+            }
+        }
+        return dropped;
+    }
+
+    /** What consecutive publishes share. */
+    private record Destination(RoutingResult route, @Nullable CapacityAccount exchange, Message address) {
+
+        boolean matches(Message message, RoutingResult other, @Nullable CapacityAccount account) {
+            return Arrays.equals(route.targets(), other.targets()) && exchange == account
+                    && address.exchange().equals(message.exchange())
+                    && address.routingKey().equals(message.routingKey()) && address.scope() == message.scope();
+        }
+    }
+
+    private static final class Entry {
+        final Destination destination;
+        final @Nullable Completion completion;
+        final long sinceNanos;
+        final int sizeBytes;
+        final int overheadBytes;
+        final boolean durable;
+        /** Null once the publish is in a batch or has ended. */
+        @Nullable
+        Message message;
+        @Nullable
+        SpooledBatch batch;
+        int index;
+        /** Its part of the connection's parking limit; 0 until it is parked. */
+        int chargedBytes;
+        boolean onDisk;
+
+        Entry(Destination destination, Message message, @Nullable Completion completion, long sinceNanos,
+                int overheadBytes) {
+            this.destination = destination;
+            this.message = message;
+            this.completion = completion;
+            this.sinceNanos = sinceNanos;
+            this.sizeBytes = message.sizeBytes();
+            this.overheadBytes = overheadBytes;
+            this.durable = message.durable();
+        }
+    }
+
+    private final class Lane {
+        final Producer producer;
+        /** The number of publishes for each queue. */
+        final Map<QueueProxy, Integer> targets = new IdentityHashMap<>(2);
+        final ArrayDeque<Entry> waiting = new ArrayDeque<>(2);
+        final SequencedSet<Request> requests = new LinkedHashSet<>(2);
+        final List<Entry> unwritten = new ArrayList<>();
+        @Nullable
+        Destination latest;
+        BlockedReason reason = new BlockedReason("", session.host().name(), "its earlier publishes", false);
+        long waitingBytes;
+        /** The number of admitted publishes that are not stored yet. */
+        int reading;
+
+        Lane(Producer producer) {
+            this.producer = producer;
+        }
+
+        boolean covers(RoutingResult route) {
+            return Arrays.stream(route.targets()).anyMatch(targets::containsKey);
+        }
+
+        void add(Entry entry) {
+            waiting.add(entry);
+            waitingBytes += entry.sizeBytes;
+            for (QueueProxy target : entry.destination.route.targets()) {
+                targets.merge(target, 1, Integer::sum);
+            }
+        }
+
+        Entry removeFirst() {
+            waitingBytes -= waiting.element().sizeBytes;
+            return waiting.remove();
+        }
+
+        /** The lanes have no common queue, so the order between them does not matter. */
+        void absorb(Lane other) {
+            targets.putAll(other.targets);
+            waiting.addAll(other.waiting);
+            other.waiting.clear();
+            unwritten.addAll(other.unwritten);
+            requests.addAll(other.requests);
+            other.requests.forEach(request -> request.lane = this);
+            waitingBytes += other.waitingBytes;
+            reading += other.reading;
+        }
+
+        void submit() {
+            long window = Math.min(MAX_SUBMITTED, session.fairShareBytes() / (2 * LANE_BYTES));
+            for (int left = MAX_SUBMITTED; !waiting.isEmpty() && (requests.isEmpty() || submitted < window); left--) {
+                if (left == 0) {
+                    submitLater();
+                    return;
+                }
+                RoutingResult route = waiting.element().destination.route;
+                boolean durable = waiting.element().durable;
+                if (producer.waitsForAlarms() && session.alarm().reason(route, durable) instanceof String text) {
+                    reason = new BlockedReason("", session.host().name(), text, false);
+                    session.alarm().onPublish(route, durable);
+                    return;
+                }
+                submit(removeFirst());
+            }
+        }
+
+        void submit(Entry entry) {
+            Destination to = entry.destination;
+            AdmissionController admission = session.admission();
+            RoutingResult deferred = admission.divert(to.address, entry.sizeBytes, to.route, to.exchange);
+            Request request = deferred == null || admission.mustFollow(producer, to.route.targets())
+                    ? new Request(this, entry, to.route, to.exchange)
+                    : new Request(this, entry, deferred, null);
+            requests.add(request);
+            submitted++;
+            admission.submit(request, producer, deferred == null ? entry.sinceNanos : context.loop.nanoTime());
+        }
+
+        void write() {
+            List<Entry> entries = unwritten.stream().filter(entry -> entry.message != null).toList();
+            unwritten.clear();
+            if (entries.isEmpty()) {
+                return;
+            }
+            SpooledBatch batch = new SpooledBatch(
+                    PublishSpool.this, entries.stream().map(entry -> requireNonNull(entry.message)).toList());
+            for (int i = 0; i < entries.size(); i++) {
+                Entry entry = entries.get(i);
+                entry.message = null;
+                entry.batch = batch;
+                entry.index = i;
+                adjustMemory(-entry.sizeBytes);
+            }
+            batch.write(context.bodies);
+        }
+
+        void cancel(Entry entry) {
+            end(entry);
+            publisher.onDropped(entry.completion);
+        }
+
+        /** Releases everything that a stored, rejected or dropped publish holds. */
+        void end(Entry entry) {
+            for (QueueProxy target : entry.destination.route.targets()) {
+                targets.computeIfPresent(target, (_, count) -> count == 1 ? null : count - 1);
+            }
+            if (requests.isEmpty() && waiting.isEmpty()) {
+                lanes.computeIfPresent(producer, (_, all) -> all.remove(this) && all.isEmpty() ? null : all);
+            }
+            Message resident = entry.message;
+            entry.message = null;
+            if (entry.batch != null) {
+                entry.batch.release();
+            } else {
+                requireNonNull(resident).releaseBody();
+            }
+            if (entry.onDisk) {
+                diskBytes -= entry.sizeBytes;
+                allowance().release(entry.sizeBytes);
+            }
+            if (entry.chargedBytes > 0) {
+                adjustMemory(-entry.overheadBytes - (resident == null ? 0 : resident.memoryBytes()));
+                context.counters.decrement(Counter.PARKED_MESSAGES);
+                context.counters.add(Counter.PARKED_BYTES, -entry.sizeBytes);
+                submitLater();
+                producer.onUnparked(entry.sizeBytes, entry.chargedBytes);
+            }
+        }
+    }
+
+    /** The admission of one publish. The spool accounts for the publish, so the request itself counts as nothing. */
+    final class Request extends MessageAdmissionRequest implements PublishDeferrer.Deferrable {
+
+        private final Entry entry;
+        private final RoutingResult route;
+        private Lane lane;
+        private boolean[] reservedTargets = {};
+
+        private Request(Lane lane, Entry entry, RoutingResult route, @Nullable CapacityAccount exchange) {
+            super(context.counters, Message.placeholder(0, 0, entry.sizeBytes - Message.OVERHEAD_BYTES),
+                    route.targets(), exchange);
+            this.lane = lane;
+            this.entry = entry;
+            this.route = route;
+        }
+
+        @Override
+        protected @Nullable Producer producer() {
+            return null;
+        }
+
+        @Override
+        public long memoryBytes() {
+            return 0;
+        }
+
+        @Override
+        public long sizeBytes() {
+            return 0;
+        }
+
+        @Override
+        public int publishes() {
+            return 0;
+        }
+
+        @Override
+        protected int reportedMessages() {
+            return 1 + (lane.requests.getLast() == this ? lane.waiting.size() : 0);
+        }
+
+        @Override
+        protected long reportedBytes() {
+            return entry.sizeBytes + (lane.requests.getLast() == this ? lane.waitingBytes : 0);
+        }
+
+        @Override
+        protected void onBlocked(CapacityAccount account) {
+            lane.reason = account.blockedReason();
+        }
+
+        @Override
+        protected void onAdmitted() {
+            reservedTargets = takeReserved();
+            if (++lane.reading == 1 && entry.message != null) {
+                store(entry.message);
+            } else {
+                reader.add(this);
+            }
+        }
+
+        @Nullable
+        Message residentMessage() {
+            return entry.message;
+        }
+
+        @Nullable
+        SpooledBatch batch() {
+            return entry.batch;
+        }
+
+        Message decode(Message loaded) throws MalformedRecordException {
+            return requireNonNull(entry.batch).decode(loaded, entry.index, session.host().config())
+                    .scope(entry.destination.address.scope());
+        }
+
+        void store(Message message) {
+            RoutingResult open = targets() == route.targets() ? route : RoutingResult.of(targets());
+            publisher.proceed(message.charge(message().charge()), open, reservedTargets, entry.completion, lane.producer);
+            lane.reading--;
+            withdraw();
+            if (entry.completion != null) {
+                entry.completion.succeed(context.loop);
+            }
+            lane.end(entry);
+        }
+
+        void onUnreadable(BrokerError error) {
+            release(context.loop, null);
+            lane.reading--;
+            onRejected(error);
+        }
+
+        private void withdraw() {
+            lane.requests.remove(this);
+            submitted--;
+        }
+
+        @Override
+        protected void onRejected(BrokerError error) {
+            withdraw();
+            lane.end(entry);
+            if (entry.completion == null) {
+                lane.producer.onRejected(error);
+            } else {
+                entry.completion.fail(context.loop, error);
+            }
+        }
+
+        @Override
+        protected void onCancelled() {
+            withdraw();
+            lane.cancel(entry);
+        }
+
+        @Override
+        public List<Message> messagesBlockedBy(CapacityAccount full) {
+            return List.of(entry.destination.address);
+        }
+
+        @Override
+        public void resubmit() {
+            withdraw();
+            lane.submit(entry);
+        }
+
+        @Override
+        public String toString() {
+            return lane.producer.description() + " of " + session;
+        }
+    }
+}
