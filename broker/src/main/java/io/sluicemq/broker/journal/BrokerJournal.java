@@ -230,10 +230,19 @@ public final class BrokerJournal implements JournalListener {
                 > (long) journal.options().bufferBytes() * journal.options().buffers() / 4;
     }
 
-    /** Whether this many bytes are at least a segment, and at least half of all live data. */
+    /** Whether this many bytes are at least a segment and half of all live data, and no segment can be reclaimed. */
     public boolean isMostlyFilledBy(long bytes) {
-        return bytes >= journal.options().segmentBytes()
-                && 2 * bytes >= journal.segmentUsage().stream().mapToLong(Journal.SegmentUsage::retainedBytes).sum();
+        long liveBytes = 0;
+        long reclaimableBytes = 0;
+        for (Journal.SegmentUsage each : journal.segmentUsage()) {
+            long size = each.end() - each.start();
+            liveBytes += each.retainedBytes();
+            if (each.end() <= journal.end() && each.retainedBytes() < size / 4 * 3) {
+                reclaimableBytes += size - each.retainedBytes();
+            }
+        }
+        int segmentBytes = journal.options().segmentBytes();
+        return bytes >= segmentBytes && 2 * bytes >= liveBytes && reclaimableBytes < segmentBytes;
     }
 
     /** See {@link Journal#corruptionAt}. */

@@ -212,6 +212,18 @@ class ChunkedBodyTest {
     }
 
     @Test
+    void shouldWaitForTheSpaceOfBodiesThatHaveBeenConsumed() {
+        start(new Setup(2, JournaledTestBroker.SMALL.withMaxBytes(704 << 10)));
+        publish(to("q", true)).result();
+        consume("q");
+
+        RecordingCallback<Void> second = publish(to("q", true));
+        broker.advanceMillis(1000);
+
+        second.result();
+    }
+
+    @Test
     void shouldFailAnUploadThatFillsTheDiskItself() {
         start(new Setup(2, JournaledTestBroker.SMALL.withMaxBytes(320 << 10)));
         Upload small = uploadPart(10_000);
