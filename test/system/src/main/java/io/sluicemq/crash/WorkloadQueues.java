@@ -51,6 +51,6 @@ final class WorkloadQueues {
 
     /** Returns a message size: usually small, sometimes several frames and a chunked body. */
     static int anySize(Random random) {
-        return VerifiableBody.MIN_BYTES + (random.nextInt(200) == 0 ? random.nextInt(600_000) : random.nextInt(1_500));
+        return VerifiableBody.MIN_BYTES + (random.nextInt(150) == 0 ? random.nextInt(600_000) : random.nextInt(1_500));
     }
 }
