@@ -84,6 +84,23 @@ class LinkedRepliesTest extends LinkedBrokers {
         assertThat(reply.get(TIMEOUT_MILLIS, TimeUnit.MILLISECONDS)).isEqualTo(Node.body(7));
     }
 
+    /** The sending broker cannot know the kind of the queue, and the link's user may write to all queues. */
+    @Test
+    void shouldNotDeliverAReplyToASubscriber() throws Exception {
+        Node a = start("a", "");
+        Node b = start("b", entry("bridges", a.port(), "forward: always, queues: [q]"));
+        awaitReplyRoute(b, a);
+        String subscriber = a.channel.queueDeclare().getQueue();
+        a.channel.queueBind(subscriber, "amq.fanout", "");
+        String requester = a.channel.queueDeclare().getQueue();
+
+        b.publish(subscriber, 0, 1);
+        b.publish(requester, 0, 1);
+
+        a.consume(requester, 1, true).awaitInOrder(1);
+        assertThat(a.channel.messageCount(subscriber)).isZero();
+    }
+
     @Test
     void shouldNotDelayRepliesBehindAFullOrDeletedQueue() throws Exception {
         Node a = start("a", "address-settings: [{match: 'amq.*', max-size-messages: 1, address-full-policy: block}]");
