@@ -19,6 +19,7 @@ import org.apache.ratis.proto.RaftProtos.AppendEntriesReplyProto;
 import org.apache.ratis.proto.RaftProtos.AppendEntriesRequestProto;
 import org.apache.ratis.proto.RaftProtos.InstallSnapshotReplyProto;
 import org.apache.ratis.proto.RaftProtos.InstallSnapshotRequestProto;
+import org.apache.ratis.proto.RaftProtos.RaftRpcRequestProto;
 import org.apache.ratis.proto.RaftProtos.RequestVoteReplyProto;
 import org.apache.ratis.proto.RaftProtos.RequestVoteRequestProto;
 import org.apache.ratis.proto.RaftProtos.StartLeaderElectionReplyProto;
@@ -167,6 +168,16 @@ final class GrpcEndpoint implements ServerFactory, RaftServerRpc {
         // After failed connection attempts, gRPC fails all calls for up to two minutes.
         disconnect(services(), voter);
         return services().requestVote(request);
+    }
+
+    /** Sends this member a request that it refuses, so that a failover does not wait for the classes of the client. */
+    void warmUp(RaftPeerId self) {
+        var header = RaftRpcRequestProto.newBuilder().setReplyId(self.toByteString());
+        try {
+            services().requestVote(RequestVoteRequestProto.newBuilder().setServerRequest(header).build());
+        } catch (IOException | RuntimeException expected) {
+            disconnect(services(), self);
+        }
     }
 
     @Override

@@ -128,6 +128,8 @@ public final class RaftMember implements Closeable {
     public void start() throws IOException {
         try {
             server.start();
+            endpoint.addRaftPeers(peers(List.of(id.toString())));
+            Thread.ofPlatform().daemon().name("cluster-warm-up").start(() -> endpoint.warmUp(id));
         } catch (IOException | RuntimeException e) {
             close();
             throw e instanceof BindException inUse
