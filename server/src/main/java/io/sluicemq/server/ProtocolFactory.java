@@ -24,6 +24,9 @@ import java.util.function.Supplier;
 /** Creates the protocols that every listener serves, with their configured limits. */
 final class ProtocolFactory {
 
+    /** Without a journal, a larger message cannot be stored, so clients learn this limit before they send one. */
+    private static final long MAX_IN_MEMORY_BYTES = Runtime.getRuntime().maxMemory() / 100 * 45;
+
     private final List<ProtocolProvider> providers;
     private final ProtocolSettings settings;
 
@@ -44,7 +47,7 @@ final class ProtocolFactory {
                 limits.frameMax(),
                 limits.heartbeat(),
                 limits.handshakeTimeout(),
-                limits.maxMessageSize(),
+                Math.min(limits.maxMessageSize(), config.data() == null ? MAX_IN_MEMORY_BYTES : Long.MAX_VALUE),
                 config.amqp10().windowBytes(),
                 config.amqp10().windowMessages(),
                 config.amqp10().autoCreateQueues(),

@@ -219,7 +219,9 @@ class SmallMemoryTest {
 
     /** Eight concurrent messages that do not fit in memory together, delivered to clients that do not read. */
     @Test
-    void shouldAdmitLargeMessagesSequentially() throws Exception {
+    void shouldStreamLargeMessagesThatExceedTheHeapTogether() throws Exception {
+        broker.close();
+        broker = BrokerProcess.probed(HEAP_MIB).jvmOptions(ChildJvm.QUICK_JIT).temporaryData().start();
         int size = 25 << 20;
         List<Thread> floods = new ArrayList<>();
         byte[] body = many(RawFrames.body(1, new byte[1 << 16]), size >> 16);
@@ -246,6 +248,7 @@ class SmallMemoryTest {
             flood.join();
         }
         assertThat(broker.directBytes()).isLessThan(48L << 20);
+        assertThat(broker.messageBytes()).as("memory while a consumer has stopped in a body").isLessThan(4L << 20);
     }
 
     /** Netty 4.2.18 stops polling a socket that is half-closed while reads are paused. */
@@ -290,7 +293,7 @@ class SmallMemoryTest {
                     .int32(-1).nulls(2));
             write(out,
                     new PacketWriter().begin(PacketType.SEND_LARGE, 10).int64(0).nullableSimpleString("q").nulls(21));
-            for (int left = 800; left >= 0; left--) {
+            for (int left = 1000; left >= 0; left--) {
                 PacketWriter chunk = new PacketWriter().begin(PacketType.SEND_CONTINUATION, 10).int32(1 << 16)
                         .nulls(1 << 16).bool(left > 0);
                 write(out, left > 0 ? chunk.bool(false) : chunk.int64(-1).bool(true));

@@ -53,6 +53,7 @@ final class CoreConnection extends ProtocolConnection {
     /** Below the clients' default call timeout of 30 s, after which a send or commit fails. */
     private static final Duration DEFER_AFTER = Duration.ofSeconds(20);
 
+    private static final int MIN_SPLIT_BYTES = 4096;
     private static final int MAX_FAILED_LOGINS = 3;
     private static final long DEFAULT_TTL_MILLIS = 60_000;
 
@@ -133,7 +134,7 @@ final class CoreConnection extends ProtocolConnection {
         if (length < 0 || length > limit) {
             throw new MalformedPacketException("packet of " + length + " bytes; the limit is " + limit);
         }
-        if (length > BodyStore.THRESHOLD_BYTES && hasBody(in.getByte(start))) {
+        if (isSplit(in.getByte(start), length)) {
             if (in.writerIndex() - start < LargePacket.PREFIX_BYTES) {
                 return false;
             }
@@ -146,6 +147,12 @@ final class CoreConnection extends ProtocolConnection {
             return false;
         }
         return true;
+    }
+
+    /** The input buffer cannot move to the journal, so it does not collect the bodies that are going there anyway. */
+    private static boolean isSplit(byte type, int length) {
+        return length > MIN_SPLIT_BYTES
+                && (type == PacketType.SEND_CONTINUATION || (hasBody(type) && length > BodyStore.THRESHOLD_BYTES));
     }
 
     private static boolean hasBody(byte type) {

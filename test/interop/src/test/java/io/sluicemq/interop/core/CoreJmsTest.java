@@ -8,6 +8,7 @@ import io.sluicemq.interop.contract.CoreClient;
 import jakarta.jms.BytesMessage;
 import jakarta.jms.CompletionListener;
 import jakarta.jms.Connection;
+import jakarta.jms.DeliveryMode;
 import jakarta.jms.Destination;
 import jakarta.jms.InvalidClientIDException;
 import jakarta.jms.InvalidDestinationException;
@@ -15,7 +16,9 @@ import jakarta.jms.JMSException;
 import jakarta.jms.Message;
 import jakarta.jms.MessageConsumer;
 import jakarta.jms.MessageProducer;
+import jakarta.jms.Queue;
 import jakarta.jms.Session;
+import jakarta.jms.TextMessage;
 import jakarta.jms.Topic;
 import java.io.IOException;
 import java.util.ArrayList;
@@ -23,6 +26,7 @@ import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
 import java.util.Random;
+import java.util.SplittableRandom;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.BeforeEach;
@@ -81,6 +85,44 @@ class CoreJmsTest extends CoreTestBase {
                 received.readBytes(copy);
                 assertThat(Arrays.mismatch(copy, body)).as("%s", options).isNegative();
             }
+        }
+    }
+
+    /** The bodies exceed what the broker sends beyond the credit, and the small messages occupy the window. */
+    @ParameterizedTest
+    @EnumSource
+    void shouldReceiveLargeMessagesWithAnyWindow(CoreClient client) throws Exception {
+        start("");
+        byte[] body = new byte[3 << 20];
+        new SplittableRandom(1).nextBytes(body);
+        for (int window : new int[] {0, 20_000, 1 << 20}) {
+            Session sending = session(client, Map.of("CompressLargeMessage", window == 20_000));
+            Session receiving = session(client, Map.of("ConsumerWindowSize", window));
+            Queue queue = sending.createQueue("window" + window);
+            MessageConsumer consumer = receiving.createConsumer(queue);
+            MessageProducer producer = sending.createProducer(queue);
+            String small = "s".repeat(window == 20_000 ? 10 : 45_000);
+            for (int i = 0; i < 11; i++) {
+                producer.send(sending.createTextMessage(small));
+            }
+            BytesMessage large = sending.createBytesMessage();
+            large.writeBytes(body);
+            producer.send(large, DeliveryMode.PERSISTENT, 9, 0);
+
+            int largeOnes = 0;
+            for (int i = 0; i < 12; i++) {
+                Message next = consumer.receive(TIMEOUT_MILLIS);
+                if (next instanceof BytesMessage bytes) {
+                    byte[] received = new byte[body.length];
+                    bytes.readBytes(received);
+                    assertThat(received).isEqualTo(body);
+                    largeOnes++;
+                } else {
+                    assertThat(((TextMessage) next).getText()).isEqualTo(small);
+                }
+            }
+            assertThat(largeOnes).isOne();
+            assertThat(consumer.receiveNoWait()).isNull();
         }
     }
 
