@@ -92,7 +92,6 @@ class CoreJmsTest extends CoreTestBase {
     @ParameterizedTest
     @EnumSource
     void shouldReceiveLargeMessagesWithAnyWindow(CoreClient client) throws Exception {
-        start("");
         byte[] body = new byte[3 << 20];
         new SplittableRandom(1).nextBytes(body);
         for (int window : new int[] {0, 20_000, 1 << 20}) {
