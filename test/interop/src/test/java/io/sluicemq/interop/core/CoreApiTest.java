@@ -30,8 +30,9 @@ import org.junit.jupiter.params.provider.ValueSource;
 class CoreApiTest extends CoreTestBase {
     private Object coreSession(CoreClient client, boolean xa) throws Exception {
         start("");
-        Object locator = call(client.factory(server.amqpPort(), Map.of()), "getServerLocator");
-        resources.add(() -> call(locator, "close"));
+        Object factory = client.factory(server.amqpPort(), Map.of());
+        Object locator = call(factory, "getServerLocator");
+        resources.add(() -> call(factory, "close")); // also keeps HornetQ's finalizer from closing the locator
         Object session =
                 call(call(locator, "createSessionFactory"), "createSession", USER, USER, xa, !xa, !xa, false, 0);
         call(session, "start");
