@@ -22,14 +22,9 @@ final class Amqp010HistoryClient implements HistoryClient {
     private MessageConsumer consumer;
     private volatile JMSException failure;
 
-    static {
-        // The client can wait this long for a response on a connection that it has lost. The default is a minute.
-        System.setProperty("qpid.sync_op_timeout", "10000");
-    }
-
     Amqp010HistoryClient(int port, String queue) throws JMSException, QpidException, URLSyntaxException {
         synchronized (FailoverJmsLibrary.QPID_VERSION_LOCK) {
-            connection = new AMQConnection("amqp://guest:guest@/?sync_publish='all'&failover='nofailover'"
+            connection = new AMQConnection("amqp://anonymous:none@/?sync_publish='all'&failover='nofailover'"
                     + "&brokerlist='tcp://127.0.0.1:" + port + "?sasl_mechs='ANONYMOUS''");
         }
         try {

@@ -281,7 +281,22 @@ final class ClusterProcesses implements AutoCloseable {
                 last = e;
             }
         }
+        saveState();
         throw new AssertionError("timed out waiting until " + expectation, last);
+    }
+
+    /** Writes what each node reports next to its log. */
+    private void saveState() {
+        for (String node : processes.keySet()) {
+            for (String subject : List.of("cluster", "queues", "consumers", "connections", "why")) {
+                try {
+                    JsonNode json = AdminSocketClient.request(data(node), "GET", "/api/" + subject, null).json();
+                    Files.writeString(directory.resolve(node + "-" + subject + ".json"), json.toPrettyString());
+                } catch (AdminSocketUnreachableException | IOException paused) {
+                    break;
+                }
+            }
+        }
     }
 
     @Override

@@ -1,5 +1,6 @@
 package io.sluicemq.crash.cluster;
 
+import io.sluicemq.clients.JavaxJmsAdapter;
 import io.sluicemq.testkit.ClusterHistory;
 import jakarta.jms.BytesMessage;
 import jakarta.jms.Connection;
@@ -11,15 +12,16 @@ import jakarta.jms.Topic;
 import jakarta.jms.XAConnection;
 import jakarta.jms.XASession;
 import java.nio.charset.StandardCharsets;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.UUID;
-import java.util.concurrent.Callable;
 import javax.transaction.xa.XAException;
 import javax.transaction.xa.XAResource;
 import javax.transaction.xa.Xid;
+import org.apache.qpid.client.AMQConnection;
 
 /**
- * A JMS client that keeps one connection, with its sessions and consumer, through all faults. With XA it also acts as
+ * A JMS client that keeps one connection and, if it can, its sessions through all faults. With XA it also acts as
  * the transaction manager: it repeats the commit of a prepared branch, and rolls back every other branch.
  */
 final class FailoverJmsClient implements HistoryClient {
@@ -41,14 +43,21 @@ final class FailoverJmsClient implements HistoryClient {
     }
 
     private final FailoverJmsLibrary library;
-    private final Connection connection;
-    private final Session transacted;
+    private final String queue;
+    private final boolean consumes;
+    private final boolean useXa;
+    private final List<Integer> ports;
+    private final List<Session> sessions = new ArrayList<>();
+    private Connection connection;
+    /** Null for the other libraries. */
+    private AMQConnection legacyQpid;
+
+    private Session transacted;
     /** Null for local transactions. */
-    private final XAResource xa;
+    private XAResource xa;
 
     private MessageProducer confirmingProducer;
     private MessageProducer transactedProducer;
-    private Callable<MessageConsumer> subscribe;
     private MessageConsumer consumer;
     /** The incomplete branch, if any. */
     private Xid branch;
@@ -57,32 +66,72 @@ final class FailoverJmsClient implements HistoryClient {
 
     FailoverJmsClient(FailoverJmsLibrary library, List<Integer> ports, String queue, boolean consumes, boolean useXa)
             throws Exception {
-        boolean durable = consumes && HistoryClient.isSubscription(queue);
         this.library = library;
-        connection = library.connect(ports, durable ? queue : "", useXa);
+        this.queue = queue;
+        this.consumes = consumes;
+        this.useXa = useXa;
+        this.ports = ports;
+        connect();
+    }
+
+    private void connect() throws Exception {
+        String clientId = consumes && HistoryClient.isSubscription(queue) ? queue : "";
+        Object opened = library.connect(ports, clientId, useXa);
+        connection = opened instanceof Connection jakarta ? jakarta : JavaxJmsAdapter.adapt(opened);
+        legacyQpid = opened instanceof AMQConnection qpid ? qpid : null;
         try {
-            transacted = useXa
-                    ? ((XAConnection) connection).createXASession()
-                    : connection.createSession(true, Session.SESSION_TRANSACTED);
-            xa = useXa ? ((XASession) transacted).getXAResource() : null;
-            boolean legacyQpid = library == FailoverJmsLibrary.QPID_010 || library == FailoverJmsLibrary.QPID_091;
-            String prefix = legacyQpid ? "BURL:" : "";
-            Topic topic = transacted.createTopic(prefix + queue);
-            if (consumes) {
-                subscribe = () -> durable
-                        ? transacted.createDurableSubscriber(topic, "history")
-                        : transacted.createConsumer(transacted.createQueue(prefix + queue));
-                consumer = subscribe.call();
-                connection.start();
-            } else {
-                transactedProducer = transacted.createProducer(topic);
-                // Not every library has ordinary sessions on an XA connection.
-                confirmingProducer =
-                        useXa ? null : connection.createSession(false, Session.AUTO_ACKNOWLEDGE).createProducer(topic);
+            if (legacyQpid == null && !clientId.isEmpty()) {
+                connection.setClientID(clientId);
             }
-        } catch (Exception e) {
+            openSessions();
+            connection.start();
+        } catch (JMSException e) {
             connection.close();
             throw e;
+        }
+    }
+
+    private void openSessions() throws JMSException {
+        transacted = useXa
+                ? ((XAConnection) connection).createXASession()
+                : connection.createSession(true, Session.SESSION_TRANSACTED);
+        sessions.add(transacted);
+        xa = useXa ? ((XASession) transacted).getXAResource() : null;
+        String name = (library.isLegacyQpid() ? "BURL:" : "") + queue;
+        Topic topic = transacted.createTopic(name);
+        if (consumes) {
+            consumer = HistoryClient.isSubscription(queue)
+                    ? transacted.createDurableSubscriber(topic, "history")
+                    : transacted.createConsumer(transacted.createQueue(name));
+            return;
+        }
+        transactedProducer = transacted.createProducer(topic);
+        if (!useXa) { // not every library has ordinary sessions on an XA connection
+            sessions.add(connection.createSession(false, Session.AUTO_ACKNOWLEDGE));
+            confirmingProducer = sessions.getLast().createProducer(topic);
+        }
+    }
+
+    /** See {@link FailoverJmsLibrary#needsNewSessions}. */
+    private void renewSessions() throws Exception {
+        if (legacyQpid != null) {
+            // This library sends a request even in the handshake of its next connection, and gives up if that fails.
+            while (legacyQpid.isFailingOver() && !legacyQpid.isClosed()) {
+                Thread.sleep(100);
+            }
+            if (legacyQpid.isClosed()) {
+                sessions.clear();
+                associated = false;
+                connect();
+                return;
+            }
+        }
+        if (library.needsNewSessions()) {
+            while (!sessions.isEmpty()) {
+                sessions.removeLast().close();
+            }
+            associated = false;
+            openSessions();
         }
     }
 
@@ -139,7 +188,7 @@ final class FailoverJmsClient implements HistoryClient {
         }
         end(XAResource.TMSUCCESS);
         if (xa.prepare(branch) == XAResource.XA_OK) {
-            while (!commitPrepared()) {
+            for (boolean retry = false; !commitPrepared(retry); retry = true) {
                 Thread.sleep(200);
             }
         }
@@ -147,14 +196,17 @@ final class FailoverJmsClient implements HistoryClient {
     }
 
     /** An unknown branch was committed by an earlier attempt; the history shows if it was lost instead. */
-    private boolean commitPrepared() {
+    private boolean commitPrepared(boolean retry) {
         try {
+            if (retry) {
+                renewSessions();
+            }
             xa.commit(branch, false);
             return true;
         } catch (XAException e) {
             ClusterHistory.check(!isRollback(e), "a prepared branch was rolled back", e);
             return e.errorCode == XAException.XAER_NOTA;
-        } catch (RuntimeException e) {
+        } catch (Exception e) {
             return false;
         }
     }
@@ -164,15 +216,9 @@ final class FailoverJmsClient implements HistoryClient {
     }
 
     @Override
-    public void rollback() throws Exception {
+    public void rollback() throws JMSException, XAException {
         if (xa == null) {
             transacted.rollback();
-            if (library == FailoverJmsLibrary.QPID_JMS && consumer != null) {
-                // After a commit that a failover interrupted, this library releases its prefetched messages to the
-                // broker but also keeps them for the application.
-                consumer.close();
-                consumer = subscribe.call();
-            }
         } else if (branch != null) {
             try {
                 if (associated) {
@@ -190,6 +236,12 @@ final class FailoverJmsClient implements HistoryClient {
             }
             branch = null;
         }
+    }
+
+    @Override
+    public void recover() throws Exception {
+        renewSessions();
+        rollback();
     }
 
     @Override

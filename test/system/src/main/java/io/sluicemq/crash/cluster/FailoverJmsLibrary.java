@@ -1,9 +1,7 @@
 package io.sluicemq.crash.cluster;
 
 import io.sluicemq.clients.ClientClassLoader;
-import io.sluicemq.clients.JavaxJmsAdapter;
 import io.sluicemq.testkit.Checkout;
-import jakarta.jms.Connection;
 import java.lang.reflect.Array;
 import java.util.List;
 import java.util.Map;
@@ -25,6 +23,14 @@ enum FailoverJmsLibrary {
     QPID_010,
     QPID_091;
 
+    /** The Qpid 0-x client reads its protocol version from a system property. */
+    static final Object QPID_VERSION_LOCK = new Object();
+
+    static {
+        // Qpid JMS 0-x can wait this long for a response on a connection that it has lost. The default is a minute.
+        System.setProperty("qpid.sync_op_timeout", "10000");
+    }
+
     private static final class Isolated {
         static final ClassLoader HORNETQ = load("hornetq");
         static final ClassLoader ACTIVEMQ5 = load("activemq5");
@@ -38,36 +44,40 @@ enum FailoverJmsLibrary {
         return this != QPID_JMS && this != QPID_091;
     }
 
-    /** The Qpid 0-x client reads its protocol version from a system property. */
-    static final Object QPID_VERSION_LOCK = new Object();
+    boolean isLegacyQpid() {
+        return this == QPID_010 || this == QPID_091;
+    }
 
-    /** @param clientId empty for none */
-    Connection connect(List<Integer> ports, String clientId, boolean xa) throws Exception {
-        if (this == QPID_010 || this == QPID_091) {
-            synchronized (QPID_VERSION_LOCK) {
-                System.setProperty("qpid.amqp.version", this == QPID_010 ? "0-10" : "0-91");
-                try {
-                    return open(factory(ports, clientId, xa), xa);
-                } finally {
-                    System.clearProperty("qpid.amqp.version");
-                }
-            }
+    /**
+     * Whether the application must replace its sessions after an error. On AMQP 0-10, the library closes a session whose
+     * request a failover interrupted or the broker refused. After a commit that a failover interrupted, Qpid JMS releases
+     * its prefetched messages to the broker, but also keeps them for the application.
+     */
+    boolean needsNewSessions() {
+        return this == QPID_010 || this == QPID_JMS;
+    }
+
+    /**
+     * Returns a connection of the library's own JMS API.
+     *
+     * @param clientId empty for none; it is only set for Qpid JMS 0-x, which takes it in the URL
+     */
+    Object connect(List<Integer> ports, String clientId, boolean xa) throws Exception {
+        if (!isLegacyQpid()) {
+            return open(factory(ports, clientId, xa), xa);
         }
-        Connection connection = open(factory(ports, clientId, xa), xa);
-        try {
-            if (!clientId.isEmpty()) {
-                connection.setClientID(clientId);
+        synchronized (QPID_VERSION_LOCK) {
+            System.setProperty("qpid.amqp.version", this == QPID_010 ? "0-10" : "0-91");
+            try {
+                return open(factory(ports, clientId, xa), xa);
+            } finally {
+                System.clearProperty("qpid.amqp.version");
             }
-            return connection;
-        } catch (Exception e) {
-            connection.close();
-            throw e;
         }
     }
 
-    private static Connection open(Object factory, boolean xa) throws ReflectiveOperationException {
-        Object connection = factory.getClass().getMethod(xa ? "createXAConnection" : "createConnection").invoke(factory);
-        return connection instanceof Connection jakarta ? jakarta : JavaxJmsAdapter.adapt(connection);
+    private static Object open(Object factory, boolean xa) throws ReflectiveOperationException {
+        return factory.getClass().getMethod(xa ? "createXAConnection" : "createConnection").invoke(factory);
     }
 
     private Object factory(List<Integer> ports, String clientId, boolean xa) throws Exception {
@@ -85,7 +95,7 @@ enum FailoverJmsLibrary {
                         .getConstructor(String.class)
                         .newInstance("failover:" + tcp);
             }
-            case QPID_010, QPID_091 -> new AMQConnectionFactory("amqp://guest:guest@" + clientId
+            case QPID_010, QPID_091 -> new AMQConnectionFactory("amqp://anonymous:none@" + clientId
                     + "/?sync_publish='all'&failover='roundrobin?cyclecount='1000''&brokerlist='"
                     + join(ports, "tcp://127.0.0.1:%d?sasl_mechs='ANONYMOUS'&connectdelay='500'", ";") + "'");
         };

@@ -30,9 +30,14 @@ interface HistoryClient {
 
     void rollback() throws Exception;
 
-    /** Whether the library reconnects by itself. After an error, the application then rolls back and continues. */
+    /** Whether the library reconnects by itself. After an error, the application then keeps the connection. */
     default boolean failsOver() {
         return false;
+    }
+
+    /** Prepares a client that {@link #failsOver} to continue after an error. */
+    default void recover() throws Exception {
+        rollback();
     }
 
     void close() throws Exception;

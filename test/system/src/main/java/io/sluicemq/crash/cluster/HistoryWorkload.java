@@ -134,7 +134,7 @@ final class HistoryWorkload implements AutoCloseable {
             if (!client.failsOver()) {
                 throw e;
             }
-            for (Exception error = e; error != null && !closed; error = tryRollback(client)) {
+            for (Exception error = e; error != null && !closed; error = tryRecover(client)) {
                 stalled.replace(name, error + (error instanceof XAException xa ? ", code " + xa.errorCode : ""));
                 Thread.sleep(100);
             }
@@ -142,9 +142,9 @@ final class HistoryWorkload implements AutoCloseable {
         }
     }
 
-    private static Exception tryRollback(HistoryClient client) {
+    private static Exception tryRecover(HistoryClient client) {
         try {
-            client.rollback();
+            client.recover();
             return null;
         } catch (Exception e) {
             return e;
