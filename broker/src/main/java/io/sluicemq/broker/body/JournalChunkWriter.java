@@ -5,6 +5,7 @@ import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.journal.BrokerJournal;
 import io.sluicemq.broker.journal.HeapBody;
 import io.sluicemq.broker.journal.JournalBody;
+import io.sluicemq.broker.memory.InputBudget;
 import io.sluicemq.store.ChunkIndex;
 import io.sluicemq.store.ChunkSequence;
 import java.nio.ByteBuffer;
@@ -20,15 +21,19 @@ final class JournalChunkWriter extends ChunkWriter {
 
     private final ByteBuffer none = ByteBuffer.allocate(0);
     private final BrokerJournal journal;
+    /** Null for the broker's own writers. */
+    private final InputBudget.@Nullable Account input;
     private final int maxChunkBytes;
     private @Nullable ChunkSequence sequence;
     /** The bytes between position and limit are not yet in the journal. */
     private ByteBuffer buffer = none;
     private boolean waiting;
 
-    JournalChunkWriter(LoopBodyStore store, Listener listener, BrokerJournal journal) {
+    JournalChunkWriter(LoopBodyStore store, Listener listener, BrokerJournal journal,
+            InputBudget.@Nullable Account input) {
         super(store, listener);
         this.journal = journal;
+        this.input = input;
         this.maxChunkBytes = journal.maxChunkBytes();
     }
 
@@ -40,12 +45,17 @@ final class JournalChunkWriter extends ChunkWriter {
 
     @Override
     boolean append(ByteBuffer piece) {
+        int bytes = piece.remaining();
         boolean written = appendChunks(piece, Math.min(MIN_CHUNK_BYTES, maxChunkBytes));
         addToBuffer(piece);
-        if (!written || store.isBacklogged()) {
+        if (!written || store.mustWait(this, bytes)) {
             await();
         }
         return !waiting;
+    }
+
+    String virtualHost() {
+        return input == null ? "" : input.virtualHost();
     }
 
     private void await() {
@@ -100,6 +110,9 @@ final class JournalChunkWriter extends ChunkWriter {
 
     private void replaceBuffer(ByteBuffer next) {
         store.memory.adjustLater(next.capacity() - buffer.capacity());
+        if (input != null) {
+            input.adjust((long) next.capacity() - buffer.capacity());
+        }
         buffer = next;
     }
 

@@ -15,6 +15,7 @@ import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.journal.BrokerJournal;
 import io.sluicemq.broker.journal.HeapBody;
 import io.sluicemq.broker.journal.JournalBody;
+import io.sluicemq.broker.memory.InputBudget;
 import io.sluicemq.broker.memory.LoopMemoryTracker;
 import io.sluicemq.broker.metrics.LoopCounters;
 import io.sluicemq.store.ChunkIndex;
@@ -22,9 +23,13 @@ import io.sluicemq.store.JournalState;
 import io.sluicemq.store.disk.RecordVersion;
 import java.nio.ByteBuffer;
 import java.util.Arrays;
+import java.util.HashMap;
+import java.util.HashSet;
 import java.util.LinkedHashSet;
 import java.util.List;
+import java.util.Map;
 import java.util.SequencedSet;
+import java.util.Set;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
@@ -32,7 +37,8 @@ import org.jspecify.annotations.Nullable;
  * One event loop's writers and readers of chunked bodies.
  *
  * <p>Writers stop while a quarter of the journal's buffers is not yet durable, and then resume in turn. The rest of the
- * buffers stays free for small messages, whose confirms wait for at most that much chunk data.
+ * buffers stays free for small messages, whose confirms wait for at most that much chunk data. In each round of syncs, every
+ * virtual host may write a quantum regardless, so a thousand uploads to one do not delay an upload to another.
  */
 @LoopOwned
 public final class LoopBodyStore implements BodyStore {
@@ -40,12 +46,16 @@ public final class LoopBodyStore implements BodyStore {
     /** Each resumed writer brings another piece, so resuming all at once would overflow the journal's buffers. */
     private static final int WRITERS_PER_ROUND = 32;
 
+    private static final int QUANTA_PER_BACKLOG = 8;
+
     final Loop loop;
     final LoopCounters counters;
     final LoopMemoryTracker memory;
     private final Consumer<Runnable> whenDurable;
     private final SequencedSet<ChunkWriter> writers = new LinkedHashSet<>();
     private final SequencedSet<JournalChunkWriter> waiting = new LinkedHashSet<>();
+    /** The bytes that each virtual host has written in this round. */
+    private final Map<String, Long> roundBytes = new HashMap<>();
     private @Nullable BrokerJournal journal;
     private @Nullable ChunkReadScheduler reads;
     private boolean resumeScheduled;
@@ -87,8 +97,37 @@ public final class LoopBodyStore implements BodyStore {
 
     @Override
     public BodyWriter openWriter(BodyWriter.Listener listener) {
+        return openWriter(listener, null);
+    }
+
+    /** Returns this store for one connection, whose input includes what its writers buffer. */
+    public BodyStore forConnection(InputBudget.Account input) {
+        return new BodyStore() {
+            @Override
+            public BodyWriter openWriter(BodyWriter.Listener listener) {
+                return LoopBodyStore.this.openWriter(listener, input);
+            }
+
+            @Override
+            public BodyReader openReader(ChunkedBody body, BodyReader.Listener listener) {
+                return LoopBodyStore.this.openReader(body, listener);
+            }
+
+            @Override
+            public BodyWriter spill(Message message, Callback<Message> callback) {
+                return LoopBodyStore.this.spill(message, callback);
+            }
+
+            @Override
+            public void load(Message message, int maxBytes, Callback<Message> callback) {
+                LoopBodyStore.this.load(message, maxBytes, callback);
+            }
+        };
+    }
+
+    private BodyWriter openWriter(BodyWriter.Listener listener, InputBudget.@Nullable Account input) {
         ChunkWriter writer = journal != null && journal.canWrite(RecordVersion.V2)
-                ? new JournalChunkWriter(this, listener, journal)
+                ? new JournalChunkWriter(this, listener, journal, input)
                 : new HeapChunkWriter(this, listener);
         writers.add(writer);
         counters.increment(Counter.PARTIAL_BODIES);
@@ -110,8 +149,10 @@ public final class LoopBodyStore implements BodyStore {
     }
 
     /** Returns whether a writer must wait for its turn after the piece that it has just written. */
-    boolean isBacklogged() {
-        return !waiting.isEmpty() || requireNonNull(journal).isBacklogged();
+    boolean mustWait(JournalChunkWriter writer, int writtenBytes) {
+        long quantumBytes = requireNonNull(journal).maxBacklogBytes() / QUANTA_PER_BACKLOG;
+        return (!waiting.isEmpty() || journal.isBacklogged())
+                && roundBytes.merge(writer.virtualHost(), (long) writtenBytes, Long::sum) > quantumBytes;
     }
 
     void await(JournalChunkWriter writer) {
@@ -124,6 +165,7 @@ public final class LoopBodyStore implements BodyStore {
             resumeScheduled = true;
             whenDurable.accept(() -> loop.execute(() -> {
                 resumeScheduled = false;
+                roundBytes.clear();
                 resumeWriters();
             }));
         }
@@ -131,17 +173,22 @@ public final class LoopBodyStore implements BodyStore {
 
     /** Call when the journal may have capacity again. */
     public void resumeWriters() {
-        for (int resumed = 0; !waiting.isEmpty(); resumed++) {
-            if (resumed == WRITERS_PER_ROUND || requireNonNull(journal).isBacklogged()) {
-                scheduleResume();
-                return;
+        Set<String> served = new HashSet<>();
+        int resumed = 0;
+        for (JournalChunkWriter writer : List.copyOf(waiting)) {
+            boolean hasTurn = served.add(writer.virtualHost())
+                    || (resumed < WRITERS_PER_ROUND && !requireNonNull(journal).isBacklogged());
+            if (hasTurn && waiting.contains(writer)) {
+                if (!writer.writeBuffered()) {
+                    return;
+                }
+                waiting.remove(writer);
+                resumed++;
+                writer.onResumed();
             }
-            JournalChunkWriter writer = waiting.getFirst();
-            if (!writer.writeBuffered()) {
-                return;
-            }
-            waiting.remove(writer);
-            writer.onResumed();
+        }
+        if (!waiting.isEmpty()) {
+            scheduleResume();
         }
     }
 

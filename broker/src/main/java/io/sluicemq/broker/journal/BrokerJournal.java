@@ -226,8 +226,11 @@ public final class BrokerJournal implements JournalListener {
 
     /** Whether the records that are not yet durable exceed a quarter of the append buffers. */
     public boolean isBacklogged() {
-        return journal.end() - journal.durable()
-                > (long) journal.options().bufferBytes() * journal.options().buffers() / 4;
+        return journal.end() - journal.durable() > maxBacklogBytes();
+    }
+
+    public long maxBacklogBytes() {
+        return (long) journal.options().bufferBytes() * journal.options().buffers() / 4;
     }
 
     /** Whether this many bytes are at least a segment and half of all live data, and no segment can be reclaimed. */

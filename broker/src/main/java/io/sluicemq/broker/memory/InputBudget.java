@@ -138,6 +138,10 @@ public final class InputBudget {
             this.holder = holder;
         }
 
+        public String virtualHost() {
+            return virtualHost;
+        }
+
         /** Records a change. Does nothing once the account is closed. */
         public void adjust(long deltaBytes) {
             if (!closed) {

@@ -211,7 +211,7 @@ public final class ServerSession implements BridgeSession, UnsentMessageBudget.R
 
     @Override
     public BodyStore bodies() {
-        return context.bodies;
+        return context.bodies.forConnection(producers.input());
     }
 
     @Override

@@ -101,6 +101,24 @@ class InputBudgetTest {
     }
 
     @Test
+    void shouldNotQueueAnUploadBehindThoseOfAnotherVirtualHost() {
+        broker.pauseDisk();
+        List<TestBodies.Upload> flood = IntStream.range(0, 20).mapToObj(_ -> upload("/", 100_000)).toList();
+
+        assertThat(upload("other", 4000).finished).isTrue();
+        assertThat(flood).noneMatch(each -> each.finished);
+        broker.resumeDisk();
+        assertThat(flood).allMatch(each -> each.finished);
+    }
+
+    private TestBodies.Upload upload(String virtualHost, int bytes) {
+        TestClient client = broker.connect(0, virtualHost);
+        TestBodies.Upload upload = new TestBodies.Upload(message("", "q", ""), new byte[bytes], 1000, _ -> {});
+        client.does(() -> upload.start(client));
+        return upload;
+    }
+
+    @Test
     void shouldResumeWhenTheHoldersDisconnect() {
         List<Upload> stalled = uploads(100);
         stall(stalled);

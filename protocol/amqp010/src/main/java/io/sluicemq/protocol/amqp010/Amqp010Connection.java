@@ -80,6 +80,9 @@ final class Amqp010Connection extends ProtocolConnection {
                 commands += frame.type() == SegmentFrames.COMMAND ? 1 : 0;
                 onFrame(frame);
             }
+            if (canRead() && inbound().isMemoryShort()) {
+                SegmentFrames.splitBodyFrame(in, this::onFrame);
+            }
         } catch (MalformedInputException e) {
             fail(FRAMING_ERROR, String.valueOf(e.getMessage()));
             close(); // the position of the next frame is unknown

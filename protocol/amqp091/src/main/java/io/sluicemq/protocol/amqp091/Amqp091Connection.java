@@ -123,7 +123,9 @@ final class Amqp091Connection extends ProtocolConnection implements FrameHandler
         }
         while (!handshake.awaitsHeader() && canRead() && in.isReadable()) {
             try {
-                decoder.decode(in, this);
+                if (decoder.decode(in, this) > 0 && inbound().isMemoryShort()) {
+                    FrameDecoder.splitBodyFrame(in, this);
+                }
                 break;
             } catch (ProtocolFaultException e) {
                 fail(e.fault());

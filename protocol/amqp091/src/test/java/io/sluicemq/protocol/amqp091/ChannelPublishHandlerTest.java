@@ -51,6 +51,20 @@ class ChannelPublishHandlerTest {
     // ---- content
 
     @Test
+    void shouldConsumeThePartsOfABodyFrameWhileMemoryIsShort() {
+        String body = "0123456789".repeat(390);
+        byte[] frames = Amqp091TestPeer.message(1, "ex", "key", body);
+        broker.maxReadBytes = 2048;
+        for (int at = 0; at < frames.length - 1; at += 1300) {
+            peer.send(Arrays.copyOfRange(frames, at, Math.min(at + 1300, frames.length - 1)));
+        }
+        assertThat(broker.published).as("before the frame-end marker").isEmpty();
+        peer.send(new byte[] {frames[frames.length - 1]});
+
+        assertThat(StubBrokerSession.text(published())).isEqualTo(body);
+    }
+
+    @Test
     void shouldPublishTheMessageUnchanged() {
         byte[] bytes = BasicProperties.EMPTY.edit()
                 .set(BasicProperty.DELIVERY_MODE, 2)

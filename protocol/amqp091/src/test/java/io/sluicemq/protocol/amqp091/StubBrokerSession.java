@@ -72,6 +72,7 @@ final class StubBrokerSession
     /** The producer of the most recent publish. */
     Producer producer;
     long fairShareBytes = Long.MAX_VALUE;
+    int maxReadBytes = Integer.MAX_VALUE;
     boolean congested;
     Runnable resume;
     int channels;
@@ -454,6 +455,11 @@ final class StubBrokerSession
 
     @Override
     public void checkResourceAlarm(String exchange, String routingKey) {}
+
+    @Override
+    public int maxReadBytes() {
+        return maxReadBytes;
+    }
 
     @Override
     public long fairShareBytes() {

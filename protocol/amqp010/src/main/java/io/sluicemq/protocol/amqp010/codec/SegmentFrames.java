@@ -4,6 +4,7 @@ import io.netty.buffer.ByteBuf;
 import io.sluicemq.protocol.common.connection.FramedBody;
 import java.nio.ByteBuffer;
 import java.util.HexFormat;
+import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -19,6 +20,8 @@ public final class SegmentFrames {
     public static final int HEADER_BYTES = 12;
     public static final int MIN_FRAME_MAX = 4096;
     public static final int MAX_FRAME_MAX = 0xFFFF;
+
+    private static final int MIN_PART_BYTES = 1024;
 
     public static final int CONTROL = 0;
     public static final int COMMAND = 1;
@@ -72,6 +75,22 @@ public final class SegmentFrames {
         }
         in.skipBytes(size);
         return new Frame(flags, type, (int) header & 0xFFFF, in, at + HEADER_BYTES, size - HEADER_BYTES);
+    }
+
+    /**
+     * Passes on what has arrived of a body frame that {@link #read} has left incomplete, as a frame of its own, and replaces
+     * it in {@code in} with the header of a frame for the rest.
+     */
+    public static void splitBodyFrame(ByteBuf in, Consumer<Frame> handler) {
+        int at = in.readerIndex();
+        int part = in.readableBytes() - HEADER_BYTES;
+        if (part >= MIN_PART_BYTES && in.getByte(at + 1) == BODY) {
+            long header = in.getLong(at);
+            int flags = (int) (header >>> 56) & ~LAST_FRAME;
+            handler.accept(new Frame(flags, BODY, (int) header & 0xFFFF, in, at + HEADER_BYTES, part));
+            long rest = (header & ~((long) FIRST_FRAME << 56)) - ((long) part << 32);
+            in.skipBytes(part).setLong(at + part, rest).setInt(at + part + Long.BYTES, 0);
+        }
     }
 
     /** Writes a control, or a command without content. */

@@ -16,6 +16,8 @@ public final class FrameDecoder {
     private static final int MAX_CACHED_PROPERTY_BYTES = 512;
     /** Above this size, a bulk copy is worth its allocation. */
     private static final int BULK_COPY_BYTES = 512;
+    private static final int MIN_PART_BYTES = 1024;
+
     private static final int METHOD_ID_LENGTH = 4;
     /** The maximum basic.publish payload size. Other methods that fit use the scratch buffer too. */
     private static final int SCRATCH_BYTES = METHOD_ID_LENGTH + 2 + 2 * (1 + ShortString.MAX_BYTES) + 1;
@@ -108,6 +110,25 @@ public final class FrameDecoder {
             }
         }
         return 0;
+    }
+
+    /**
+     * Passes on what has arrived of a body frame that {@link #decode} has left incomplete, and replaces it in {@code in} with
+     * the prefix of a shorter frame. The last byte stays, so that only a valid frame can complete a message.
+     */
+    public static void splitBodyFrame(ByteBuf in, FrameHandler handler) {
+        int start = in.readerIndex();
+        if (in.readableBytes() < MIN_PART_BYTES || in.getByte(start) != FrameFormat.BODY) {
+            return;
+        }
+        int channel = in.getUnsignedShort(start + 1);
+        int size = in.getInt(start + 3);
+        int part = Math.min(in.readableBytes() - FrameFormat.PREFIX, size - 1);
+        if (channel != 0) {
+            handler.onContentBody(channel, in, start + FrameFormat.PREFIX, part);
+            int rest = start + part;
+            in.readerIndex(rest).setByte(rest, FrameFormat.BODY).setShort(rest + 1, channel).setInt(rest + 3, size - part);
+        }
     }
 
     /** Validates the frame prefix, so that an invalid frame is rejected before its payload is buffered. */

@@ -68,6 +68,11 @@ public final class InboundFlowControl {
                 : MAX_HANDSHAKE_READ_BYTES;
     }
 
+    /** Returns whether a decoder should pass on the parts of an incomplete frame, which could not leave memory. */
+    public boolean isMemoryShort() {
+        return connection.running() && maxReadBytes() < MAX_READ_BYTES;
+    }
+
     /** Registers an action that moves an incomplete body to the journal when memory for input is short. */
     public void addSpillable(Runnable spill) {
         spillables.add(spill);
