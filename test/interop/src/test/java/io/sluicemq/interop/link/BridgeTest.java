@@ -60,6 +60,24 @@ class BridgeTest extends LinkedBrokers {
     }
 
     @Test
+    void shouldForwardAQueueToTheAnycastQueuesOfAnAddress() throws Exception {
+        Node b = start("b", """
+                declarations:
+                  - virtual-host: /
+                    addresses:
+                      - {name: jobs, queues: [{name: x, routing-type: anycast}, {name: y, routing-type: anycast}]}
+                """);
+        Node a = start("a", entry("bridges", b.port(), "queues: [jobs]"));
+
+        for (int i = 0; i < 10; i++) {
+            a.channel.basicPublish("", "jobs", MessageProperties.PERSISTENT_BASIC, Node.body(i));
+        }
+
+        b.awaitReady("x", 5);
+        b.awaitReady("y", 5);
+    }
+
+    @Test
     void shouldForwardOnlyOnDemandAndInBothDirections() throws Exception {
         Node b = start("b", "").declare("there", "back");
         Node a = start("a", entry("bridges", b.port(), "queues: ['#'], duplex: true")).declare("there", "back");

@@ -1,0 +1,280 @@
+package io.sluicemq.interop.contract;
+
+import static io.sluicemq.interop.contract.AddressClients.send;
+import static io.sluicemq.interop.contract.AddressClients.topic;
+import static io.sluicemq.interop.contract.ContractClient.ACTIVEMQ_6;
+import static io.sluicemq.interop.contract.ContractClient.ARTEMIS;
+import static io.sluicemq.interop.contract.ContractClient.QPID_JMS;
+import static io.sluicemq.interop.contract.ContractDestination.queue;
+import static org.apache.activemq.artemis.api.core.RoutingType.ANYCAST;
+import static org.apache.activemq.artemis.api.core.RoutingType.MULTICAST;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import io.sluicemq.importer.ConfigImporter;
+import io.sluicemq.server.SluiceMQ;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Map;
+import java.util.zip.ZipEntry;
+import java.util.zip.ZipInputStream;
+import org.apache.activemq.artemis.api.core.SimpleString;
+import org.apache.activemq.artemis.api.core.client.ClientSession;
+import org.apache.qpid.protonj2.client.Message;
+import org.apache.qpid.protonj2.client.Receiver;
+import org.apache.qpid.protonj2.client.Sender;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/** Filters, clashes, limits and upgrades of addresses. {@link RoutingMatrixTest} covers the plain cases. */
+class AddressRoutingTest {
+
+    @TempDir
+    Path dir;
+
+    private SluiceMQ broker;
+    private AddressClients clients;
+
+    private void start(String yaml) throws Exception {
+        Path config = Files.writeString(
+                dir.resolve("broker.yaml"), "io-threads: 2\nstorage: {segment-size: 1MiB, sync: os}\n" + yaml);
+        broker = SluiceMQ.builder().config(config).data(dir.resolve("data")).port(0).httpPort(0).start();
+        clients = new AddressClients(broker.amqpPort(), broker.httpUri().orElseThrow());
+    }
+
+    @AfterEach
+    void stop() {
+        try (SluiceMQ stopping = broker) {
+            clients.close();
+            assertThat(stopping.failedTasks()).isZero();
+        }
+    }
+
+    @Test
+    void shouldChooseAmongTheAnycastQueuesWhoseFilterMatches() throws Exception {
+        start("");
+        clients.createQueue("sales", "eu", ANYCAST, "region = 'eu'");
+        clients.createQueue("sales", "us", ANYCAST, "region = 'us'");
+        ClientSession transacted = clients.coreSession(false);
+        Sender sender = clients.proton().openSender("sales");
+
+        for (String region : List.of("eu", "us", "other")) {
+            for (int i = 0; i < 10; i++) {
+                send(clients.core(), "sales", ANYCAST, "core", Map.of("region", region));
+                send(transacted, "sales", null, "transacted", Map.of("region", region));
+            }
+        }
+        assertThat(clients.counts("eu", "us")).containsExactly(10L, 10L);
+        transacted.commit();
+        for (String region : List.of("eu", "eu", "other")) {
+            send(sender, Message.create("amqp").property("region", region));
+            clients.session(ACTIVEMQ_6).send(queue("sales"), ContractMessage.of("openwire", Map.of("region", region)));
+        }
+        assertThat(clients.counts("eu", "us")).containsExactly(24L, 20L);
+    }
+
+    @Test
+    void shouldDiscardADuplicateWhicheverQueueHasTheTurn() throws Exception {
+        start("");
+        clients.createQueue("jobs", "a", ANYCAST, null);
+        clients.createQueue("jobs", "b", ANYCAST, null);
+
+        for (int i = 0; i < 2; i++) {
+            send(clients.core(), "jobs", ANYCAST, "once", Map.of("_AMQ_DUPL_ID", "1"));
+        }
+
+        assertThat(clients.counts("a", "b")).containsExactly(1L, 0L);
+    }
+
+    @Test
+    void shouldNotCreateAQueueForAnAddressThatHasOne() throws Exception {
+        start("");
+        clients.createQueue("jobs", "jobs.in", ANYCAST, null);
+
+        clients.sendWithoutType("jobs", "amqp");
+        assertThatThrownBy(() -> clients.channel().queueDeclare("jobs", true, false, false, null))
+                .hasStackTraceContaining("the address 'jobs' has other anycast queues");
+        assertThatThrownBy(() -> clients.channel().queueDeclare("jobs::jobs.in", true, false, false, null))
+                .hasStackTraceContaining("fully qualified name");
+        assertThatThrownBy(() -> clients.createQueue("jobs.in", "other", ANYCAST, null))
+                .hasMessageContaining("'jobs.in' is a queue of the address 'jobs'");
+        send(clients.core(), "jobs", null, "core", Map.of());
+
+        clients.session(QPID_JMS).consume(queue("jobs.in")).take("amqp", "core");
+    }
+
+    @Test
+    void shouldShareAnAddressWithTheQueueOfItsNameExceptForAmqp091() throws Exception {
+        start("");
+        clients.createQueue("jobs", "second", ANYCAST, null);
+        Sender attached = clients.proton().openSender("jobs");
+        send(attached, Message.create("before"));
+        clients.createQueue("jobs", "jobs", ANYCAST, null);
+
+        for (int i = 0; i < 2; i++) {
+            send(attached, Message.create("shared"));
+            clients.session(ACTIVEMQ_6).send(queue("jobs"), "shared");
+        }
+        assertThat(clients.counts("jobs", "second")).containsExactly(2L, 3L);
+        clients.session(QPID_JMS).send(queue("jobs::jobs"), "direct", "direct");
+        clients.session(ContractClient.RABBITMQ).send(queue("jobs"), "direct", "direct");
+        assertThat(clients.counts("jobs", "second")).containsExactly(6L, 3L);
+    }
+
+    @Test
+    void shouldKeepAnImportedMulticastAddressWithoutQueues() throws Exception {
+        start(ConfigImporter.convert(List.of(Files.writeString(dir.resolve("broker.xml"),
+                "<addresses><address name='news'><multicast/></address></addresses>"))).yaml());
+        stop();
+        start("");
+
+        clients.sendWithoutType("news", "unheard");
+        ContractSession.Receiver subscriber = clients.session(QPID_JMS).consume(topic("news"));
+        Receiver untyped = clients.proton().openReceiver("news");
+        untyped.openFuture().get();
+        clients.sendWithoutType("news", "heard");
+
+        subscriber.take("heard");
+        assertThat(untyped.receive().message().body()).isEqualTo("heard");
+        assertThatThrownBy(() -> clients.channel().queueDeclare("news", true, false, false, null))
+                .hasStackTraceContaining("the address 'news' is declared as multicast only");
+    }
+
+    @Test
+    void shouldNotLetAnExchangeTakeTheMessagesOfSubscribers() throws Exception {
+        start("");
+        ContractSession session = clients.session(QPID_JMS);
+        ContractSession.Receiver durable = session.subscribeDurably(topic("news"), "audit");
+        ContractSession.Receiver wildcard = session.consume(topic("prices.#"));
+
+        assertThatThrownBy(() -> clients.channel().exchangeDeclare("news", "fanout"))
+                .hasStackTraceContaining("PRECONDITION_FAILED")
+                .hasStackTraceContaining("'news' is a multicast address");
+        clients.channel().exchangeDeclare("prices.eu", "fanout");
+
+        for (ContractClient client : List.of(QPID_JMS, ARTEMIS, ACTIVEMQ_6)) {
+            clients.session(client).send(topic("news"), client.name());
+            clients.session(client).send(topic("prices.eu"), client.name());
+            durable.take(client.name());
+            wildcard.take(client.name());
+        }
+        durable.close();
+        session.unsubscribe("audit");
+        clients.channel().exchangeDeclare("news", "fanout");
+    }
+
+    @Test
+    void shouldNotLetAQueueTakeTheMessagesOfAnExchange() throws Exception {
+        start("");
+        clients.channel().exchangeDeclare("events", "fanout");
+        clients.channel().queueDeclare("bound", true, false, false, null);
+        clients.channel().queueBind("bound", "events", "");
+        clients.channel().queueDeclare("events", true, false, false, null);
+
+        clients.sendWithoutType("events", "both");
+        clients.session(QPID_JMS).send(queue("events"), "queue");
+
+        assertThat(clients.counts("bound", "events")).containsExactly(1L, 2L);
+    }
+
+    @Test
+    void shouldLimitTheAnycastQueuesOfAnAddressTogetherAlsoAfterARestart() throws Exception {
+        String limit = "address-settings: [{match: jobs, max-size-messages: 4, address-full-policy: fail}]";
+        start(limit);
+        clients.createQueue("jobs", "a", ANYCAST, null);
+        clients.createQueue("jobs", "b", ANYCAST, null);
+        clients.sendWithoutType("jobs", "1", "2", "3");
+        stop();
+        start(limit);
+
+        send(clients.core(), "jobs", null, "4", Map.of());
+
+        assertThatThrownBy(() -> send(clients.core(), "jobs", null, "5", Map.of())).hasMessageContaining("full");
+    }
+
+    @Test
+    void shouldDeadLetterAndDivertToAnAnycastAddress() throws Exception {
+        start("""
+                address-settings: [{match: orders, expiry-address: expired}]
+                diverts: [{name: copy, match: in, targets: [{name: expired}]}]
+                declarations:
+                  - virtual-host: /
+                    queues: [{name: orders, arguments: {x-message-ttl: 0}}]
+                    addresses: [{name: expired, queues: [{name: graves, routing-type: anycast}]}]
+                """);
+
+        clients.session(QPID_JMS).send(queue("in"), "diverted");
+        assertThat(clients.counts("graves")).containsExactly(1L);
+        clients.session(QPID_JMS).send(queue("orders"), "late");
+
+        clients.session(QPID_JMS).consume(queue("graves")).take("diverted", "late");
+    }
+
+    @Test
+    void shouldDeclareExportAndDeleteAddressesOverHttp() throws Exception {
+        start("");
+        clients.http("PUT", "addresses/%2F/a", "{'routing_types': ['unicast']}", 400);
+        clients.http("PUT", "addresses/%2F/a", "{'routing_types': []}", 400);
+        clients.http("PUT", "addresses/%2F/a", "{'routing_types': ['multicast']}", 201);
+        clients.core().createAddress(SimpleString.of("a"), ANYCAST, false);
+        clients.createQueue("a", "q", MULTICAST, "n = 1");
+
+        String declaration = "'name':'a','routing_types':['anycast','multicast']";
+        assertThat(clients.http("GET", "addresses/%2F/a/routing", "", 200))
+                .contains(declaration, "[{'name':'q','routing_type':'multicast','filter':'n = 1'}]");
+        assertThat(clients.http("GET", "definitions", "", 200)).contains(declaration);
+        assertThat(clients.http("DELETE", "addresses/%2F/a", "", 400)).contains("in use");
+        clients.http("POST", "addresses/%2F/missing/publish", "{'payload': ''}", 404);
+        clients.channel().queueDelete("q");
+        clients.http("DELETE", "addresses/%2F/a", "", 204);
+        stop();
+        start("");
+        clients.http("GET", "addresses/%2F/a/routing", "", 404);
+    }
+
+    @Test
+    void shouldKeepNothingForTopicsWithoutSubscribers() throws Exception {
+        start("");
+        for (ContractClient client : List.of(QPID_JMS, ARTEMIS, ACTIVEMQ_6)) {
+            clients.session(client).send(topic("quiet"), "nobody");
+            clients.http("GET", "addresses/%2F/quiet/routing", "", 404);
+            ContractSession.Receiver subscriber = clients.session(client).consume(topic("quiet"));
+            assertThat(clients.http("GET", "addresses/%2F/quiet/routing", "", 200)).contains("'declared':false");
+            subscriber.close();
+            ContractFixture.eventually(() -> clients.http("GET", "addresses/%2F/quiet/routing", "", 404));
+        }
+    }
+
+    /**
+     * The last version without addresses wrote the archive. Its clients created the Core queues {@code news::archive},
+     * {@code jobs::jobs.in} and the filtered {@code sales::sales.eu} and {@code sales::sales.us}, subscribed durably to
+     * {@code news} and {@code events}, sent "old" to both and to {@code jobs.in}, and declared the exchange
+     * {@code events}.
+     */
+    @Test
+    void shouldLoadTheSubscriptionsOfAnEarlierVersion() throws Exception {
+        try (ZipInputStream zip = new ZipInputStream(getClass().getResourceAsStream("subscriptions-1.zip"))) {
+            for (ZipEntry entry = zip.getNextEntry(); entry != null; entry = zip.getNextEntry()) {
+                Path file = dir.resolve("data").resolve(entry.getName());
+                Files.createDirectories(file.getParent());
+                Files.copy(zip, file);
+            }
+        }
+        start("");
+
+        clients.session(QPID_JMS).send(topic("jobs"), "not for anycast queues");
+        for (String address : List.of("news", "events", "jobs")) {
+            clients.sendWithoutType(address, "new");
+        }
+        send(clients.core(), "sales", null, "new", Map.of("region", "us"));
+
+        ContractSession billing = clients.connect(QPID_JMS, "billing").session();
+        billing.subscribeDurably(topic("news"), "audit").take("old", "new");
+        billing.subscribeDurably(topic("events"), "events").take("old", "new");
+        billing.consume(queue("archive")).take("old", "new");
+        billing.consume(queue("jobs")).take("old", "new");
+        assertThat(clients.counts("sales.eu", "sales.us")).containsExactly(0L, 1L);
+    }
+}
