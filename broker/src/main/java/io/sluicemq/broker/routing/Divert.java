@@ -37,8 +37,16 @@ public record Divert(
         }
     }
 
-    /** @param filter selects the messages for this target, or null for all */
-    public record Target(String name, Side side, @Nullable MessageFilter filter) {}
+    /**
+     * @param filter selects the messages for this target, or null for all
+     * @param declared whether the configuration declares anycast queues for the address, so that none is created
+     */
+    public record Target(String name, Side side, @Nullable MessageFilter filter, boolean declared) {
+
+        public Target(String name, Side side, @Nullable MessageFilter filter) {
+            this(name, side, filter, false);
+        }
+    }
 
     public Divert {
         targets = List.copyOf(targets);

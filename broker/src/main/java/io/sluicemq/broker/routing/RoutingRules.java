@@ -72,7 +72,7 @@ public record RoutingRules(List<Divert> diverts, List<VirtualTopic> virtualTopic
     public Stream<String> targetQueues() {
         return diverts.stream()
                 .flatMap(divert -> divert.targets().stream())
-                .filter(target -> target.side() == Side.QUEUE)
+                .filter(target -> target.side() == Side.QUEUE && !target.declared())
                 .map(Divert.Target::name);
     }
 }

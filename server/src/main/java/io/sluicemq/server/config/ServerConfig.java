@@ -10,6 +10,7 @@ import io.sluicemq.base.option.HostPort;
 import io.sluicemq.base.option.OptionType;
 import io.sluicemq.base.option.SpellingSuggester;
 import io.sluicemq.broker.config.VirtualHostQuotas;
+import io.sluicemq.broker.routing.RoutingRules;
 import io.sluicemq.broker.settings.AddressConfigKeys;
 import io.sluicemq.broker.settings.AddressLimits;
 import io.sluicemq.broker.settings.AddressSettings;
@@ -115,6 +116,9 @@ public record ServerConfig(
     private static ServerConfig assemble(ConfigValues settings, List<ConfigProblem> problems) {
         List<String> virtualHosts = virtualHosts(settings, problems);
         LimitsConfig limits = LimitsConfig.of(settings.section(LimitConfigKeys.LIMITS), problems);
+        List<DeclaredTopology> declarations = DeclarationReader.read(settings, virtualHosts, problems);
+        RoutingRules routing = RoutingRuleConfig.read(
+                settings, virtualHosts, declarations.stream().map(DeclaredTopology::resources).toList(), problems);
         return new ServerConfig(
                 settings.find(ServerConfigKeys.DATA).orElse(null),
                 settings.get(ServerConfigKeys.IO_THREADS),
@@ -134,11 +138,11 @@ public record ServerConfig(
                 HttpConfig.of(settings.section(HttpConfigKeys.HTTP)),
                 AddressSettingsReader.addresses(
                         settings.list(AddressConfigKeys.ADDRESS_SETTINGS), settings.list(AddressConfigKeys.TOPICS),
-                        problems).withRouting(RoutingRuleConfig.read(settings, virtualHosts, problems)),
+                        problems).withRouting(routing),
                 AddressSettingsReader.virtualHosts(
                         settings.list(VhostConfigKeys.VIRTUAL_HOST_LIMITS), virtualHosts, problems),
                 AddressSettingsReader.hostLimits(settings.list(VhostConfigKeys.VIRTUAL_HOST_LIMITS)),
-                DeclarationReader.read(settings, virtualHosts, problems));
+                declarations);
     }
 
     private static StorageConfig storage(ConfigValues section, List<ConfigProblem> problems) {

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import com.tngtech.archunit.core.domain.JavaClass;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.Set;
 import org.junit.jupiter.api.Test;
 
 /** Checks production classes against the architecture rules, and the module table against the build. */
@@ -71,6 +72,37 @@ class ArchitectureTest {
     @Test
     void shouldTakeTheTimeFromTheLoopInTheCore() {
         ArchitectureRules.noClockAndSleepIn(OWNED_BY_LOOPS).check(ProductionCode.CLASSES);
+    }
+
+    /** A protocol parses its own syntax, and the broker's resolver and routing table choose the queues. */
+    @Test
+    void shouldLeaveTheChoiceOfQueuesToTheBroker() {
+        String destination = "io.sluicemq.api.topology.PublishDestination";
+        String addresses = "io.sluicemq.api.topology.AddressOperations";
+        String protocol = "io.sluicemq.protocol.";
+        String resolver = "io.sluicemq.broker.address.AddressResolver";
+        assertThat(methodsOf(destination)).contains("queue");
+        assertThat(methodsOf(addresses)).contains("anycastQueues", "subscribers");
+        assertThat(methodsOf(protocol + "artemis.CoreNames")).doesNotContain("route");
+        // One exception parses the syntax for an exchange and a key, and the other only reserves credit.
+        ArchitectureRules.onlyFrom(
+                destination, "<init>", destination, resolver, protocol + "amqp10.terminus.DestinationResolver")
+                .check(ProductionCode.CLASSES);
+        ArchitectureRules.onlyFrom(destination, "queue", resolver, protocol + "amqp10.PeerProducerLink")
+                .check(ProductionCode.CLASSES);
+        // The classes that publish cannot look at the queues of an address.
+        Set<String> lookups =
+                Set.of("anycastQueues", "subscribers", "queueSpec", "queueExists", "addressExists", "topic");
+        List<JavaClass> publishers = ProductionCode.CLASSES.stream()
+                .filter(type -> type.getName().startsWith(protocol))
+                .filter(type -> type.getDirectDependenciesFromSelf().stream()
+                        .anyMatch(used -> used.getTargetClass().getSimpleName().equals("PublishResult")))
+                .toList();
+        assertThat(publishers).extracting(JavaClass::getSimpleName)
+                .contains("CoreProducer", "OpenWireProducer", "ProducerLink");
+        assertThat(publishers.stream().flatMap(type -> type.getMethodCallsFromSelf().stream()))
+                .noneMatch(call -> call.getTargetOwner().getName().equals(addresses)
+                        && lookups.contains(call.getName()));
     }
 
     /** No message may enter a queue without passing admission control. */

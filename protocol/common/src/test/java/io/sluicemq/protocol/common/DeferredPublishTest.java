@@ -10,6 +10,7 @@ import io.sluicemq.api.Completion;
 import io.sluicemq.api.consumer.Delivery;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.session.BrokerSession;
+import io.sluicemq.api.topology.Destination;
 import io.sluicemq.api.topology.PublishDestination;
 import io.sluicemq.api.topology.Route;
 import io.sluicemq.broker.settings.AddressFullPolicy;
@@ -39,7 +40,7 @@ class DeferredPublishTest {
     private void send(PublishDestination to, int number, boolean transacted) {
         Message message = new Message(
                 client, to.exchange(), to.keyOf(null), List.of(), new byte[0], new byte[number], true, 4,
-                Message.NO_TTL, null);
+                Message.NO_TTL, null).scope(to.scope());
         client.run(() -> {
             Completion completion = new Completion(client.loop) {
                 @Override
@@ -93,6 +94,26 @@ class DeferredPublishTest {
         }
         advance(Duration.ofMinutes(10));
         assertThat(client.session().addresses().queueExists(deferral)).isFalse();
+    }
+
+    @Test
+    void shouldPassADeferredMessageToBothSidesOfItsAddress() {
+        List<String> queues = Stream.of(false, true)
+                .map(topic -> client.source(new JmsDestination("a", topic, false), null).queue())
+                .toList();
+        PublishDestination to = client.session().addresses().route(Destination.address("a", null)).current();
+        client.run(() -> client.session().producers().deferBlockedPublishes(DELAY));
+        send(to, 1, false);
+        send(to, 2, false);
+        advance(DELAY.plusSeconds(1));
+        assertThat(confirmed).containsExactly(1, 2);
+
+        for (int number : confirmed) {
+            for (String queue : queues) {
+                Delivery delivery = client.result(callback -> client.session().consumers().get(queue, true, callback));
+                assertThat(delivery.message().body()).hasSize(number);
+            }
+        }
     }
 
     @Test

@@ -1,6 +1,8 @@
 package io.sluicemq.server.config.address;
 
+import io.sluicemq.api.admin.TopologyDeclarations;
 import io.sluicemq.api.message.MessageFilter;
+import io.sluicemq.api.topology.RoutingType;
 import io.sluicemq.base.WildcardPattern;
 import io.sluicemq.base.option.ConfigProblem;
 import io.sluicemq.base.option.ConfigSection;
@@ -91,11 +93,12 @@ public final class RoutingRuleConfig {
     private RoutingRuleConfig() {}
 
     /** Skips the entries that lack a required key, which the YAML reader has reported. */
-    public static RoutingRules read(ConfigValues root, List<String> virtualHosts, List<ConfigProblem> problems) {
+    public static RoutingRules read(ConfigValues root, List<String> virtualHosts, List<TopologyDeclarations> declared,
+            List<ConfigProblem> problems) {
         List<Divert> diverts = new ArrayList<>();
         for (ConfigValues entry : root.list(DIVERTS)) {
             if (entry.has(NAME) && entry.has(MATCH)) {
-                diverts.add(divert(entry, virtualHosts, problems));
+                diverts.add(divert(entry, virtualHosts, declared, problems));
             }
         }
         List<RoutingRules.VirtualTopic> topics = root.list(VIRTUAL_TOPICS).stream()
@@ -107,7 +110,8 @@ public final class RoutingRuleConfig {
         return new RoutingRules(diverts, topics.isEmpty() ? RoutingRules.DEFAULT.virtualTopics() : topics);
     }
 
-    private static Divert divert(ConfigValues entry, List<String> virtualHosts, List<ConfigProblem> problems) {
+    private static Divert divert(ConfigValues entry, List<String> virtualHosts, List<TopologyDeclarations> declared,
+            List<ConfigProblem> problems) {
         String subject = "divert '" + entry.get(NAME) + "'";
         if (!virtualHosts.contains(entry.get(VIRTUAL_HOST))) {
             problems.add(ConfigProblem.of(
@@ -126,7 +130,12 @@ public final class RoutingRuleConfig {
                 problems.add(ConfigProblem.of(target.location(TARGET_NAME), DIVERTS.key(), subject
                         + " cannot create the queue '" + name + "': expected a name without 'amq.' or '{address}'"));
             }
-            targets.add(new Divert.Target(name, target.get(TARGET_TYPE), filter(target, subject, problems)));
+            boolean hasQueues = declared.stream()
+                    .filter(host -> host.virtualHost().equals(entry.get(VIRTUAL_HOST)))
+                    .flatMap(host -> host.queues().stream())
+                    .anyMatch(queue -> queue.routingType() == RoutingType.ANYCAST && queue.address().equals(name)
+                            && !queue.name().equals(name));
+            targets.add(new Divert.Target(name, target.get(TARGET_TYPE), filter(target, subject, problems), hasQueues));
         }
         return new Divert(entry.get(NAME), entry.get(VIRTUAL_HOST), WildcardPattern.of(entry.get(MATCH)),
                 entry.get(SOURCE_TYPE), filter(entry, subject, problems), entry.get(EXCLUSIVE), targets);

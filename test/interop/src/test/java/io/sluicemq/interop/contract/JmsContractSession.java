@@ -41,10 +41,11 @@ final class JmsContractSession implements ContractSession {
     }
 
     MessageProducer producer(ContractDestination destination) throws JMSException {
-        if (!producers.containsKey(destination.name())) {
-            producers.put(destination.name(), jms.createProducer(resolve(destination)));
+        String key = destination.kind() + " " + destination.name();
+        if (!producers.containsKey(key)) {
+            producers.put(key, jms.createProducer(resolve(destination)));
         }
-        return producers.get(destination.name());
+        return producers.get(key);
     }
 
     @Override

@@ -145,7 +145,11 @@ class RoutingMatrixTest {
     @Test
     @Tag("full")
     void shouldExpectWhatArtemisDoes() throws Exception {
-        List<Cell> cells = cells(List.of(Creation.IMPORT, Creation.CORE, Creation.FIRST_USE), CLIENTS.subList(0, 2));
+        // Artemis does not let an AMQP 1.0 client add a second routing type, which JMS clients of other brokers need.
+        List<Cell> cells = cells(List.of(Creation.IMPORT, Creation.CORE, Creation.FIRST_USE), CLIENTS.subList(0, 2))
+                .stream()
+                .filter(cell -> cell.creation != Creation.FIRST_USE || cell.types.size() == 1)
+                .toList();
         List<Producer> producers = producers(CLIENTS).stream().filter(Producer::isComparable).toList();
         FileConfiguration file = new FileConfiguration();
         new FileDeploymentManager(brokerXml(cells).toUri().toString()).addDeployable(file).readConfiguration();
@@ -266,9 +270,6 @@ class RoutingMatrixTest {
         Receiver subscriber = cell.types.contains(MULTICAST) ? session.consume(topic(cell.address())) : null;
         Map<RoutingType, List<String>> expected = Map.of(ANYCAST, new ArrayList<>(), MULTICAST, new ArrayList<>());
         for (Producer producer : cell.producers(all)) {
-            if (artemis && producer.type == MULTICAST && subscriber == null) {
-                continue; // Artemis would add the routing type to the address
-            }
             send(clients, producer, cell.address());
             send(clients, producer, cell.address());
             if (producer.type != MULTICAST) {
@@ -293,11 +294,14 @@ class RoutingMatrixTest {
         }
     }
 
-    /** AMQP 0-x names a queue directly. A consumer of the address itself receives from the first anycast queue. */
+    /**
+     * AMQP 0-x names a queue directly. A consumer of the address itself receives from the first anycast queue, whereas
+     * Artemis chooses any.
+     */
     private static ContractDestination source(Cell cell, String queue, boolean artemis) {
         if (cell.consumer == ContractClient.RABBITMQ || cell.consumer == ContractClient.QPID_0_10) {
             return queue(queue);
-        } else if (queue.endsWith("-anycast1") && !(artemis && cell.consumer == ContractClient.ARTEMIS)) {
+        } else if (queue.endsWith("-anycast1") && !artemis) {
             return queue(cell.address());
         }
         return cell.consumer == ContractClient.HORNETQ ? queue(queue) : qualified(cell, queue);

@@ -4,6 +4,7 @@ package io.sluicemq.simulation.feature;
 enum FeatureEvent {
     CRASHES,
     CHUNKED_BODIES_RECOVERED,
+    ADDRESS_CHANGES,
     XA_COMMITS,
     XA_ROLLBACKS,
     XA_BRANCHES_RECOVERED,

@@ -20,9 +20,9 @@ import java.util.random.RandomGenerator;
 import org.jspecify.annotations.Nullable;
 
 /**
- * One deterministic run of XA, last-value queues, duplicate IDs, deferral, consumer timeouts and policies. Each feature
- * has a {@link FeatureWorkload} with its own queues and oracle. They share a broker, and the seed chooses its profile,
- * the schedule, checkpoints, disk faults and crashes.
+ * One deterministic run of addresses, XA, last-value queues, duplicate IDs, deferral, consumer timeouts and policies.
+ * Each feature has a {@link FeatureWorkload} with its own queues and oracle. They share a broker, and the seed
+ * chooses its profile, the schedule, checkpoints, disk faults and crashes.
  */
 public final class FeatureSimulation {
 
@@ -49,7 +49,8 @@ public final class FeatureSimulation {
         policies = new PolicyWorkload(this);
         workloads = List.of(
                 new XaWorkload(this), new LastValueWorkload(this), new DuplicateIdWorkload(this),
-                new DeferralWorkload(this), new ConsumerTimeoutWorkload(this), new SpoolWorkload(this), policies);
+                new DeferralWorkload(this), new ConsumerTimeoutWorkload(this), new SpoolWorkload(this),
+                new AddressWorkload(this), policies);
     }
 
     /** Runs consecutive seeds, prints each failure and the counts, and returns whether all seeds passed. */
