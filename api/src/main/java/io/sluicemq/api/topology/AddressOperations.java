@@ -53,6 +53,9 @@ public interface AddressOperations {
     /** Returns whether an address is declared or has queues. */
     boolean addressExists(String name);
 
+    /** Returns whether the address is declared, and has only the other routing type. */
+    boolean excludes(String address, RoutingType type);
+
     /** Returns an address's anycast queues. The first is the one from which a consumer of the address receives. */
     List<QueueSpec> anycastQueues(String address);
 

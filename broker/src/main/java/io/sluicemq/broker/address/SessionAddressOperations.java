@@ -8,6 +8,7 @@ import io.sluicemq.api.topology.AddressOperations;
 import io.sluicemq.api.topology.Destination;
 import io.sluicemq.api.topology.PublishDestination;
 import io.sluicemq.api.topology.Route;
+import io.sluicemq.api.topology.RoutingType;
 import io.sluicemq.api.topology.SubscriptionInfo;
 import io.sluicemq.api.topology.TopologyOperations;
 import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
@@ -87,6 +88,14 @@ public final class SessionAddressOperations implements AddressOperations {
     @Override
     public boolean addressExists(String name) {
         return host.table().address(name) != null;
+    }
+
+    @Override
+    public boolean excludes(String name, RoutingType type) {
+        return host.table().address(name) instanceof Address<QueueProxy> address
+                && address.isDeclared()
+                && !address.supports(type)
+                && (type == RoutingType.ANYCAST || host.table().exchange(name) == null);
     }
 
     @Override

@@ -96,7 +96,8 @@ class ArchitectureTest {
         List<JavaClass> publishers = ProductionCode.CLASSES.stream()
                 .filter(type -> type.getName().startsWith(protocol))
                 .filter(type -> type.getDirectDependenciesFromSelf().stream()
-                        .anyMatch(used -> used.getTargetClass().getSimpleName().equals("PublishResult")))
+                        .map(used -> used.getTargetClass().getSimpleName())
+                        .anyMatch(Set.of("PublishResult", "PublishRefusal", "AddressScope")::contains))
                 .toList();
         assertThat(publishers).extracting(JavaClass::getSimpleName)
                 .contains("CoreProducer", "OpenWireProducer", "ProducerLink");

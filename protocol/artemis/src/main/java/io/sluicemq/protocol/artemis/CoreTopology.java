@@ -208,7 +208,8 @@ final class CoreTopology {
             // Whether queues and addresses are auto-created, then the defaults of the queue attributes.
             out.bool(autoCreates).bool(true).bool(false).int32(UNLIMITED_CONSUMERS).nulls(6);
             if (routingTypes) {
-                out.bool(true).bool(true);
+                out.bool(!broker.addresses().excludes(name, RoutingType.MULTICAST))
+                        .bool(!broker.addresses().excludes(name, RoutingType.ANYCAST));
             }
         }
         out.end();

@@ -140,6 +140,8 @@ class AddressRoutingTest {
         assertThat(untyped.receive().message().body()).isEqualTo("heard");
         assertThatThrownBy(() -> clients.channel().queueDeclare("news", true, false, false, null))
                 .hasStackTraceContaining("the address 'news' is declared as multicast only");
+        assertThatThrownBy(() -> clients.session(ARTEMIS).send(queue("news"), "refused"))
+                .hasMessageContaining("does not support ANYCAST routing");
     }
 
     @Test

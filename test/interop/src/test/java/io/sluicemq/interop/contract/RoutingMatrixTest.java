@@ -86,9 +86,12 @@ class RoutingMatrixTest {
             return queues;
         }
 
-        /** A producer that asks for a queue would auto-create one, and so change the address. */
+        /** Omits the producers that would auto-create a queue, and the client that refuses a missing routing type. */
         List<Producer> producers(List<Producer> all) {
-            return all.stream().filter(producer -> producer.type != ANYCAST || types.contains(ANYCAST)).toList();
+            return all.stream()
+                    .filter(producer -> producer.type != ANYCAST || types.contains(ANYCAST))
+                    .filter(producer -> producer.client != ContractClient.ARTEMIS || types.contains(producer.type))
+                    .toList();
         }
     }
 
