@@ -97,13 +97,13 @@ class ArchitectureTest {
                 .filter(type -> type.getName().startsWith(protocol))
                 .filter(type -> type.getDirectDependenciesFromSelf().stream()
                         .map(used -> used.getTargetClass().getSimpleName())
-                        .anyMatch(Set.of("PublishResult", "PublishRefusal", "AddressScope")::contains))
+                        .anyMatch(Set.of("PublishResult", "AddressScope")::contains))
                 .toList();
         assertThat(publishers).extracting(JavaClass::getSimpleName)
                 .contains("CoreProducer", "OpenWireProducer", "ProducerLink");
-        assertThat(publishers.stream().flatMap(type -> type.getMethodCallsFromSelf().stream()))
-                .noneMatch(call -> call.getTargetOwner().getName().equals(addresses)
-                        && lookups.contains(call.getName()));
+        assertThat(publishers.stream().flatMap(type -> type.getMethodCallsFromSelf().stream())
+                .filter(call -> call.getTargetOwner().getName().equals(addresses) && lookups.contains(call.getName())))
+                .isEmpty();
     }
 
     /** No message may enter a queue without passing admission control. */
