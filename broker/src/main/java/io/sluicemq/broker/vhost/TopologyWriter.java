@@ -133,6 +133,12 @@ public final class TopologyWriter {
             return;
         }
         var declared = routingSpec(spec).with(ownership);
+        boolean newType = declared.type() == ExchangeType.CONSISTENT_HASH || declared.type() == ExchangeType.DELAYED;
+        if (newType && spec.durable() && home.journal() != null && !home.requireJournal().canWrite(RecordVersion.V2)) {
+            String reason = RecordVersion.V2.refusal(spec.type() + " exchanges");
+            response.failed(home.loop, new BrokerError.Unavailable(reason));
+            return;
+        }
         RoutingTableUpdateResult<QueueProxy> outcome = published.get().declareExchange(declared);
         if (outcome instanceof RoutingTableUpdateResult.Applied<QueueProxy> applied) {
             long bytes = HeapSizeEstimator.ofExchange(declared);
