@@ -67,7 +67,7 @@ class BridgeTest extends LinkedBrokers {
                     addresses:
                       - {name: jobs, queues: [{name: x, routing-type: anycast}, {name: y, routing-type: anycast}]}
                 """);
-        Node a = start("a", entry("bridges", b.port(), "queues: [jobs]"));
+        Node a = start("a", entry("bridges", b.port(), "queues: [jobs], forward: always"));
 
         for (int i = 0; i < 10; i++) {
             a.channel.basicPublish("", "jobs", MessageProperties.PERSISTENT_BASIC, Node.body(i));
