@@ -18,6 +18,9 @@ storage:
   #sync-interval: 200ms
   # Minimum free disk space. Below it producers are blocked; consumers are never blocked.
   #disk-free-limit: 64MiB
+  # Maximum usage of the data directory's file system, by any program. It raises `disk-free-limit` to the
+  # remaining share of the size that the file system has at startup.
+  #max-disk-usage: 100%
   # Size of a journal segment file. Disk space is reclaimed one segment at a time.
   #segment-size: 64MiB
   # Maximum total size of the journal segments. At the limit producers are blocked, as on a full disk. Must

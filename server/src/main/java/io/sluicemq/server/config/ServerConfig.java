@@ -133,7 +133,7 @@ public record ServerConfig(
                         .orElse(null),
                 settings.has(UserConfigKeys.USERS_FILE),
                 limits,
-                storage(settings.section(StorageConfigKeys.STORAGE), problems),
+                storage(settings, problems),
                 Amqp10Config.of(settings.section(Amqp10ConfigKeys.AMQP10)),
                 HttpConfig.of(settings.section(HttpConfigKeys.HTTP)),
                 AddressSettingsReader.addresses(
@@ -145,8 +145,9 @@ public record ServerConfig(
                 declarations);
     }
 
-    private static StorageConfig storage(ConfigValues section, List<ConfigProblem> problems) {
-        StorageConfig storage = StorageConfig.of(section);
+    private static StorageConfig storage(ConfigValues root, List<ConfigProblem> problems) {
+        ConfigValues section = root.section(StorageConfigKeys.STORAGE);
+        StorageConfig storage = StorageConfig.of(section, root.find(ServerConfigKeys.DATA).orElse(null));
         long segment = storage.segmentSize();
         // One active segment, one reserved for acknowledgements, one that can be reclaimed, and one for messages.
         long min = 4 * segment;

@@ -33,6 +33,14 @@ public final class StorageConfigKeys {
             .atLeast(0L)
             .defaultsTo(64L << 20);
 
+    public static final Option<Integer> MAX_DISK_USAGE = Option.of(
+            "max-disk-usage",
+            OptionType.PERCENT,
+            "Maximum usage of the data directory's file system, by any program. It raises `disk-free-limit` to the"
+                    + " remaining share of the size that the file system has at startup.")
+            .between(1, 100)
+            .defaultsTo(100);
+
     public static final Option<Long> SEGMENT_SIZE = Option.of(
             "segment-size",
             OptionType.SIZE.where("a multiple of 4KiB", bytes -> bytes % 4096 == 0),
@@ -57,6 +65,7 @@ public final class StorageConfigKeys {
             SYNC,
             SYNC_INTERVAL,
             DISK_FREE_LIMIT,
+            MAX_DISK_USAGE,
             SEGMENT_SIZE,
             STORAGE_MAX_SIZE);
 

@@ -381,7 +381,8 @@ class ServerConfigTest {
                 wrong(
                         "plugins: []",
                         "1:1: unknown key 'plugins': expected one of data, storage, listeners, http, virtual-hosts, users, users-file,"
-                                + " anonymous-login, io-threads, max-read-delay, limits, amqp10, declarations, address-settings, topics, virtual-host-limits, bridges, federations, cluster"),
+                                + " anonymous-login, io-threads, max-read-delay, limits, amqp10, declarations, address-settings, topics,"
+                                + " diverts, virtual-topics, virtual-host-limits, bridges, federations, cluster"),
                 wrong(
                         "listeners: {amqp: {ssl: true}}",
                         "1:20: unknown key 'ssl' in listeners.amqp: expected one of host, port, tls"),
@@ -570,6 +571,13 @@ class ServerConfigTest {
                 .startsWith("sluicemq.yaml:" + place + ": limits." + key + " is too large: expected the memory"
                         + " limits to fit the heap of " + (Runtime.getRuntime().maxMemory() >> 20) + " MiB, but")
                 .containsPattern("they need \\d+ MiB: message-memory \\d+, topology-memory \\d+, connection-memory ");
+    }
+
+    @Test
+    void shouldRaiseTheDiskFreeLimitToTheRemainderOfTheMaximumUsage() throws ConfigException {
+        long total = Path.of("").toAbsolutePath().toFile().getTotalSpace();
+        assertThat(read("data: missing/data\nstorage: {max-disk-usage: 75%}").storage().diskFreeLimit())
+                .isBetween(total / 4 - 100, total / 4);
     }
 
     @Test

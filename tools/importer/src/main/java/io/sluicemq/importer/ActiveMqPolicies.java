@@ -10,6 +10,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
+import java.util.stream.Stream;
 
 /** Translates the destination policies and the redelivery plugin of ActiveMQ Classic to address settings. */
 final class ActiveMqPolicies {
@@ -28,12 +29,19 @@ final class ActiveMqPolicies {
     private final ImportedConfig config;
     private final Map<String, SourceNode> entries = new LinkedHashMap<>();
     private final List<SourceNode> systemUsage = new ArrayList<>();
+    private boolean persistent = true;
 
     ActiveMqPolicies(ImportedConfig config) {
         this.config = config;
     }
 
     void translate(ActiveMqTranslator source, List<SourceNode> brokers) {
+        for (SourceNode broker : brokers) {
+            broker.each("persistent", node -> {
+                persistent &= node.flag();
+                node.note(Kind.NOT_NEEDED, "persistent messages are always stored on disk");
+            });
+        }
         source.each("systemUsage", usage -> systemUsage.add(usage.find("systemUsage").orElse(usage)));
         source.each("policyEntry",
                 entry -> ActiveMqTranslator.entryPatterns(entry).forEach(each -> policy(entry, each)));
@@ -108,14 +116,20 @@ final class ActiveMqPolicies {
             return;
         }
         String policy = "page";
-        if (entry.flag("producerFlowControl", true)) {
+        // Every other cursor moves messages to disk before the limit is reached.
+        boolean inMemory = Stream.of("pendingQueuePolicy/vmQueueCursor", "pendingSubscriberPolicy/vmCursor",
+                "pendingDurableSubscriberPolicy/vmDurableCursor").anyMatch(path -> !entry.all(path).isEmpty());
+        if (entry.flag("producerFlowControl", true) && (inMemory || !persistent)) {
             Optional<SourceNode> timeout =
                     failureSetting(entry, "sendFailIfNoSpaceAfterTimeout").filter(each -> each.number() > 0);
             boolean fails = failureSetting(entry, "sendFailIfNoSpace").filter(SourceNode::flag).isPresent();
             policy = fails ? "fail" : "block";
             timeout.filter(each -> !fails).ifPresent(each -> settings.option("block-timeout",
                     SettingMapping.duration(Math.max(each.number(), 1000)), each));
-            limit.approximated("the limit also counts messages on disk; use the policy 'page' for a larger backlog");
+        }
+        if (policy.equals("page")) {
+            Stream.of("sendFailIfNoSpace", "sendFailIfNoSpaceAfterTimeout").forEach(name -> entry.each(name,
+                    node -> node.skip(Kind.NOT_NEEDED, "messages are paged at the memoryLimit")));
         }
         settings.option("max-size-bytes", SettingMapping.size(limit), limit);
         settings.option(FULL_POLICY, policy, limit);

@@ -16,6 +16,7 @@ import org.jspecify.annotations.Nullable;
 /** Translates the core bridges, federations and AMQP broker connections of Artemis and HornetQ. */
 final class ArtemisBridgeTranslator {
 
+    private static final int DEFAULT_PORT = 5672;
     private static final String WINDOW = "consumer-window-size";
     private static final Function<SourceNode, @Nullable Object> WINDOW_SIZE = node -> {
         if (node.bytes() < 0) {
@@ -53,7 +54,29 @@ final class ArtemisBridgeTranslator {
             federation.each("downstream", stream -> stream(federation, stream, BRIDGES));
         });
         broker.each("broker-connections", "amqp-connection", this::amqpConnection);
+        for (String name : List.of("connection-factory", "pooled-connection-factory")) {
+            broker.each("connection-factories", name, factory -> config.clients.factory(factory, addressOf(factory)));
+        }
         unused.forEach(node -> node.skip(ImportNote.Kind.NOT_NEEDED, "no imported bridge or federation uses it"));
+    }
+
+    /** Returns the host and port of a factory's first TCP connector, or else those of this broker. */
+    private String addressOf(SourceNode factory) {
+        List<SourceNode> named = Stream.of("connectors", "connectors/connector-ref", "connector-ref")
+                .flatMap(path -> factory.all(path).stream())
+                .flatMap(reference -> Stream.of(reference.text("connector-name", reference.text()).split("\\s+")))
+                .filter(connectors::containsKey)
+                .map(connectors::get)
+                .toList();
+        for (SourceNode connector : named) {
+            SourceUri uri = ArtemisTranslator.transport(connector);
+            if (uri.scheme().equals("tcp")) {
+                unused.remove(connector);
+                return uri.host() + ":" + uri.port();
+            }
+        }
+        return "localhost:" + config.root.at("listeners").children().stream().findFirst()
+                .map(listener -> listener.at("port").content()).orElse(DEFAULT_PORT);
     }
 
     private ImportedBridge link(SourceNode source, String list) {

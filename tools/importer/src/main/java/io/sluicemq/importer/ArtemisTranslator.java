@@ -22,7 +22,7 @@ final class ArtemisTranslator {
 
     /** Elements that only group settings. */
     private static final List<String> CONTAINERS =
-            List.of("configuration", "core", "jms", "subsystem", "hornetq-server", "jms-destinations");
+            List.of("configuration", "core", "jms", "jms-destinations", "jms-connection-factories");
 
     private static final List<SettingMapping> BROKER = List.of(
             SettingMapping.of("global-max-size", "limits.message-memory", SettingMapping::size)
@@ -30,6 +30,8 @@ final class ArtemisTranslator {
             SettingMapping.of("global-max-size-percent-of-jvm-max-memory", "limits.message-memory",
                     SettingMapping::heapPercent),
             SettingMapping.of("min-disk-free", "storage.disk-free-limit", SettingMapping::size),
+            SettingMapping.of("max-disk-usage", "storage.max-disk-usage",
+                    node -> node.number() > 0 && node.number() < 100 ? node.number() + "%" : null),
             SettingMapping.of("journal-datasync", "storage.sync", node -> node.flag() ? null : "os"),
             SettingMapping.of("transaction-timeout", "limits.transaction-timeout", SettingMapping::millis)
                     .but("limits the idle time of every transaction, not the duration of XA transactions"));
@@ -99,8 +101,11 @@ final class ArtemisTranslator {
             });
             Stream.of("user", "defaultuser").forEach(name -> scope.each(name, this::user));
             Stream.of("queues/queue", "queue", "jms-queue").forEach(path -> scope.each(path, this::standaloneQueue));
-            Stream.of("topic", "jms-topic").forEach(path -> scope.each(path,
-                    topic -> config.address(withoutPrefix(topic.get("name").resourceName()))));
+            Stream.of("topic", "jms-topic").forEach(path -> scope.each(path, topic -> {
+                String name = withoutPrefix(topic.get("name").resourceName());
+                config.address(name);
+                config.clients.destination(topic, "topic", name);
+            }));
         }
         each("acceptors", "acceptor", this::acceptor);
         each("addresses", "address", this::address);
@@ -109,7 +114,7 @@ final class ArtemisTranslator {
         ArtemisAddressSettings settings = new ArtemisAddressSettings(config, queuesByAddress);
         each("address-settings", "address-setting", setting -> {
             if (!isManagement(setting)) {
-                settings.add(setting, patterns(setting.get("match")));
+                settings.add(setting, patterns(setting.get("match", "name")));
             }
         });
         settings.translate();
@@ -118,7 +123,7 @@ final class ArtemisTranslator {
 
     /** Skips a setting for the management address, which the default broker.xml has. */
     private static boolean isManagement(SourceNode setting) {
-        boolean management = setting.get("match").text().matches("(activemq|(jms\\.queue\\.)?hornetq)\\.management.*");
+        boolean management = setting.get("match", "name").text().matches("(activemq|(jms\\.queue\\.)?hornetq)\\.management.*");
         if (management) {
             setting.skip(Kind.NOT_NEEDED, "SluiceMQ has no management address");
         }
@@ -233,6 +238,7 @@ final class ArtemisTranslator {
     private void standaloneQueue(SourceNode queue) {
         String name = withoutPrefix(queue.get("name").text());
         String address = withoutPrefix(queue.find("address").map(SourceNode::resourceName).orElse(name));
+        config.clients.destination(queue, "queue", name);
         queue(queue, address, address.equals(name) ? "anycast" : "multicast", true);
     }
 
@@ -280,7 +286,7 @@ final class ArtemisTranslator {
             if (isManagement(setting)) {
                 return;
             }
-            patterns = patterns(setting.get("match"));
+            patterns = patterns(setting.get("match", "name"));
         } catch (RejectedSettingException e) {
             config.access.unknownRestriction(setting);
             throw e;

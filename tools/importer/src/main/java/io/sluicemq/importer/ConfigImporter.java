@@ -18,9 +18,10 @@ public final class ConfigImporter {
      * The outcome of an import.
      *
      * @param yaml a configuration that passes {@code sluicemq config check}; empty if the import failed
-     * @param notes in file order; only the errors if the import failed
+     * @param notes by {@linkplain ImportNote#impact impact} and then in file order; only the errors if the import failed
+     * @param clientSettings the lines of text that replace the source's connection factories and JNDI entries
      */
-    public record Result(String yaml, List<ImportNote> notes) {
+    public record Result(String yaml, List<ImportNote> notes, List<String> clientSettings) {
 
         public boolean failed() {
             return notes.stream().anyMatch(note -> note.kind() == Kind.ERROR);
@@ -43,7 +44,7 @@ public final class ConfigImporter {
             roots(files, Format.XML).forEach(root -> SourceParser.include(root, notes));
         }
         if (!notes.isEmpty()) {
-            return new Result("", notes);
+            return new Result("", notes, List.of());
         }
         translate(files, config);
         for (SourceFile file : files) {
@@ -56,10 +57,13 @@ public final class ConfigImporter {
         files.forEach(file -> file.root().report(notes));
         List<String> order = Stream.concat(paths.stream().map(Path::toString),
                 notes.stream().map(note -> note.location().source())).distinct().toList();
-        notes.sort(Comparator.comparingInt((ImportNote note) -> order.indexOf(note.location().source()))
+        notes.sort(Comparator.comparing(ImportNote::impact)
+                .thenComparingInt(note -> order.indexOf(note.location().source()))
                 .thenComparingInt(note -> note.location().line()));
         List<ImportNote> errors = notes.stream().filter(note -> note.kind() == Kind.ERROR).distinct().toList();
-        return errors.isEmpty() ? new Result(yaml, notes.stream().distinct().toList()) : new Result("", errors);
+        return errors.isEmpty()
+                ? new Result(yaml, notes.stream().distinct().toList(), config.clients.lines())
+                : new Result("", errors, List.of());
     }
 
     /** An excerpt may consist only of settings that are known but not imported. */
@@ -78,8 +82,12 @@ public final class ConfigImporter {
         List<SourceNode> qpid = new ArrayList<>();
         for (SourceNode root : roots(files, Format.XML)) {
             config.virtualHost(ImportedConfig.DEFAULT_HOST);
-            (ActiveMqTranslator.recognizes(root) ? activeMq : QpidTranslator.recognizes(root) ? qpid : artemis)
-                    .add(root);
+            if (WildFlySubsystem.recognizes(root)) {
+                root.translate(file -> artemis.add(WildFlySubsystem.adapt(file)));
+            } else {
+                (ActiveMqTranslator.recognizes(root) ? activeMq : QpidTranslator.recognizes(root) ? qpid : artemis)
+                        .add(root);
+            }
         }
         new ArtemisTranslator(config, artemis).translate();
         new ActiveMqTranslator(config, activeMq).translate();
@@ -91,7 +99,9 @@ public final class ConfigImporter {
     private static void properties(SourceNode root, Map<String, String> values, RolePermissions access) {
         String file = root.location().source();
         for (SourceNode entry : root.peek()) {
-            if (file.endsWith("users.properties")) {
+            if (file.matches(".*(application|mgmt)-(users|roles|groups)\\.properties")) {
+                entry.skip(Kind.UNSUPPORTED, "WildFly stores only a hash of the password; run 'sluicemq user add'");
+            } else if (file.endsWith("users.properties")) {
                 entry.translate(user -> access.user(user, user.name(), user, List.of()));
             } else if (file.endsWith("roles.properties") || file.endsWith("groups.properties")) {
                 entry.words().forEach(user -> access.assign(user, entry.name()));

@@ -17,8 +17,8 @@ import picocli.CommandLine.Spec;
         description = "Convert the configuration of another broker.",
         footer = {
             "",
-            "Reads the XML of Artemis, HornetQ, ActiveMQ and Qpid, RabbitMQ's definitions,",
-            "and .properties files with users, roles or the values of placeholders.",
+            "Reads the XML of Artemis, HornetQ, WildFly, ActiveMQ and Qpid, RabbitMQ's",
+            "definitions, and .properties files with users, roles or placeholder values.",
             "Prints one configuration, and lists on standard error each setting that is",
             "approximated or not imported. Exit codes: 0 converted, 2 malformed input.",
             "",
@@ -39,7 +39,15 @@ public final class ImportCommand implements Callable<Integer> {
         PrintWriter err = spec.commandLine().getErr();
         out.print(result.yaml());
         out.flush();
-        result.notes().forEach(err::println);
+        ImportNote.Impact previous = null;
+        for (ImportNote note : result.notes()) {
+            if (!result.failed() && note.impact() != previous) {
+                previous = note.impact();
+                err.println(previous.heading());
+            }
+            err.println(note);
+        }
+        result.clientSettings().forEach(err::println);
         err.flush();
         return result.failed() ? ExitCode.USAGE : ExitCode.OK;
     }

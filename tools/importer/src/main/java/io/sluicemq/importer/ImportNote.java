@@ -2,6 +2,7 @@ package io.sluicemq.importer;
 
 import io.sluicemq.base.option.ConfigLocation;
 import java.util.Locale;
+import java.util.regex.Pattern;
 
 /**
  * One line of the import report. It never contains a setting's value, which may be a secret.
@@ -27,7 +28,40 @@ public record ImportNote(ConfigLocation location, Kind kind, String setting, Str
         }
     }
 
-    /** {@code broker.xml:12: unsupported: diverts: …}. */
+    /** How much a difference matters, the most important first. */
+    public enum Impact {
+        MESSAGES("These differences can change where messages go or whether they survive:"),
+        BEHAVIOR("These differences change other behavior:"),
+        HARMLESS("These differences are harmless:");
+
+        private final String heading;
+
+        Impact(String heading) {
+            this.heading = heading;
+        }
+
+        public String heading() {
+            return heading;
+        }
+    }
+
+    private static final Pattern AFFECTS_MESSAGES = Pattern.compile("(?i)divert|composite|virtual(Topic|Dest)|mirror"
+            + "|bridge|federation|stream|networkConnector|shovel|amqp-connection|dead-?letter|dla|expir|deliver|-ttl"
+            + "|full-policy|page-limit|filter|selector|transformer|routing-type|ha-policy|cluster|retention|retroactive"
+            + "|last-value|ring-size|purge|non-destructive|auto-delete|pendingMessageLimit|subscriptionRecovery"
+            + "|eviction|grouping|group-(buckets|rebalance|first)|redistribution|wildcard|slow-?consumer|interceptor"
+            + "|(?<!jaas.{0,30})plugin|^(jms-)?(address|queue|topic|exchange|binding|policie|broker)s?(/|$)");
+
+    /** Ranks the note by the name of its setting; the names of resources in brackets do not count. */
+    public Impact impact() {
+        if (kind == Kind.NOT_NEEDED) {
+            return Impact.HARMLESS;
+        }
+        String names = setting.replaceAll("\\[.*?]|^broker(\\[.*?])?/", "");
+        return AFFECTS_MESSAGES.matcher(names).find() ? Impact.MESSAGES : Impact.BEHAVIOR;
+    }
+
+    /** {@code broker.xml:12: unsupported: ha-policy: …}. */
     @Override
     public String toString() {
         String line = location.source() + (location.line() > 0 ? ":" + location.line() : "") + ": " + kind + ": "

@@ -22,6 +22,7 @@ final class ImportedConfig {
     private static final int JMS_MAX_PRIORITY = 9;
 
     final OutputNode root = new OutputNode(null);
+    final ClientSettings clients = new ClientSettings();
     final RolePermissions access = new RolePermissions();
 
     private final Set<String> virtualHosts = new LinkedHashSet<>();

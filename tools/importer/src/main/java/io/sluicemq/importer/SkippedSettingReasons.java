@@ -20,7 +20,7 @@ final class SkippedSettingReasons {
             row("(journal|bindings|paging|large-messages)-directory|dataDirectory|persistence(Adapter|Factory)",
                     NOT_NEEDED,
                     "SluiceMQ has its own store; set 'data' to a new directory. Stored messages are not imported"),
-            row("journal-.*|create-(bindings|journal)-dir|page-(size-bytes|sync-timeout|max-cache-size)"
+            row("journal(-.*)?|create-(bindings|journal)-dir|page-(size-bytes|sync-timeout|max-cache-size)"
                     + "|(max-read|prefetch)-page-.*|.*[Cc]ursor.*|pending(Queue|Subscriber|DurableSubscriber)Policy"
                     + "|max(Browse)?PageSize|tempUsage|amqpMinLargeMessageSize|optimizedDispatch|useCache"
                     + "|max-redelivery-records", NOT_NEEDED,
@@ -43,20 +43,19 @@ final class SkippedSettingReasons {
                     "topics always exist, and dead-letter and expiry queues are created on demand"),
             row("(initial-|re)connect-attempts|retry-interval(-multiplier)?|(src-|dest-)?reconnect-delay", NOT_NEEDED,
                     "a link always reconnects, with a delay that grows to max-retry-interval"),
-            row("entry|entries", NOT_NEEDED, "SluiceMQ has no JNDI server; clients name their destinations"),
+            row("transaction|factory-type|xa", NOT_NEEDED, "every connection factory of the client supports XA"),
             row("schedulerSupport", NOT_NEEDED, "delayed delivery is always available"),
             row("default-(address|queue)-routing-type", UNSUPPORTED,
                     "the client says whether a name is a queue or a topic"),
             row("page-limit-messages|global-max-messages", UNSUPPORTED,
                     "use page-limit-bytes, or max-size-messages in virtual-host-limits"),
-            row("connection-factory", UNSUPPORTED, "a client setting; set it on the application's connection factory."
-                    + " The broker honors the client's producer-window-size and consumer-window-size"),
+            row("in-vm-(acceptor|connector)|http-connector", NOT_NEEDED, "clients connect over TCP"),
+            row("http-acceptor", UNSUPPORTED, "HTTP upgrade is not supported; clients connect to a listener over TCP"),
             row("persistence-enabled|persistent", NOT_NEEDED, "persistent messages are always stored on disk"),
-            row("managementContext|useJmx|jmx-.*|management-.*|message-counter-.*|metrics", UNSUPPORTED,
+            row("managementContext|useJmx|jmx-.*|management-.*|message-counter-.*|metrics|statistics.*", UNSUPPORTED,
                     "SluiceMQ has no JMX; use the HTTP API or the Prometheus metrics"),
             row("ha-policy|cluster-.*|(broadcast|discovery)-groups|shared-store|backup", UNSUPPORTED,
                     "use a SluiceMQ cluster for availability, or a duplex federation to share load"),
-            row("max-disk-usage", UNSUPPORTED, "set storage.disk-free-limit or storage.max-size, which are sizes"),
             row("auto-delete-.*|inactiveTime?outBeforeGC", UNSUPPORTED,
                     "only an empty, automatically created queue is deleted, after the auto-delete-delay"),
             row("config-delete-.*", UNSUPPORTED, "a queue remains until it is deleted"),

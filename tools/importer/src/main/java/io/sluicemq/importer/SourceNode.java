@@ -319,6 +319,11 @@ final class SourceNode {
         closed = true;
     }
 
+    /** Leaves this node and its descendants out of the report, for which a note elsewhere must account. */
+    void ignore() {
+        closed = true;
+    }
+
     /** Adds the notes of this tree, and one for each outermost node that was not read. */
     void report(List<ImportNote> report) {
         report.addAll(notes);

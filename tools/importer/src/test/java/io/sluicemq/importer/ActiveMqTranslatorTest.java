@@ -76,10 +76,17 @@ class ActiveMqTranslatorTest extends ImportFixture {
     }
 
     @Test
+    void shouldPageAtTheMemoryLimitOfTheDefaultCursor() throws IOException {
+        convert("activemq.xml", "<policyEntry queue='orders' producerFlowControl='true' memoryLimit='1mb'/>");
+
+        assertOutput("address-settings: [{match: jms.queue.orders, max-size-bytes: 1MiB, address-full-policy: page}]");
+    }
+
+    @Test
     void shouldNotInheritFromAWiderPolicyEntry() throws IOException {
         convert("activemq.xml", """
                 <policyEntries>
-                  <policyEntry queue="&gt;" memoryLimit="1mb" sendFailIfNoSpace="true"/>
+                  <policyEntry queue="&gt;" memoryLimit="1mb" sendFailIfNoSpace="true"><pendingQueuePolicy><vmQueueCursor/></pendingQueuePolicy></policyEntry>
                   <policyEntry queue="orders">
                     <deadLetterStrategy><individualDeadLetterStrategy queuePrefix="DLQ."/></deadLetterStrategy>
                   </policyEntry>

@@ -81,7 +81,7 @@ class ConfigImporterIT extends ImportFixture {
                         """);
 
         assertOutput("federations: [{name: up, urls: ['amqp://east.invalid:61616'], queues: [q]}]");
-        assertReported("a.xml:1: unsupported: connection-factory", "b.xml:2: approximated: upstream[up]/connector-ref");
+        assertReported("b.xml:2: approximated: upstream[up]/connector-ref");
     }
 
     @Test

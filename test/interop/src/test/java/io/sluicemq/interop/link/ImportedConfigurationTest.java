@@ -13,6 +13,7 @@ import jakarta.jms.MessageConsumer;
 import jakarta.jms.MessageProducer;
 import jakarta.jms.Session;
 import java.io.IOException;
+import java.io.StringReader;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
@@ -20,8 +21,11 @@ import java.security.MessageDigest;
 import java.util.Base64;
 import java.util.List;
 import java.util.Map;
+import java.util.Properties;
 import java.util.concurrent.FutureTask;
+import javax.naming.InitialContext;
 import org.apache.activemq.ActiveMQConnectionFactory;
+import org.apache.activemq.artemis.jms.client.ActiveMQJMSConnectionFactory;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -82,6 +86,29 @@ class ImportedConfigurationTest extends LinkedBrokers {
         sent.get();
     }
 
+    @Test
+    void shouldPrintJndiPropertiesThatTheArtemisClientUnderstands() throws Exception {
+        ConfigImporter.Result result = ConfigImporter.convert(List.of(Files.writeString(directory.resolve("jms"), """
+                <connection-factory name="NettyConnectionFactory">
+                   <connectors><connector-ref connector-name="netty-connector"/></connectors>
+                   <entries><entry name="/ConnectionFactory"/></entries>
+                   <producer-window-size>10</producer-window-size>
+                   <connection-ttl>7000</connection-ttl>
+                </connection-factory>
+                <queue name="orders"><entry name="/queue/orders"/></queue>
+                """)));
+        Properties properties = new Properties();
+        properties.load(new StringReader(String.join("\n", result.clientSettings().stream()
+                .dropWhile(line -> !line.startsWith("java.naming")).toList())));
+        InitialContext context = new InitialContext(properties);
+
+        try (var factory = (ActiveMQJMSConnectionFactory) context.lookup("ConnectionFactory")) {
+            assertThat(factory.getProducerWindowSize()).isEqualTo(10);
+            assertThat(factory.getConnectionTTL()).isEqualTo(7000);
+        }
+        assertThat(((jakarta.jms.Queue) context.lookup("queue/orders")).getQueueName()).isEqualTo("orders");
+    }
+
     /** Qpid's design for slow-consumer disconnection, with its typing errors repaired. */
     @Test
     void shouldDisconnectASlowQpidSubscriberAndDeleteItsDurableQueue() throws Exception {
@@ -121,7 +148,8 @@ class ImportedConfigurationTest extends LinkedBrokers {
     void shouldKeepTheQueuesOfANetworkBridgeIndependent(String dispatchType) throws Exception {
         String queues = "<destinations><queue physicalName='Q1'/><queue physicalName='Q2'/></destinations>";
         Node b = start("b",
-                imported(queues + "<policyEntry queue='Q2' producerFlowControl='true' memoryLimit='8kb'/>"));
+                imported(queues + "<policyEntry queue='Q2' producerFlowControl='true' memoryLimit='8kb'>"
+                        + "<pendingQueuePolicy><vmQueueCursor/></pendingQueuePolicy></policyEntry>"));
         Node a = start("a", imported(queues + """
                 <networkConnectors>
                   <networkConnector uri="static:(tcp://127.0.0.1:%d)" userName="guest" password="guest"
