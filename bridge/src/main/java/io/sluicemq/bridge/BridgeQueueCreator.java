@@ -45,7 +45,7 @@ final class BridgeQueueCreator implements SessionListener {
     }
 
     private void create(BridgeBroker broker, BrokerSession session) {
-        for (BridgeQueueSpec topics : new BridgedTopics(entry).topics(null)) {
+        for (BridgeQueueSpec topics : new BridgedTopics(entry).topics(null, false)) {
             broker.links(session).updateQueue(topics, null, step(session));
         }
         BridgedQueueNames names = new BridgedQueueNames(entry);

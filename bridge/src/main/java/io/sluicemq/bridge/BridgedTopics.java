@@ -39,7 +39,7 @@ final class BridgedTopics {
     }
 
     /** @param peerNode null without a connection */
-    List<BridgeQueueSpec> topics(@Nullable String peerNode) {
+    List<BridgeQueueSpec> topics(@Nullable String peerNode, boolean foreignPeer) {
         List<BridgeQueueSpec> all = new ArrayList<>();
         for (String pattern : patterns) {
             int index = compiled.size() - patterns.size() + all.size();
@@ -52,7 +52,8 @@ final class BridgedTopics {
                     topic -> firstMatch(topic) == index,
                     topic -> firstMatch(topic) >= compiled.size() - patterns.size(),
                     new BridgedQueueNames(entry),
-                    !entry.onDemand()));
+                    !entry.onDemand(),
+                    foreignPeer));
         }
         return all;
     }
@@ -77,6 +78,7 @@ final class BridgedTopics {
                 topic -> false,
                 topic -> false,
                 queue -> false,
+                false,
                 false);
     }
 

@@ -326,7 +326,7 @@ final class RouteSender extends RouteLink implements PeerSender.Handler, BridgeC
         if (peer.isForeign()) {
             ForeignMessageCodec.encode(delivery, path, peer.dialect().acceptsOtherUserIds(), now, encoder);
         } else {
-            StoredMessageCodec.encode(delivery, path, now, encoder);
+            StoredMessageCodec.encode(delivery, path, bridged(delivery).topics(), now, encoder);
         }
     }
 

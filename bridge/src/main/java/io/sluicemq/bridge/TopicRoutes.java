@@ -44,7 +44,7 @@ final class TopicRoutes {
             incoming.put(REPLIES, replies);
             peer.route(replies, REPLIES, true).setDemand(demand(false));
         }
-        for (BridgeQueueSpec topics : names.topics(peer.node())) {
+        for (BridgeQueueSpec topics : names.topics(peer.node(), peer.isForeign())) {
             String address = peer.dialect().topicAddress(requireNonNull(topics.pattern()));
             if (entry.transfers(true)) {
                 peer.route(topics, address, true).setDemand(demand(false));

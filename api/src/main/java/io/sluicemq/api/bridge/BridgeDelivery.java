@@ -23,6 +23,12 @@ public interface BridgeDelivery extends Delivery {
     /** Returns the path to send with the message. It ends with this node. */
     List<String> path();
 
+    /**
+     * Returns the topics to which the peer publishes the message, as an exchange and a routing key for each. It is empty
+     * if the message keeps its own address.
+     */
+    List<String> topics();
+
     /** Sets the peer's reason for the dead-letter history, which keeps 256 characters. Call before rejecting. */
     void setRefusal(String reason);
 }

@@ -17,6 +17,7 @@ import org.jspecify.annotations.Nullable;
  * @param entryTopics selects the topics within any pattern of the link; called on any event loop
  * @param entryQueues selects the local queues whose messages the link transfers; called on any event loop
  * @param always whether to collect messages without interest from the peer
+ * @param foreignPeer whether the peer is another product, which needs a transfer for each topic of a message
  */
 public record BridgeQueueSpec(
         String queue,
@@ -27,7 +28,8 @@ public record BridgeQueueSpec(
         Predicate<String> topics,
         Predicate<String> entryTopics,
         Predicate<String> entryQueues,
-        boolean always) {
+        boolean always,
+        boolean foreignPeer) {
 
     /** The prefix of the queue's name. */
     public static final String PREFIX = "amq.link.";
@@ -63,9 +65,16 @@ public record BridgeQueueSpec(
 
     /** Tests a topic, whose name is the key in the topic exchange and otherwise the name of the exchange. */
     public boolean includes(String exchange, String key) {
-        return !exchange.isEmpty()
-                && !exchange.startsWith(TopologyOperations.TEMPORARY_TOPIC_PREFIX)
-                && topics.test(topicName(exchange, key));
+        return isTopic(exchange) && topics.test(topicName(exchange, key));
+    }
+
+    /** Tests a topic that the queue may transfer. A message with topics of several patterns is in only one queue. */
+    public boolean transfers(String exchange, String key) {
+        return isTopic(exchange) && (foreignPeer ? topics : entryTopics).test(topicName(exchange, key));
+    }
+
+    private static boolean isTopic(String exchange) {
+        return !exchange.isEmpty() && !exchange.startsWith(TopologyOperations.TEMPORARY_TOPIC_PREFIX);
     }
 
     /** Tests an additional routing key (CC), which may belong to another pattern of the link. */
@@ -77,13 +86,11 @@ public record BridgeQueueSpec(
         return exchange.equals(AddressOperations.TOPIC_EXCHANGE) ? key : exchange;
     }
 
-    /** Returns whether a message belongs in the queue, judged by its address and path. */
-    public boolean accepts(Message message) {
+    /** Returns whether a message may cross the link, whatever its topics are. */
+    public boolean mayCross(Message message) {
         if (peerNode != null && message.path().contains(peerNode)) {
             return false;
         }
-        return isForReplies()
-                ? replyAddressOf(message) != null
-                : message.path().size() < maxHops && includes(message.exchange(), message.routingKey());
+        return isForReplies() ? replyAddressOf(message) != null : message.path().size() < maxHops;
     }
 }

@@ -118,7 +118,8 @@ final class BridgeQueue {
             return 0;
         }
         error = null;
-        ((BridgeQueueFilter) requireNonNull(queue.queue().options().filter())).update(spec());
+        ((BridgeQueueFilter) requireNonNull(queue.queue().options().filter()))
+                .update(new LinkedTopicRule(host, spec()));
         if (spec().isForReplies()) {
             routeReplies(queue);
             return 0;

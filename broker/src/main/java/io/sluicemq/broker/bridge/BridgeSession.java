@@ -12,6 +12,7 @@ import io.sluicemq.broker.capacity.CapacityAccount;
 import io.sluicemq.broker.eventloop.RoutingResult;
 import io.sluicemq.broker.vhost.QueueOwner;
 import io.sluicemq.broker.vhost.VirtualHost;
+import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /** The session state and services that link operations use. */
@@ -37,6 +38,9 @@ public interface BridgeSession extends BrokerSession, QueueOwner {
 
         /** Authorizes and routes a message; returns a {@link RoutingResult} or a refusal. */
         PublishResult route(Message message);
+
+        /** Returns the queues that any of a message's copies reaches, or a refusal if every copy is refused. */
+        PublishResult routeAll(List<Message> copies);
 
         /** Publishes an authorized message; {@code multicast} is the account of its topic or exchange, or null. */
         void publishRouted(

@@ -159,11 +159,13 @@ final class StreamReceiver implements InboundStream, StreamMarkRegistry.Receiver
 
     @Override
     public void publish(Message received, long number, Completion completion, Producer producer) {
+        List<String> otherTopics = received.hiddenKeys();
+        received.hiddenKeys(List.of());
         Message message = topics == null ? received : withAllowedKeys(received, topics);
         completion.addPending();
         inFlight++;
         InboundMessage next = new InboundMessage(message, mark == null ? 0 : number, completion, producer);
-        next.refusal = stopped != null ? stopped : next.checkAndRoute();
+        next.refusal = stopped != null ? stopped : next.checkAndRoute(otherTopics);
         boolean needsPromise =
                 next.refusal == null && queue != null && requireNonNull(next.route).size() > 0
                         && next.target().queue().needsPromise();
@@ -283,12 +285,12 @@ final class StreamReceiver implements InboundStream, StreamMarkRegistry.Receiver
 
         /** Returns the reason to refuse the message, or null. */
         @Nullable
-        BrokerError checkAndRoute() {
+        BrokerError checkAndRoute(List<String> otherTopics) {
             if (number != 0 && number <= lastNumber) {
                 return new BrokerError.Unavailable("sequence number " + number + " is not above " + lastNumber);
             }
             lastNumber = Math.max(lastNumber, number);
-            return queue == null ? routeByExchange() : routeToQueue(queue);
+            return queue == null ? routeByExchange(otherTopics) : routeToQueue(queue);
         }
 
         private @Nullable BrokerError routeToQueue(String queue) {
@@ -301,9 +303,13 @@ final class StreamReceiver implements InboundStream, StreamMarkRegistry.Receiver
             return null;
         }
 
-        private @Nullable BrokerError routeByExchange() {
-            boolean included = topics != null && topics.includes(message.exchange(), message.routingKey());
-            PublishResult result = included ? session.producers().route(message) : PublishRefusal.NO_ACCESS;
+        private @Nullable BrokerError routeByExchange(List<String> otherTopics) {
+            PublishResult result = PublishRefusal.NO_ACCESS;
+            if (topics != null && topics.transfers(message.exchange(), message.routingKey())) {
+                result = otherTopics.isEmpty()
+                        ? session.producers().route(message)
+                        : session.producers().routeAll(copiesFor(otherTopics, topics));
+            }
             if (result instanceof RoutingResult || result == PublishRefusal.NO_EXCHANGE) {
                 // Another product sends this node's own messages back to it.
                 boolean echo = message.path().contains(host.nodeId());
@@ -320,6 +326,20 @@ final class StreamReceiver implements InboundStream, StreamMarkRegistry.Receiver
             }
             return new BrokerError.AccessRefused(session.user(), BrokerError.Kind.EXCHANGE, exchange, host.name(),
                     "write access to exchange '" + exchange + "' refused for user '" + session.user() + "'");
+        }
+
+        /** Returns the message and, only for routing, a copy for each further topic of the entry. */
+        private List<Message> copiesFor(List<String> otherTopics, BridgeQueueSpec entry) {
+            List<Message> copies = new ArrayList<>(List.of(message));
+            for (int i = 0; i + 1 < otherTopics.size(); i += 2) {
+                if (entry.transfers(otherTopics.get(i), otherTopics.get(i + 1))) {
+                    Message copy = message
+                            .deadLettered(otherTopics.get(i), otherTopics.get(i + 1), message.extraKeys(), List.of())
+                            .forwarded(message.path(), message.deaths());
+                    copies.add(withAllowedKeys(copy, entry));
+                }
+            }
+            return copies;
         }
 
         private RoutingResult withoutLinkedQueues(RoutingResult found) {

@@ -4,12 +4,14 @@ import io.sluicemq.api.message.Message;
 import io.sluicemq.api.message.MessageFilter;
 import io.sluicemq.api.producer.PublishResult;
 import io.sluicemq.broker.queue.Queue;
+import io.sluicemq.broker.queue.options.BridgeQueueFilter;
 import io.sluicemq.broker.routing.Address;
 import io.sluicemq.broker.routing.BindingFilter;
 import io.sluicemq.broker.routing.TargetQueueSet;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -95,7 +97,8 @@ public record RoutingResult(QueueProxy[] targets, long[] journaledIds, boolean i
         for (int i = 0, end = anycast == null ? targets.length : anycast.from; i < end; i++) {
             QueueProxy target = targets[i];
             if (target.queue().options().accepts(message, publisher, targets.length)
-                    && BindingFilter.anyAccepts(filters.get(target), message, targets.length)) {
+                    && BindingFilter.anyAccepts(filters.get(target), message, targets.length)
+                    && !crossesWith(target, matching, count)) {
                 matching[count++] = target;
             }
         }
@@ -108,6 +111,31 @@ public record RoutingResult(QueueProxy[] targets, long[] journaledIds, boolean i
             }
         }
         return count == targets.length ? this : count == 0 ? EMPTY : of(Arrays.copyOf(matching, count));
+    }
+
+    /** Returns the targets of both routes, to which {@link #forMessage} was already applied. */
+    public RoutingResult union(RoutingResult other) {
+        Set<QueueProxy> present = Set.of(targets);
+        QueueProxy[] all = Arrays.copyOf(targets, size() + other.size());
+        int count = size();
+        for (QueueProxy target : other.targets) {
+            if (!present.contains(target) && !crossesWith(target, all, count)) {
+                all[count++] = target;
+            }
+        }
+        return of(Arrays.copyOf(all, count));
+    }
+
+    /** Whether one of the first {@code count} queues already takes the message across the target's link. */
+    private static boolean crossesWith(QueueProxy target, QueueProxy[] chosen, int count) {
+        if (target.queue().options().filter() instanceof BridgeQueueFilter link) {
+            for (int i = 0; i < count; i++) {
+                if (link.isCoveredBy(chosen[i].queue().options().filter())) {
+                    return true;
+                }
+            }
+        }
+        return false;
     }
 
     /**

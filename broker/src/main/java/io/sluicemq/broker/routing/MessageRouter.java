@@ -8,6 +8,7 @@ import io.sluicemq.api.message.Message;
 import io.sluicemq.api.message.MessageFilter;
 import io.sluicemq.broker.routing.Divert.Side;
 import java.util.ArrayList;
+import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
@@ -27,6 +28,47 @@ public final class MessageRouter<Q> implements MessageHeaderSupplier {
     private @Nullable Map<String, @Nullable Object> decoded;
     private boolean diverted;
     private boolean filtered;
+    /** Null unless the route is traced. */
+    private @Nullable List<RouteStep<Q>> steps;
+    private boolean ignoresFilters;
+
+    /**
+     * Routes a message again to find out how it reaches its queues. The steps of its own address come first. The result
+     * is incomplete if the work limit is exceeded.
+     *
+     * @param ignoresFilters whether to follow every divert that might apply, because the content is unknown
+     */
+    public static <Q> List<RouteStep<Q>> trace(
+            RoutingTable<Q> table, RoutingRules rules, Message message, boolean ignoresFilters) {
+        List<RouteStep<Q>> found = new ArrayList<>();
+        MessageRouter<Q> router = new MessageRouter<>();
+        router.steps = found;
+        router.targets.trace = new ArrayList<>();
+        router.ignoresFilters = ignoresFilters;
+        try {
+            if (table.exchange(message.exchange()) instanceof Exchange<Q> exchange) {
+                router.route(table, rules, exchange, message);
+            }
+        } catch (MatchingLimitException e) {
+            router.endStep(message.exchange(), message.routingKey());
+        }
+        found.sort(Comparator.comparing(step -> step.divert() != null));
+        return found;
+    }
+
+    private void endStep(String exchange, String key) {
+        if (steps != null) {
+            List<Q> queues = new ArrayList<>();
+            for (int i = 0; i < targets.size(); i++) {
+                queues.add(targets.get(i));
+            }
+            targets.anycast().forEach(address -> address.anycastQueues().forEach(queues::add));
+            steps.add(new RouteStep<>(
+                    path.isEmpty() ? null : path.getLast(), exchange, key, requireNonNull(targets.trace), queues));
+            targets.clearTargets();
+            targets.trace = new ArrayList<>();
+        }
+    }
 
     /** Returns the result of the latest {@link #route}. The caller clears it. */
     public TargetQueueSet<Q> targets() {
@@ -60,6 +102,7 @@ public final class MessageRouter<Q> implements MessageHeaderSupplier {
             List<String> otherKeys = otherKeys(routed);
             if (rules.diverts().isEmpty()) {
                 table.route(exchange, routed.routingKey(), otherKeys, this, targets);
+                endStep(exchange.name(), routed.routingKey());
             } else {
                 routeWithDiverts(table, rules.diverts(), exchange, otherKeys);
             }
@@ -75,9 +118,11 @@ public final class MessageRouter<Q> implements MessageHeaderSupplier {
         if (scope.includesAnycast() && !divert(table, diverts, name, Side.QUEUE)
                 && table.address(name) instanceof Address<Q> address) {
             targets.addAnycast(address);
+            endStep("", name);
         }
         if (scope.includesMulticast() && !divert(table, diverts, name, Side.TOPIC)) {
             table.subscriptionsOf(name).forEach(targets::add);
+            endStep(TOPIC_EXCHANGE, name);
         }
     }
 
@@ -103,6 +148,7 @@ public final class MessageRouter<Q> implements MessageHeaderSupplier {
         }
         if (!keys.isEmpty()) {
             table.route(exchange, keys.getFirst(), keys.subList(1, keys.size()), this, targets);
+            endStep(exchange.name(), keys.getFirst());
         }
     }
 
@@ -112,11 +158,11 @@ public final class MessageRouter<Q> implements MessageHeaderSupplier {
         List<Divert> selected = diverts.stream()
                 .filter(divert -> divert.matches(address, side) && !path.contains(divert) && selects(divert.filter()))
                 .toList();
-        boolean exclusive = selected.stream().anyMatch(Divert::exclusive);
+        boolean exclusive = selected.stream().anyMatch(this::isExclusive);
         boolean complete = true;
         for (Divert divert : selected) {
             diverted = true;
-            if (divert.exclusive() == exclusive) {
+            if (isExclusive(divert) == exclusive) {
                 path.add(divert);
                 for (Divert.Target target : divert.targets()) {
                     complete &= !selects(target.filter()) || forward(table, diverts, target, address);
@@ -126,6 +172,10 @@ public final class MessageRouter<Q> implements MessageHeaderSupplier {
         }
         // While a target queue is missing, the message stays at its own address so that it is not lost.
         return exclusive && complete;
+    }
+
+    private boolean isExclusive(Divert divert) {
+        return divert.exclusive() && (!ignoresFilters || divert.filter() == null);
     }
 
     /** Returns false if the target is a queue that does not exist. */
@@ -141,14 +191,16 @@ public final class MessageRouter<Q> implements MessageHeaderSupplier {
                         ? named
                         : requireNonNull(table.exchange(side == Side.QUEUE ? "" : TOPIC_EXCHANGE));
                 filtered |= table.routeStamp(exchange) == null;
-                table.route(exchange, named != null ? requireNonNull(message).routingKey() : address, this, targets);
+                String key = named != null ? requireNonNull(message).routingKey() : address;
+                table.route(exchange, key, this, targets);
+                endStep(exchange.name(), key);
             }
         }
         return target.side() != Side.QUEUE || table.hasDefaultRoute(address);
     }
 
     private boolean selects(@Nullable MessageFilter filter) {
-        if (filter == null) {
+        if (filter == null || ignoresFilters) {
             return true;
         }
         filtered = true;

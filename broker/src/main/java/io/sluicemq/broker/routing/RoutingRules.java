@@ -1,5 +1,6 @@
 package io.sluicemq.broker.routing;
 
+import io.sluicemq.api.message.Message;
 import io.sluicemq.base.WildcardPattern;
 import io.sluicemq.broker.routing.Divert.Side;
 import java.util.Arrays;
@@ -66,6 +67,11 @@ public record RoutingRules(List<Divert> diverts, List<VirtualTopic> virtualTopic
     /** Returns whether a divert may send the messages of an address elsewhere. */
     public boolean diverts(String address) {
         return !diverts.isEmpty() && diverts.stream().anyMatch(divert -> divert.match().matches(address));
+    }
+
+    /** Returns false if no divert applies to the message. */
+    public boolean mayDivert(Message message) {
+        return !diverts.isEmpty() && (diverts(message.address()) || !message.extraKeys().isEmpty());
     }
 
     /** Returns the names of the queues that the diverts send to. */

@@ -250,6 +250,9 @@ public final class RoutingTable<Q> {
         visited.add(exchange);
         for (int i = 0; i < visited.size(); i++) {
             Exchange<Q> at = visited.get(i);
+            if (out.trace != null) {
+                out.trace.add(at.name());
+            }
             if (at.spec().type() == ExchangeType.DELAYED) {
                 out.markDelayed();
             }

@@ -24,6 +24,10 @@ public final class TargetQueueSet<Q> {
     private Map<Q, List<BindingFilter>> filters = Map.of();
     private Map<String, Address<Q>> anycast = Map.of();
 
+    /** Receives the names of the visited exchanges; null unless the route is traced. */
+    @Nullable
+    List<String> trace;
+
     // Scratch state, empty between routing calls.
 
     /** Exchanges in the order visited. */
@@ -91,6 +95,11 @@ public final class TargetQueueSet<Q> {
     /** Also resets scratch state left behind if routing threw an exception. */
     public void clear() {
         work = 0;
+        clearTargets();
+    }
+
+    /** Like {@link #clear}, but the work so far still counts against the limit. */
+    void clearTargets() {
         delayed = false;
         queues.clear();
         visited.clear();

@@ -296,6 +296,22 @@ public final class SessionProducers
         return route;
     }
 
+    @Override
+    public PublishResult routeAll(List<Message> copies) {
+        PublishResult all = PublishRefusal.NO_ACCESS;
+        for (Message copy : copies) {
+            PublishResult result = routeCache.find(host.table(), host.rules(), copy, authorizer);
+            if (result instanceof RoutingResult route) {
+                budget.chargeWork(route.filterCost(copy));
+                RoutingResult matching = route.forMessage(copy, session.clientId());
+                all = all instanceof RoutingResult earlier ? earlier.union(matching) : matching;
+            } else if (all == PublishRefusal.NO_ACCESS) {
+                all = result;
+            }
+        }
+        return all;
+    }
+
     /** As in RabbitMQ's plugin, a value that is not a number of milliseconds below 2^32 means no delay. */
     private static long delayMillis(@Nullable Object header) {
         long millis = header instanceof Number number

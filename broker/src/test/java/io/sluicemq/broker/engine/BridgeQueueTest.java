@@ -21,8 +21,8 @@ import org.junit.jupiter.api.Test;
 class BridgeQueueTest {
 
     private static final BridgeQueueSpec SPEC = new BridgeQueueSpec(
-            "amq.link.q", "link", "b", 2, "#", topic -> !topic.equals("excluded"), topic -> true, queue -> false,
-            false);
+            "amq.link.q", "link", "b", 2, "#", topic -> !topic.equals("excluded"), topic -> !topic.equals("excluded"),
+            queue -> false, false, false);
 
     private JournaledTestBroker broker = JournaledTestBroker.fresh(2);
     private TestClient client = broker.connect(1);

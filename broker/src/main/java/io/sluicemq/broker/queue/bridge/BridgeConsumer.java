@@ -126,7 +126,10 @@ public final class BridgeConsumer {
 
     private void onDispatched(QueueEntry entry) {
         long bytes = (long) entry.message.headerBytes() + entry.message.bodyBytes();
-        if (links.queue.options().filter() instanceof BridgeQueueFilter filter && !filter.matches(entry.message)) {
+        List<String> topics = links.queue.options().filter() instanceof BridgeQueueFilter filter
+                ? filter.topicsOf(entry.message)
+                : List.of();
+        if (topics == null) {
             withhold(entry, () -> entry.settle(Outcome.FILTERED));
             return;
         }
@@ -137,7 +140,7 @@ public final class BridgeConsumer {
         }
         long number = spec.numbered() && entry.isJournaled() ? stream.number(entry) : 0;
         ForwardedDelivery delivery =
-                new ForwardedDelivery(this, client.loop, entry, number, rule.nextPath(entry.message));
+                new ForwardedDelivery(this, client.loop, entry, number, rule.nextPath(entry.message), topics);
         entry.releaseMessage();
         unsettled.add(delivery);
         afterDeliveries(() -> {

@@ -28,17 +28,20 @@ final class ForwardedDelivery implements BridgeDelivery {
     private final Loop clientLoop;
     private final long number;
     private final List<String> path;
+    private final List<String> topics;
     private final boolean redelivered;
     private final int deliveryCount;
     private final int windowBytes;
     private @Nullable Message message;
 
-    ForwardedDelivery(BridgeConsumer consumer, Loop clientLoop, QueueEntry entry, long number, List<String> path) {
+    ForwardedDelivery(BridgeConsumer consumer, Loop clientLoop, QueueEntry entry, long number, List<String> path,
+            List<String> topics) {
         this.consumer = consumer;
         this.clientLoop = clientLoop;
         this.entry = entry;
         this.number = number;
         this.path = path;
+        this.topics = topics;
         this.redelivered = entry.redelivered;
         this.deliveryCount = entry.deliveryCount;
         this.windowBytes = entry.windowBytes();
@@ -75,6 +78,11 @@ final class ForwardedDelivery implements BridgeDelivery {
     @Override
     public List<String> path() {
         return path;
+    }
+
+    @Override
+    public List<String> topics() {
+        return topics;
     }
 
     @Override

@@ -1,25 +1,55 @@
 package io.sluicemq.broker.queue.options;
 
-import io.sluicemq.api.bridge.BridgeQueueSpec;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.message.MessageFilter;
 import io.sluicemq.base.SnapshotRef;
-import java.util.function.Predicate;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
 
 /** The filter of a link's queue. It follows the link's configuration and peer, which can change during its lifetime. */
 public final class BridgeQueueFilter implements MessageFilter {
 
+    /** Decides about the messages of one link queue, on any loop. */
+    public interface Rule {
+
+        boolean accepts(Message message);
+
+        /** Returns a stored message's {@link io.sluicemq.api.bridge.BridgeDelivery#topics}, or null if it must not be forwarded. */
+        @Nullable
+        List<String> topicsOf(Message message);
+
+        /** Whether each queue of the link needs its own copy of a message. */
+        boolean needsOwnCopy();
+    }
+
+    private final String link;
+
     /** A recovered queue accepts everything until its link starts, which filters again when it forwards. */
-    private final SnapshotRef<Predicate<Message>> rule = new SnapshotRef<>(message -> true);
+    private final SnapshotRef<@Nullable Rule> rule = new SnapshotRef<@Nullable Rule>(null);
+
+    BridgeQueueFilter(String link) {
+        this.link = link;
+    }
 
     /** Call on the topology's loop. */
-    public void update(BridgeQueueSpec spec) {
-        rule.publish(spec::accepts);
+    public void update(Rule next) {
+        rule.publish(next);
     }
 
     @Override
     public boolean matches(Message message) {
-        return rule.get().test(message);
+        return !(rule.get() instanceof Rule known) || known.accepts(message);
+    }
+
+    /** See {@link Rule#topicsOf}. */
+    public @Nullable List<String> topicsOf(Message message) {
+        return rule.get() instanceof Rule known ? known.topicsOf(message) : List.of();
+    }
+
+    /** Returns whether the queue with the other filter transfers a message for this queue too. */
+    public boolean isCoveredBy(@Nullable MessageFilter other) {
+        return other instanceof BridgeQueueFilter first && first.link.equals(link)
+                && !(rule.get() instanceof Rule known && known.needsOwnCopy());
     }
 
     @Override

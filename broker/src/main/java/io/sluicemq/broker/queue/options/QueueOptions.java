@@ -192,7 +192,8 @@ public record QueueOptions(
     public static QueueOptions parse(QueueSpec spec, String virtualHost, @Nullable Function<String,
             @Nullable MessageFilter> filters)
             throws InvalidQueueArgumentException {
-        MessageFilter bridgeFilter = BridgeQueueSpec.linkOf(spec) == null ? null : new BridgeQueueFilter();
+        MessageFilter bridgeFilter =
+                BridgeQueueSpec.linkOf(spec) instanceof String link ? new BridgeQueueFilter(link) : null;
         return parse(spec, virtualHost, filters, bridgeFilter, RedeliveryBackoff.UNSET);
     }
 

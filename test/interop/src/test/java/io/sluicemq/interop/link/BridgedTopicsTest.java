@@ -2,6 +2,7 @@ package io.sluicemq.interop.link;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import com.rabbitmq.client.Channel;
 import com.rabbitmq.client.MessageProperties;
 import com.rabbitmq.client.ReturnListener;
 import io.sluicemq.api.bridge.BridgeState;
@@ -13,6 +14,7 @@ import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** Topics across bridges and federations. */
@@ -129,6 +131,113 @@ class BridgedTopicsTest extends LinkedBrokers {
 
         awaitRouted(a, "events", "", true);
         awaitRouted(a, "events", 0 + padding, false);
+    }
+
+    @ParameterizedTest
+    @CsvSource(delimiter = '|', textBlock = """
+            e.second          | nothing
+            e.second          | binding
+            e.*               | exchange
+            e.*               | binding
+            e.first, e.second | nothing
+            e.first, e.second | exchange
+            e.second, e.first | binding
+            """)
+    void shouldDeliverOnceThroughAnExchangeToExchangeBinding(String topics, String peerHas) throws Exception {
+        Node a = start("a", "");
+        Node b = start("b", "").declare("both");
+        boolean hasFirst = !peerHas.equals("nothing");
+        boolean linksFirst = !topics.equals("e.second");
+        declareExchanges(a, true, true);
+        declareExchanges(b, hasFirst, peerHas.equals("binding"));
+        Subscriber second = subscribe(b, "e.second", "k");
+        b.channel.queueBind("both", "e.second", "k");
+        if (hasFirst) {
+            b.channel.queueBind("both", "e.first", "k");
+            b.channel.queueBind("both", "e.first", "only");
+        }
+        Subscriber first = subscribe(b, hasFirst ? "e.first" : "amq.direct", "k");
+        a.reload(entry("bridges", b.port(), "topics: ['" + topics.replace(", ", "', '") + "']"));
+        awaitRouted(a, "e.second", "k", true);
+        awaitRouted(a, "e.first", "only", hasFirst && linksFirst);
+
+        publish(a, "e.first", "k", 1);
+        // A second copy would precede this message, which uses the same link queue as such a copy.
+        awaitNumbers(second, 1);
+        publish(a, "e.second", "k", 2);
+
+        awaitNumbers(second, 1, 2);
+        awaitNumbers(b.consume("both", 0, true), 1, 2);
+        awaitNumbers(first, hasFirst && linksFirst ? new Integer[] {1} : new Integer[0]);
+    }
+
+    private static void declareExchanges(Node node, boolean first, boolean binding) throws Exception {
+        node.channel.exchangeDeclare("e.second", "direct", true);
+        if (first) {
+            node.channel.exchangeDeclare("e.first", "direct", true);
+        }
+        if (binding) {
+            node.channel.exchangeBind("e.second", "e.first", "k");
+        }
+    }
+
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    void shouldForwardWhatABindingCollectedAcrossARestart(boolean deletesFirst) throws Exception {
+        Node a = start("a", "");
+        String topics = "topics: [e.first, e.second]";
+        Node b = start("b", entry("federations", a.port(), topics)).declare("q");
+        declareExchanges(a, true, true);
+        declareExchanges(b, true, false);
+        a.channel.exchangeDeclare("outside", "fanout", true);
+        a.channel.exchangeBind("e.second", "outside", "");
+        b.channel.queueBind("q", "e.first", "k");
+        b.channel.queueBind("q", "e.second", "k");
+        b.channel.queueBind("q", "e.first", "only");
+        awaitRouted(a, "e.second", "k", true);
+        awaitRouted(a, "e.first", "only", true);
+        b.broker.close();
+        a.broker.close();
+
+        a = start("a", "");
+        Channel transacted = a.channel.getConnection().createChannel();
+        transacted.txSelect();
+        transacted.basicPublish("e.first", "k", MessageProperties.PERSISTENT_BASIC, Node.body(1));
+        transacted.txCommit();
+        publish(a, "outside", "k", 2);
+        if (deletesFirst) {
+            a.channel.exchangeDelete("outside");
+        }
+        publish(a, "e.first", "k", 3);
+        publish(a, "e.second", "k", 4);
+        b = start("b", entry("federations", a.port(), topics));
+
+        Subscriber subscriber = b.consume("q", 0, true);
+        eventually(() -> assertThat(subscriber.received()).filteredOn(each -> each >= 0)
+                .containsExactlyInAnyOrder(1, 2, 3, 4));
+    }
+
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    void shouldDeliverADivertedMessageOnce(boolean peerHasDivert) throws Exception {
+        String diverts = """
+                diverts:
+                  - {name: copy, match: orders, targets: [{name: t.eu, type: topic}, {name: us, type: topic}]}
+                """;
+        Node b = start("b", peerHasDivert ? diverts : "").declare("orders");
+        Subscriber all = subscribe(b, TOPICS, "#");
+        Subscriber us = subscribe(b, TOPICS, "us");
+        Node a = start("a", diverts + entry("bridges", b.port(), "topics: ['t.*', us]")).declare("orders");
+        awaitRouted(a, TOPICS, "t.eu", true);
+        awaitRouted(a, TOPICS, "us", true);
+
+        publish(a, "", "orders", 1);
+        awaitNumbers(us, 1);
+        publish(a, TOPICS, "us", 2);
+
+        awaitNumbers(us, 1, 2);
+        awaitNumbers(all, 1, 2);
+        b.awaitReady("orders", 0);
     }
 
     @Test

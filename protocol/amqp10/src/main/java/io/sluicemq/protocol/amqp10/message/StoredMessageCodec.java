@@ -43,8 +43,13 @@ public final class StoredMessageCodec {
         known.forEach(format -> formats.put(format.name(), format));
     }
 
-    /** Prepares the encoder for a delivery. The message keeps the remainder of its own time-to-live. */
-    public static void encode(Delivery delivery, List<String> path, long nowMillis, Amqp10MessageEncoder encoder) {
+    /**
+     * Prepares the encoder for a delivery. The message keeps the remainder of its own time-to-live.
+     *
+     * @param topics see {@link io.sluicemq.api.bridge.BridgeDelivery#topics}; the first becomes the message's address
+     */
+    public static void encode(
+            Delivery delivery, List<String> path, List<String> topics, long nowMillis, Amqp10MessageEncoder encoder) {
         Message message = delivery.message();
         byte[] header = message.header();
         boolean amqp10 = message.format() == Amqp10MessageFormat.INSTANCE;
@@ -57,13 +62,17 @@ public final class StoredMessageCodec {
             out.fourOctets(header.length).copy(header, 0, header.length);
         }
         boolean expires = message.ttlMillis() != Message.NO_TTL && delivery.expiresAtMillis() != Delivery.NEVER;
-        write(out, message.exchange());
-        write(out, message.routingKey());
-        write(out, message.extraKeys());
+        write(out, topics.isEmpty() ? message.exchange() : topics.get(0));
+        write(out, topics.isEmpty() ? message.routingKey() : topics.get(1));
+        // The CC keys of the default exchange name queues, not topics.
+        write(out, topics.isEmpty() || !message.exchange().isEmpty() ? message.extraKeys() : List.of());
         out.octet(message.durable() ? 1 : 0).octet(message.priority());
         out.eightOctets(expires ? Math.max(0, delivery.expiresAtMillis() - nowMillis) : message.ttlMillis());
         write(out, path);
         writeDeaths(out, message.deaths());
+        if (topics.size() > 2) {
+            write(out, topics.subList(2, topics.size()));
+        }
         EncodedValueReader.putInt(out.bytes(), start - Integer.BYTES, out.length() - start);
         out.close(map, 2);
         if (amqp10) {
@@ -117,7 +126,8 @@ public final class StoredMessageCodec {
     }
 
     /**
-     * Restores a message that {@link #encode} has prepared on another broker.
+     * Restores a message that {@link #encode} has prepared on another broker. Its further topics, as an exchange and a
+     * routing key for each, are its {@link Message#hiddenKeys}.
      *
      * @param previous the path of the link's previous message, which is shared if it is equal
      */
@@ -139,7 +149,8 @@ public final class StoredMessageCodec {
                     format, text(in, MAX_NAME_BYTES), text(in, MAX_NAME_BYTES), texts(in, MAX_ITEMS, MAX_ITEMS), header,
                     body, in.get() != 0, in.get() & 0xFF, Math.max(Message.NO_TTL, in.getLong()), null));
             List<String> path = texts(in, MAX_PATH_NODES, MAX_NODE_BYTES);
-            return message.group(format.group(message)).forwarded(path.equals(previous) ? previous : path, deaths(in));
+            return message.group(format.group(message)).forwarded(path.equals(previous) ? previous : path, deaths(in))
+                    .hiddenKeys(in.hasRemaining() ? texts(in, MAX_ITEMS, MAX_NAME_BYTES) : List.of());
         } catch (BufferUnderflowException | IllegalArgumentException e) {
             throw new MalformedMessageException("forwarded message has a malformed " + KEY + " annotation");
         }

@@ -47,7 +47,7 @@ class ForwardedMessageCodecsTest {
     @Test
     void shouldRestoreTheStoredFormWithTheRemainingTimeToLive() throws Exception {
         Message original = message();
-        StoredMessageCodec.encode(new StubDelivery(original, false, 0, 5000), PATH, 2000, encoder);
+        StoredMessageCodec.encode(new StubDelivery(original, false, 0, 5000), PATH, List.of(), 2000, encoder);
 
         Message copy = codec.decode(parse(encoded()), List.of());
 
@@ -60,7 +60,7 @@ class ForwardedMessageCodecsTest {
 
     @Test
     void shouldReportCorruptionOnlyAsAMalformedMessage() throws Exception {
-        StoredMessageCodec.encode(StubDelivery.first(message()), PATH, 0, encoder);
+        StoredMessageCodec.encode(StubDelivery.first(message()), PATH, List.of(), 0, encoder);
         int malformed = 0;
         for (int at = 0; at < encoder.length(); at++) {
             for (int value : new int[] {0, 0x40, 0x7F, 0xFF}) {

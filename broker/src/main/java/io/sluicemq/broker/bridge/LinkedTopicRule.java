@@ -1,0 +1,84 @@
+package io.sluicemq.broker.bridge;
+
+import static java.util.Objects.requireNonNull;
+
+import io.sluicemq.api.bridge.BridgeQueueSpec;
+import io.sluicemq.api.message.Message;
+import io.sluicemq.base.WildcardPattern;
+import io.sluicemq.broker.eventloop.QueueProxy;
+import io.sluicemq.broker.queue.options.BridgeQueueFilter;
+import io.sluicemq.broker.routing.Exchange;
+import io.sluicemq.broker.routing.MessageRouter;
+import io.sluicemq.broker.routing.RoutingTable;
+import io.sluicemq.broker.vhost.VirtualHost;
+import java.util.List;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Finds the linked topics that a message reaches: its own, and those behind exchange-to-exchange bindings, alternate
+ * exchanges and diverts. A stored message does not record them, so it is routed again when it is forwarded.
+ */
+record LinkedTopicRule(VirtualHost host, BridgeQueueSpec spec) implements BridgeQueueFilter.Rule {
+
+    private record Topic(String exchange, String key) {}
+
+    @Override
+    public boolean accepts(Message message) {
+        return spec.mayCross(message)
+                && (spec.isForReplies() || spec.includes(message.exchange(), message.routingKey())
+                        || !isDirect(message)
+                                && reached(message).anyMatch(topic -> spec.includes(topic.exchange, topic.key)));
+    }
+
+    @Override
+    public @Nullable List<String> topicsOf(Message message) {
+        if (!spec.mayCross(message)) {
+            return null;
+        }
+        boolean own = spec.transfers(message.exchange(), message.routingKey());
+        if (spec.isForReplies() || own && isDirect(message)) {
+            return List.of();
+        }
+        List<Topic> topics = reached(message).filter(topic -> spec.transfers(topic.exchange, topic.key)).toList();
+        if (topics.isEmpty() && !own) {
+            topics = formerTopic(message);
+        }
+        return topics.isEmpty() && !own
+                ? null
+                : topics.stream().flatMap(topic -> Stream.of(topic.exchange, topic.key)).toList();
+    }
+
+    @Override
+    public boolean needsOwnCopy() {
+        return spec.foreignPeer();
+    }
+
+    /** Whether the message certainly reaches no address but its own. */
+    private boolean isDirect(Message message) {
+        RoutingTable<QueueProxy> table = host.table();
+        return table.exchange(message.exchange()) instanceof Exchange<QueueProxy> exchange
+                && table.routeStamp(exchange) != null && !host.rules().mayDivert(message);
+    }
+
+    private Stream<Topic> reached(Message message) {
+        RoutingTable<QueueProxy> table = host.table();
+        return MessageRouter.trace(table, host.rules(), message, false).stream()
+                .flatMap(step -> step.exchanges().stream().map(exchange -> new Topic(exchange, step.key())))
+                .filter(topic -> !requireNonNull(table.exchange(topic.exchange)).isInternal())
+                .distinct();
+    }
+
+    /** If the route that led to the queue is gone, the queue's bindings may still identify one topic. */
+    private List<Topic> formerTopic(Message message) {
+        List<Topic> candidates = host.table().bindingsToQueue(spec.queue()).stream()
+                .map(binding -> new Topic(binding.source(), message.routingKey()))
+                .filter(topic -> spec.includes(topic.exchange, topic.key))
+                .distinct()
+                .toList();
+        // The message of a topic that a reload has excluded must not cross as another topic.
+        boolean excluded = WildcardPattern.of(requireNonNull(spec.pattern())).matches(message.address())
+                && !message.exchange().isEmpty();
+        return candidates.size() == 1 && !excluded ? candidates : List.of();
+    }
+}
