@@ -20,6 +20,9 @@ public interface BodyWriter {
         /** Follows a {@link #write} that returned false, once the buffered bytes are written. */
         void onWritable();
 
+        /** Reports that the wait is for disk space and may be long. Unlike the others, this may follow {@link #finish}. */
+        default void onJournalFull(String reason) {}
+
         /** The body cannot be stored. The writer has discarded it, and ignores further pieces. */
         void onFailed(BrokerError error);
     }

@@ -156,8 +156,20 @@ public final class LoopBodyStore implements BodyStore {
     }
 
     void await(JournalChunkWriter writer) {
+        reportIfFull(writer);
         waiting.add(writer);
         scheduleResume();
+    }
+
+    private void reportIfFull(ChunkWriter writer) {
+        JournalState state = requireNonNull(journal).state();
+        if (state.kind() != JournalState.Kind.OPEN) {
+            loop.execute(() -> {
+                if (!writer.hasEnded()) {
+                    writer.listener.onJournalFull(state.reason());
+                }
+            });
+        }
     }
 
     private void scheduleResume() {
@@ -200,6 +212,7 @@ public final class LoopBodyStore implements BodyStore {
         if (state.kind() == JournalState.Kind.OPEN) {
             return;
         }
+        writers.forEach(this::reportIfFull);
         long partialBytes = memory.budget().partialBodyBytes().sum();
         if (state.isFinal() || requireNonNull(journal).isMostlyFilledBy(partialBytes)) {
             long average = state.isFinal() ? 0 : partialBytes / Math.max(1, memory.budget().partialBodies().sum());

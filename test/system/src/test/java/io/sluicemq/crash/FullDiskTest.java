@@ -3,6 +3,7 @@ package io.sluicemq.crash;
 import static java.util.concurrent.TimeUnit.MILLISECONDS;
 import static java.util.concurrent.TimeUnit.SECONDS;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
@@ -244,10 +245,40 @@ class FullDiskTest {
             assertThat(take(broker, ready)).isEqualTo(numbers(0, ready));
 
             assertThat(states.poll(30, SECONDS)).isEqualTo("unblocked");
-            assertThat(take(broker, 1)).containsExactly((long) ready);
+            // The client cannot close while the rest of the messages fill the disk and block its socket again.
+            for (long number = ready; number < taken * 3; number++) {
+                assertThat(take(broker, 1)).containsExactly(number);
+            }
             connection.abort();
             assertThat(broker.stop()).isZero();
             shouldHaveLoggedNoError();
+        }
+    }
+
+    /** The upload pauses its connection, and with it the acknowledgements that could free the disk. */
+    @Test
+    @Tag("extended")
+    void shouldFailTheUploadOfAConnectionThatAlsoConsumes() throws Exception {
+        mountSmallDisk();
+        try (BrokerProcess broker = start("0")) {
+            Connection connection = CrashLoadClient.connect(broker.port());
+            opened.add(connection::abort);
+            Channel consuming = connection.createChannel();
+            consuming.queueDeclare(QUEUE, true, false, false, Map.of());
+            consuming.basicConsume(QUEUE, false, (_, _) -> {}, _ -> {});
+            Channel channel = connection.createChannel();
+            channel.confirmSelect();
+
+            assertThatThrownBy(() -> {
+                for (int number = 0; number < DISK_MEBIBYTES; number++) {
+                    channel.basicPublish(
+                            "", QUEUE, ConfirmingProducer.properties(true), VerifiableBody.of(number, 1_500_000));
+                    channel.waitForConfirms(30_000);
+                }
+            }).hasMessageContaining("cannot store the message body");
+
+            consuming.basicAck(0, true);
+            assertThat(consuming.queueDelete(QUEUE).getMessageCount()).isZero();
         }
     }
 

@@ -28,6 +28,7 @@ public final class InboundFlowControl {
     private boolean hasPublished;
     private @Nullable String alarm;
     private @Nullable String fullAddress;
+    private @Nullable String fullJournal;
     private boolean blocked;
     private long bytesDuringAlarm;
     private long parkedBytes;
@@ -173,7 +174,7 @@ public final class InboundFlowControl {
     }
 
     private void updateBlocked() {
-        String reason = alarm != null && hasPublished ? alarm : fullAddress;
+        String reason = alarm != null && hasPublished ? alarm : fullJournal != null ? fullJournal : fullAddress;
         if (blocked != (reason != null) && connection.running()) {
             blocked = !blocked;
             connection.onBlockedChanged(reason);
@@ -214,10 +215,17 @@ public final class InboundFlowControl {
         connection.loop().execute(() -> {
             if (journalWaits == 0 && pauses.has(WaitReason.JOURNAL_CAPACITY)) {
                 pauses.remove(WaitReason.JOURNAL_CAPACITY);
+                onJournalFull(null);
                 connection.resumeChannels();
                 onBatchProcessed();
             }
         });
+    }
+
+    /** Tells the client why that wait may be long; null when it has ended. */
+    public void onJournalFull(@Nullable String reason) {
+        fullJournal = reason;
+        updateBlocked();
     }
 
     private long parkedLimit() {

@@ -44,9 +44,6 @@ public final class ParkedPublishLimiter {
     /** Shorter for a connection that also consumes, because its acknowledgements may free the capacity. */
     private static final long CONSUMERS_SLICE_PAUSE_NANOS = TimeUnit.MILLISECONDS.toNanos(50);
 
-    /** A slice that lasts this long no longer counts as restricted reading. */
-    private static final long LONG_SLICE_NANOS = TimeUnit.SECONDS.toNanos(30);
-
     private enum ReadState {
         NORMAL,
         STOPPED,
@@ -65,7 +62,6 @@ public final class ParkedPublishLimiter {
     private ReadState readState = ReadState.NORMAL;
     private long hardLimit;
     private long sliceLeft;
-    private long sliceStartNanos;
     private Loop.@Nullable Timer nextSlice;
     private boolean ended;
     /** Whether a producer with flow control has parked a publish since none was parked. */
@@ -84,15 +80,6 @@ public final class ParkedPublishLimiter {
 
     boolean hasCapacity() {
         return bytes < softLimit();
-    }
-
-    /** Whether reads are restricted, in which case the client must not be timed out. */
-    boolean isThrottlingReads() {
-        return switch (readState) {
-            case NORMAL -> false;
-            case STOPPED -> true;
-            case SLICE -> connection.loop().nanoTime() - sliceStartNanos < LONG_SLICE_NANOS;
-        };
     }
 
     private long softLimit() {
@@ -224,7 +211,6 @@ public final class ParkedPublishLimiter {
     private void readSlice() {
         nextSlice = null;
         readState = ReadState.SLICE;
-        sliceStartNanos = connection.loop().nanoTime();
         sliceLeft = Math.min(SLICE_BYTES, hardLimit - bytes);
         pauses.remove(WaitReason.FULL_ADDRESS);
     }

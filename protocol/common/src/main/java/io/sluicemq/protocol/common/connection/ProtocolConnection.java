@@ -249,7 +249,7 @@ public abstract class ProtocolConnection implements ProtocolEngine, SessionListe
         return unreleasedChannels;
     }
 
-    final boolean consumes() {
+    public final boolean consumes() {
         return channels().stream().anyMatch(ProtocolChannel::consumes);
     }
 
@@ -286,11 +286,6 @@ public abstract class ProtocolConnection implements ProtocolEngine, SessionListe
 
     public final boolean canRead() {
         return !pauses.any() && phase != Phase.CLOSED;
-    }
-
-    /** Returns whether the broker is restricting reads, in which case the client must not be timed out. */
-    public final boolean readingPaused() {
-        return !transport.isReading() || parkedPublishes.isThrottlingReads();
     }
 
     @Override

@@ -5,6 +5,7 @@ import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.Callback;
 import io.sluicemq.api.message.BodyStore;
 import io.sluicemq.api.message.BodyWriter;
+import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.protocol.common.ClientError;
 import io.sluicemq.protocol.common.connection.InboundFlowControl;
@@ -12,6 +13,7 @@ import io.sluicemq.protocol.common.connection.ProtocolConnection;
 import java.nio.ByteBuffer;
 import java.util.ArrayDeque;
 import java.util.Arrays;
+import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -48,6 +50,7 @@ public final class BodyAssembler {
     /** Moving fewer bytes to the journal would save no memory. */
     private static final int MIN_SPILL_BYTES = 2048;
 
+    private static final long MAX_CONSUMER_WAIT_NANOS = TimeUnit.SECONDS.toNanos(5);
     private static final byte[] NO_BYTES = {};
 
     private final ProtocolConnection connection;
@@ -59,6 +62,7 @@ public final class BodyAssembler {
     private final Runnable freeMemory = this::freeMemory;
     private byte[] heap = NO_BYTES;
     private @Nullable BodyWriter writer;
+    private Loop.@Nullable Timer diskTimeout;
     private int declaredBytes;
     private int receivedBytes;
     private boolean active;
@@ -157,6 +161,13 @@ public final class BodyAssembler {
             }
 
             @Override
+            public void onJournalFull(String reason) {
+                if (waiting) {
+                    awaitDiskSpace(reason);
+                }
+            }
+
+            @Override
             public void onFailed(BrokerError error) {
                 fail(error);
             }
@@ -171,7 +182,20 @@ public final class BodyAssembler {
     private void setWaiting(boolean value) {
         if (waiting != value) {
             waiting = value;
+            if (diskTimeout != null) {
+                diskTimeout.cancel();
+                diskTimeout = null;
+            }
             connection.inbound().onJournalWaitChanged(value);
+        }
+    }
+
+    /** The acknowledgements that would free the disk may be behind the body, so a consumer cannot wait forever. */
+    private void awaitDiskSpace(String reason) {
+        connection.inbound().onJournalFull(reason);
+        if (diskTimeout == null && connection.consumes()) {
+            diskTimeout = connection.loop().schedule(
+                    MAX_CONSUMER_WAIT_NANOS, () -> fail("cannot store the message body: " + reason));
         }
     }
 
