@@ -16,6 +16,11 @@ public class RefCount {
         return count.get();
     }
 
+    /** Adds a reference, unless the last one has been released. */
+    public final boolean tryRetain() {
+        return count.getAndUpdate(held -> held > 0 ? held + 1 : held) > 0;
+    }
+
     /** Releases one reference and returns whether it was the last. */
     public final boolean release() {
         return count.decrementAndGet() == 0;

@@ -403,6 +403,13 @@ public sealed class Message {
         return this;
     }
 
+    /** Like {@link #charge(MessageCapacityCharge)}, for one queue. A message that other queues share is copied. */
+    public Message withCharge(@Nullable MessageCapacityCharge value) {
+        Message own = isShared() ? withBodyOf(this) : this;
+        own.refCount = refCount;
+        return own.charge(value);
+    }
+
     /** Returns the charge to accounts other than those of its queues, or null. */
     public @Nullable MessageCapacityCharge charge() {
         return charge;

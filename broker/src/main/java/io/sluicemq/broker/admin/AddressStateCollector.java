@@ -1,7 +1,9 @@
 package io.sluicemq.broker.admin;
 
 import io.sluicemq.api.admin.BackpressureView;
+import io.sluicemq.api.message.Message;
 import io.sluicemq.base.Loop;
+import io.sluicemq.broker.admission.MulticastAccounts;
 import io.sluicemq.broker.capacity.AddressState;
 import io.sluicemq.broker.capacity.AddressState.BlockedProducer;
 import io.sluicemq.broker.capacity.AddressState.ConsumerLag;
@@ -15,6 +17,7 @@ import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.queue.Queue;
 import io.sluicemq.broker.queue.QueueGauges.ConsumerSample;
 import io.sluicemq.broker.queue.slowconsumer.SlowConsumerEvent;
+import io.sluicemq.broker.routing.Divert;
 import io.sluicemq.broker.routing.RoutingTable;
 import io.sluicemq.broker.session.SessionRegistry;
 import io.sluicemq.broker.settings.AddressFullPolicy;
@@ -351,20 +354,37 @@ public record AddressStateCollector(Collection<VirtualHost> hosts, LoopContext[]
                 account.droppedMessages(), account.rejectedMessages(), producers, queues));
     }
 
-    private static List<CompletableFuture<List<BlockedProducer>>> blockedProducers(AccountSample sample) {
+    private List<CompletableFuture<List<BlockedProducer>>> blockedProducers(AccountSample sample) {
         List<CompletableFuture<List<BlockedProducer>>> parts = new ArrayList<>();
         String limit = sample.account().blockedBy();
+        List<VirtualHost> host = sample.tickets().isEmpty()
+                ? List.of()
+                : List.copyOf(hosts).stream()
+                        .filter(each -> each.name().equals(sample.account().virtualHost()))
+                        .toList();
         for (CapacityRequest ticket : sample.tickets()) {
             int position = parts.size() + 1;
             CapacityRequest.Requester holder = ticket.requester();
             parts.add(BatchedLoopQuery.query(ticket.loop(), () -> !holder.isWaitingFor(ticket)
                     ? List.<BlockedProducer>of() // unblocked since the sample
                     : List.of(new BlockedProducer(
-                            holder.connection(), holder.producer(), limit,
+                            holder.connection(), holder.producer(), limit + viaDivert(host, ticket),
                             TimeUnit.NANOSECONDS.toMillis(sample.nowNanos() - ticket.sinceNanos()), position,
                             holder.parkedMessages(), holder.parkedBytes(), ticket.awaitsResumeThreshold()))));
         }
         return parts;
+    }
+
+    /** Names the divert without which a blocked producer would not reach the account. Call on the producer's loop. */
+    private static String viaDivert(List<VirtualHost> hosts, CapacityRequest ticket) {
+        for (VirtualHost host : hosts) {
+            for (Message message : ticket.requester().messages()) {
+                if (MulticastAccounts.divertTo(ticket.account(), host, message) instanceof Divert divert) {
+                    return " through divert '" + divert.name() + "' from '" + message.address() + "'";
+                }
+            }
+        }
+        return "";
     }
 
     private static QueueState compare(QueueSample before) {

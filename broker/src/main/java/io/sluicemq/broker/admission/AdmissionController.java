@@ -267,13 +267,14 @@ public final class AdmissionController {
     }
 
     /** See {@link PublishDeferrer#divert}. */
-    public @Nullable RoutingResult divert(Message message, RoutingResult route, @Nullable CapacityAccount exchange) {
+    public @Nullable RoutingResult divert(
+            Message message, RoutingResult route, @Nullable MulticastAccounts exchange) {
         return deferrer == null ? null : deferrer.divert(message, message.sizeBytes(), route, exchange);
     }
 
     /** Like the above, for a message of this size that is not in memory. */
     public @Nullable RoutingResult divert(
-            Message address, int sizeBytes, RoutingResult route, @Nullable CapacityAccount exchange) {
+            Message address, int sizeBytes, RoutingResult route, @Nullable MulticastAccounts exchange) {
         return deferrer == null ? null : deferrer.divert(address, sizeBytes, route, exchange);
     }
 

@@ -1,6 +1,7 @@
 package io.sluicemq.broker.admission;
 
 import io.sluicemq.api.BrokerError;
+import io.sluicemq.api.message.Message;
 import io.sluicemq.api.producer.Producer;
 import io.sluicemq.base.Loop;
 import io.sluicemq.broker.capacity.CapacityAccount;
@@ -9,6 +10,7 @@ import io.sluicemq.broker.settings.AddressFullPolicy;
 import java.util.Arrays;
 import java.util.Collections;
 import java.util.IdentityHashMap;
+import java.util.List;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
@@ -51,6 +53,9 @@ public abstract class AdmissionRequest {
 
     /** The producer to notify when the request blocks, or null. */
     protected abstract @Nullable Producer producer();
+
+    /** Some of the request's messages, or probes with their addresses, from which {@code why} finds the route. */
+    protected abstract List<Message> routedMessages();
 
     /** Called once when the request blocks, because it or a predecessor lacks capacity in {@code account}. */
     protected abstract void onBlocked(CapacityAccount account);

@@ -3,6 +3,7 @@ package io.sluicemq.broker.admission;
 import static java.util.Objects.requireNonNull;
 
 import io.sluicemq.api.admin.Counter;
+import io.sluicemq.api.message.Message;
 import io.sluicemq.api.producer.Producer;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
@@ -10,6 +11,7 @@ import io.sluicemq.broker.capacity.CapacityAccount;
 import io.sluicemq.broker.capacity.CapacityRequest;
 import io.sluicemq.broker.settings.AddressLimits;
 import io.sluicemq.broker.settings.DeferralQueue;
+import java.util.List;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
@@ -245,6 +247,11 @@ public final class BlockedRequest implements CapacityRequest.Requester {
     @Override
     public String connection() {
         return admission.name();
+    }
+
+    @Override
+    public List<Message> messages() {
+        return request.routedMessages();
     }
 
     @Override

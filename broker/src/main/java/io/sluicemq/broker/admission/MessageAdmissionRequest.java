@@ -1,13 +1,15 @@
 package io.sluicemq.broker.admission;
 
+import static java.util.Objects.requireNonNull;
+
 import io.sluicemq.api.admin.Counter;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.capacity.CapacityAccount;
 import io.sluicemq.broker.capacity.ExchangeUsageCharge;
 import io.sluicemq.broker.eventloop.QueueProxy;
-import io.sluicemq.broker.eventloop.RoutingResult;
 import io.sluicemq.broker.metrics.LoopCounters;
+import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /** An admission request for a single message. Owned by the submitting loop. */
@@ -16,12 +18,12 @@ public abstract class MessageAdmissionRequest extends AdmissionRequest {
 
     private final LoopCounters counters;
     private final Message message;
-    protected final @Nullable CapacityAccount exchange;
+    protected final @Nullable MulticastAccounts exchange;
 
-    /** @param exchange the exchange's account, or null */
+    /** @param exchange the accounts of the message's topics or exchanges, or null */
     protected MessageAdmissionRequest(LoopCounters counters, Message message, QueueProxy[] targets,
-            @Nullable CapacityAccount exchange) {
-        super(targets, exchanges(exchange));
+            @Nullable MulticastAccounts exchange) {
+        super(targets, exchange == null ? exchanges(null) : exchange.all().toArray(CapacityAccount[]::new));
         this.counters = counters;
         this.message = message;
         this.exchange = exchange;
@@ -29,6 +31,11 @@ public abstract class MessageAdmissionRequest extends AdmissionRequest {
 
     public final Message message() {
         return message;
+    }
+
+    @Override
+    protected List<Message> routedMessages() {
+        return List.of(message);
     }
 
     /** Attaches the exchange charge to the message and returns which targets have capacity reserved. */
@@ -39,7 +46,7 @@ public abstract class MessageAdmissionRequest extends AdmissionRequest {
             reserved[i] = isReserved(i);
         }
         if (exchange != null && targets.length > 0) {
-            message.charge(new ExchangeUsageCharge(exchange, message.sizeBytes(), targets.length));
+            message.charge(exchange.charge(message.sizeBytes(), message.memoryBytes(), targets));
         }
         return reserved;
     }
@@ -66,12 +73,14 @@ public abstract class MessageAdmissionRequest extends AdmissionRequest {
 
     @Override
     protected final long exchangeBytes(CapacityAccount account) {
-        return account == exchange ? ExchangeUsageCharge.bytes(message.sizeBytes(), targets().length) : 0;
+        return exchange == null
+                ? 0
+                : ExchangeUsageCharge.bytes(message.sizeBytes(), exchange.queuesIn(account, targets()));
     }
 
     @Override
     public final long exchangeMessages(CapacityAccount account) {
-        return account == exchange && targets().length > 0 ? 1 : 0;
+        return exchange != null && exchange.queuesIn(account, targets()) > 0 ? 1 : 0;
     }
 
     @Override
@@ -101,6 +110,6 @@ public abstract class MessageAdmissionRequest extends AdmissionRequest {
     protected final QueueProxy[] onDropped(CapacityAccount full) {
         counters.increment(Counter.DROPPED_BY_POLICY);
         full.recordDropped();
-        return RoutingResult.EMPTY.targets();
+        return requireNonNull(exchange).without(full, targets());
     }
 }

@@ -6,6 +6,7 @@ import io.sluicemq.api.consumer.Delivery;
 import io.sluicemq.api.message.DeadLetterEvent;
 import io.sluicemq.base.Loop;
 import io.sluicemq.broker.capacity.CapacityAccount;
+import io.sluicemq.broker.capacity.Charges;
 import io.sluicemq.broker.capacity.ExchangeUsageCharge;
 import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.queue.entry.QueueEntry;
@@ -114,7 +115,7 @@ public abstract class NetAdmissionRequest extends AdmissionRequest {
         Map<ExchangeUsageCharge, Integer> copies = new LinkedHashMap<>();
         for (QueueEntry entry : deadLetteredEntries()) {
             allowOverdraft(entry.owner().account(), entry.windowBytes());
-            if (entry.charge() instanceof ExchangeUsageCharge charge) {
+            if (Charges.find(entry.charge(), ExchangeUsageCharge.class) instanceof ExchangeUsageCharge charge) {
                 copies.merge(charge, 1, Integer::sum);
             }
         }
@@ -147,7 +148,7 @@ public abstract class NetAdmissionRequest extends AdmissionRequest {
                 add(account, -entry.windowBytes(), -1);
                 transferredEntries.add(entry);
             }
-            if (entry.charge() instanceof ExchangeUsageCharge charge
+            if (Charges.find(entry.charge(), ExchangeUsageCharge.class) instanceof ExchangeUsageCharge charge
                     && changes.containsKey(charge.account())) {
                 removedCopies.merge(charge, 1, Integer::sum);
             }

@@ -58,7 +58,7 @@ public final class PublishDeferrer {
 
     /** Returns the route that replaces a message's route, or null. */
     public @Nullable RoutingResult divert(
-            Message message, int sizeBytes, RoutingResult route, @Nullable CapacityAccount exchange) {
+            Message message, int sizeBytes, RoutingResult route, @Nullable MulticastAccounts exchange) {
         QueueProxy target = used ? queues.apply(DeferralQueue.nameFor(message)) : null;
         if (target == null || route.size() == 0 || target.queue().isRemoved()) {
             return null;
@@ -70,11 +70,12 @@ public final class PublishDeferrer {
     }
 
     /** Returns the accounts in which a message with this route needs capacity. */
-    public static Stream<CapacityAccount> accounts(RoutingResult route, @Nullable CapacityAccount exchange) {
+    public static Stream<CapacityAccount> accounts(RoutingResult route, @Nullable MulticastAccounts exchange) {
         Stream<CapacityAccount> targets = Arrays.stream(route.targets())
                 .map(target -> target.queue().account())
                 .flatMap(account -> Stream.of(account, account.parent()));
-        return Stream.concat(targets, Stream.of(exchange)).filter(Objects::nonNull);
+        return Stream.concat(targets, exchange == null ? Stream.empty() : exchange.all().stream())
+                .filter(Objects::nonNull);
     }
 
     void onBlockedTooLong(BlockedRequest blocked) {

@@ -15,6 +15,9 @@ public interface RoutingView {
 
     RoutingRules rules();
 
+    /** Returns false if {@link #multicastAccount} is null for every address. */
+    boolean mayLimitMulticastAddresses();
+
     /** Returns the account of the topic or exchange that a message is sent to, or null if it is unlimited. */
     @Nullable
     CapacityAccount multicastAccount(String exchange, String routingKey);

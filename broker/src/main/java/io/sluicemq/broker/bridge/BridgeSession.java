@@ -8,7 +8,7 @@ import io.sluicemq.api.producer.ProducerOperations;
 import io.sluicemq.api.producer.PublishResult;
 import io.sluicemq.api.session.BrokerSession;
 import io.sluicemq.broker.admission.AdmissionController;
-import io.sluicemq.broker.capacity.CapacityAccount;
+import io.sluicemq.broker.admission.MulticastAccounts;
 import io.sluicemq.broker.eventloop.RoutingResult;
 import io.sluicemq.broker.vhost.QueueOwner;
 import io.sluicemq.broker.vhost.VirtualHost;
@@ -46,7 +46,7 @@ public interface BridgeSession extends BrokerSession, QueueOwner {
         void publishRouted(
                 Message message,
                 RoutingResult route,
-                @Nullable CapacityAccount multicast,
+                @Nullable MulticastAccounts multicast,
                 Completion completion,
                 Producer producer,
                 boolean onCredit);

@@ -14,8 +14,8 @@ import io.sluicemq.api.producer.PublishResult;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.base.SnapshotRef;
+import io.sluicemq.broker.admission.MulticastAccounts;
 import io.sluicemq.broker.admission.credit.CreditReservation;
-import io.sluicemq.broker.capacity.CapacityAccount;
 import io.sluicemq.broker.eventloop.CrossLoopCallback;
 import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.eventloop.RoutingResult;
@@ -396,9 +396,9 @@ final class StreamReceiver implements InboundStream, StreamMarkRegistry.Receiver
                 return;
             }
             admitting = this;
-            CapacityAccount multicast = queue == null
-                    ? host.multicastAccount(message.exchange(), message.routingKey())
-                    : host.multicastAccount("", queue);
+            MulticastAccounts multicast = queue == null
+                    ? MulticastAccounts.of(host, message)
+                    : MulticastAccounts.of(host.multicastAccount("", queue));
             RoutingResult all = requireNonNull(route);
             RoutingResult matching = queue != null && all.isSelective() ? all.forMessage(message, "") : all;
             session.producers().publishRouted(message, matching, multicast, this, producer, onCredit);

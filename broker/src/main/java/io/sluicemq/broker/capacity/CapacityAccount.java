@@ -1,5 +1,7 @@
 package io.sluicemq.broker.capacity;
 
+import static java.util.Objects.requireNonNull;
+
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.producer.BlockedReason;
 import io.sluicemq.base.BoundedUsage;
@@ -104,6 +106,9 @@ public final class CapacityAccount {
     private final SnapshotRef<AddressLimits> limits;
     private final SnapshotRef<BaseLimits> base;
     private final BlockedProducerGate gate;
+    /** Null unless the account is a topic's or an exchange's, like {@link #resident}. */
+    private final @Nullable TopicRing ring;
+    private final @Nullable ResidentUsage resident;
     private final ConcurrentCounter dropped = new ConcurrentCounter();
     private final ConcurrentCounter rejected = new ConcurrentCounter();
 
@@ -119,7 +124,19 @@ public final class CapacityAccount {
         this.limits = new SnapshotRef<>(limits);
         this.base = new SnapshotRef<>(new BaseLimits(limits, null));
         this.gate = new BlockedProducerGate(this, usage, home);
+        this.ring = kind.isMulticast() ? new TopicRing(this) : null;
+        this.resident = kind.isMulticast() ? new ResidentUsage() : null;
         apply(limits);
+    }
+
+    /** Only for a topic or exchange. */
+    public TopicRing ring() {
+        return requireNonNull(ring);
+    }
+
+    /** Only for a topic or exchange. */
+    public ResidentUsage resident() {
+        return requireNonNull(resident);
     }
 
     /** The enclosing account whose limits also apply, or null. */
@@ -203,6 +220,9 @@ public final class CapacityAccount {
         }
         limits.publish(next);
         apply(next);
+        if (ring != null) {
+            ring.trim();
+        }
         if (!gate.isEmpty()) {
             // Retry every request: the policy or the block timeout may have changed.
             gate.retryAll();
@@ -220,7 +240,7 @@ public final class CapacityAccount {
         return switch (limits.policy()) {
             case BLOCK, FAIL, DROP -> limit(limits.maxBytes());
             case PAGE -> limit(limits.pageLimitBytes());
-            case RING -> BoundedUsage.UNLIMITED; // the queue evicts messages instead
+            case RING -> BoundedUsage.UNLIMITED; // messages are evicted instead
         };
     }
 

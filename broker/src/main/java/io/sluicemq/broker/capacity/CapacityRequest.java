@@ -1,7 +1,9 @@
 package io.sluicemq.broker.capacity;
 
+import io.sluicemq.api.message.Message;
 import io.sluicemq.base.Loop;
 import io.sluicemq.broker.settings.AddressLimits;
+import java.util.List;
 
 /** A request for capacity waiting at a {@link BlockedProducerGate}. Immutable; compared by identity. */
 public final class CapacityRequest {
@@ -25,6 +27,11 @@ public final class CapacityRequest {
 
         /** The producer's display name within its connection. */
         String producer();
+
+        /** Some of the blocked messages, or probes with their addresses. */
+        default List<Message> messages() {
+            return List.of();
+        }
 
         boolean isWaitingFor(CapacityRequest ticket);
 

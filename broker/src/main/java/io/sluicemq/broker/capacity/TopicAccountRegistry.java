@@ -10,7 +10,8 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * The accounts of one virtual host's limited topics. Topics are not declared, so the first publish creates the account,
- * on any loop. Beyond {@link #MAX_ACCOUNTS} topics in use, further topics share one account per address pattern.
+ * on any loop. Beyond {@link #MAX_ACCOUNTS} topics in use, further topics share one account per address pattern,
+ * unless their policy is {@code ring}.
  */
 public final class TopicAccountRegistry {
 
@@ -56,16 +57,19 @@ public final class TopicAccountRegistry {
             if (topic.equals(now.unlimited[slot])) {
                 return null;
             }
-            if (!now.settings.topicLimitsOf(topic).limitsTopics()) {
+            AddressLimits limits = now.settings.topicLimitsOf(topic);
+            if (!limits.hasLimit()) {
                 now.unlimited[slot] = topic;
                 return null;
             }
             account = accounts.tryRegister(topic);
-            if (account == null) {
+            if (account == null && limits.isRing()) {
+                return null; // in a shared ring, topics would evict each other's messages
+            } else if (account == null) {
                 account = accounts.registerPermanently(now.settings.limitingPatternOf(topic));
             }
         }
-        return account.isLimited() ? account : null;
+        return account.limits().hasLimit() ? account : null;
     }
 
     /** Returns the accounts that are in use or were used recently. */

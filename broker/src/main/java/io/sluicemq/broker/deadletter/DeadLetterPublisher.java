@@ -12,6 +12,7 @@ import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.admission.AdmissionController;
 import io.sluicemq.broker.admission.BlockedRequest;
 import io.sluicemq.broker.admission.MessageAdmissionRequest;
+import io.sluicemq.broker.admission.MulticastAccounts;
 import io.sluicemq.broker.admission.RoutingView;
 import io.sluicemq.broker.capacity.BodyCharge;
 import io.sluicemq.broker.capacity.CapacityAccount;
@@ -214,7 +215,7 @@ public final class DeadLetterPublisher {
 
         DeadLetterRequest(SourceMessage source, Message message, QueueProxy[] targets,
                 @Nullable List<QueueProxy> promised) {
-            super(context.counters, message, targets, host.multicastAccount(message.exchange(), message.routingKey()));
+            super(context.counters, message, targets, MulticastAccounts.of(host, message));
             this.source = source;
             this.promised = promised;
             this.uncharged = !source.charged();
@@ -330,8 +331,9 @@ public final class DeadLetterPublisher {
                     return false;
                 }
                 share = context.journal().lastShare();
+            } else {
+                message.published(context.loop.currentTimeMillis());
             }
-            message.published(context.loop.currentTimeMillis());
             for (int i = 0; i < route.size(); i++) {
                 QueueProxy target = route.targets()[i];
                 if (promised != null) {

@@ -102,7 +102,7 @@ public final class BrokerJournal implements JournalListener {
     // ---- messages
 
     /**
-     * Appends a message. Each target queue retains {@link #lastShare} bytes of the record.
+     * Appends a message and sets its publish time. Each target queue retains {@link #lastShare} bytes of the record.
      *
      * @return the position, or {@link #NONE} if there is no capacity, in which case {@link Listener#onCapacity} follows
      */
@@ -175,7 +175,9 @@ public final class BrokerJournal implements JournalListener {
         byte[] encodedNames = names(message);
         int length = MessageRecord.length(message, encodedNames, queueIds.length)
                 + (sequence == null ? 0 : StreamSequence.BYTES);
-        return append(type, message, encodedNames, length, queueIds, loop.currentTimeMillis(), sequence);
+        // A recount recognizes the copies of a message by this time, so the record and the message must agree.
+        message.published(loop.currentTimeMillis());
+        return append(type, message, encodedNames, length, queueIds, message.publishedMillis(), sequence);
     }
 
     private long append(

@@ -91,6 +91,10 @@ public final class PreparedMessages {
             } else if (holds.isEmpty()) {
                 byBranch.remove(branch);
                 queue.expiryTimer.restart();
+                if (commit && queue.hasUncountedPrepared) {
+                    queue.hasUncountedPrepared = false;
+                    queue.host.recount();
+                }
             }
             count += hold.size();
             if (hold.recovered) {

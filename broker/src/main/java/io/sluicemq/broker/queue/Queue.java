@@ -11,6 +11,7 @@ import io.sluicemq.api.topology.TopologyOperations.QueueStatus;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.capacity.CapacityAccount;
+import io.sluicemq.broker.capacity.StoredMessageCharges;
 import io.sluicemq.broker.queue.bridge.QueueBridges;
 import io.sluicemq.broker.queue.context.QueueDefinition;
 import io.sluicemq.broker.queue.context.QueueJournal;
@@ -158,6 +159,11 @@ public final class Queue {
             parts.overflow.dropOldestFor(0, 0);
             limitMemory(limits);
         }
+    }
+
+    /** Charges the stored messages to topics and exchanges that do not count them yet, in the background. */
+    public void recount(StoredMessageCharges charges, Runnable onDone) {
+        new StoredMessageScan(parts, charges, onDone).start();
     }
 
     /** Applies new slow-consumer settings, also to existing consumers; null disables detection. */

@@ -11,6 +11,7 @@ import io.sluicemq.api.message.RemovalReason;
 import io.sluicemq.base.LogEvent;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
+import io.sluicemq.broker.capacity.CapacityAccount;
 import io.sluicemq.broker.history.TrafficSeries;
 import io.sluicemq.broker.queue.bridge.QueueBridges;
 import io.sluicemq.broker.queue.context.QueueCounters;
@@ -69,11 +70,13 @@ final class QueueCoordinator extends QueueState {
     /** Null until an XA branch uses the queue. */
     @Nullable
     PreparedMessages prepared;
+    /** Whether a {@link StoredMessageScan} has skipped the messages of a prepared branch. */
+    boolean hasUncountedPrepared;
     /** Null until the queue first changes. */
     @Nullable
     TrafficSeries traffic;
 
-    private final QueueHost host;
+    final QueueHost host;
     private boolean trafficChanged;
 
     QueueCoordinator(Queue facade, QueueDefinition definition, QueueHost host) {
@@ -102,6 +105,16 @@ final class QueueCoordinator extends QueueState {
     @Override
     public boolean hasPrepared() {
         return prepared != null && !prepared.isEmpty();
+    }
+
+    @Override
+    public @Nullable CapacityAccount multicastAccountOf(Message message) {
+        return host.multicastAccountOf(message, facade);
+    }
+
+    @Override
+    public void evict(int level, long sequence) {
+        overflow.evict(level, sequence);
     }
 
     @Override

@@ -1,9 +1,12 @@
 package io.sluicemq.broker.queue;
 
+import io.sluicemq.api.message.Message;
+import io.sluicemq.broker.capacity.CapacityAccount;
 import io.sluicemq.broker.queue.context.DeadLetterSink;
 import io.sluicemq.broker.queue.context.QueueJournal;
 import io.sluicemq.broker.queue.context.QueueServices;
 import io.sluicemq.broker.queue.slowconsumer.SlowConsumerListener;
+import org.jspecify.annotations.Nullable;
 
 /** A queue's virtual host on the queue's loop. All methods but {@link #onRemoved} may be called on any loop. */
 public interface QueueHost {
@@ -17,6 +20,13 @@ public interface QueueHost {
 
     /** Called once, while the queue is being constructed. */
     DeadLetterSink deadLettersFor(Queue queue);
+
+    /** Returns the account of the topic or exchange through which a message reaches a queue, or null. */
+    @Nullable
+    CapacityAccount multicastAccountOf(Message message, Queue queue);
+
+    /** Counts the stored messages that their topics and exchanges do not count yet. */
+    void recount();
 
     /** Removes a deleted queue from the topology. */
     void onRemoved(Queue queue);

@@ -8,11 +8,11 @@ import io.sluicemq.api.producer.Producer;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.admission.AdmissionController;
 import io.sluicemq.broker.admission.MessageAdmissionRequest;
+import io.sluicemq.broker.admission.MulticastAccounts;
 import io.sluicemq.broker.admission.PublishDeferrer;
 import io.sluicemq.broker.admission.credit.CreditReservation;
 import io.sluicemq.broker.capacity.BodyCharge;
 import io.sluicemq.broker.capacity.CapacityAccount;
-import io.sluicemq.broker.capacity.ExchangeUsageCharge;
 import io.sluicemq.broker.duplicate.DuplicateDetector;
 import io.sluicemq.broker.eventloop.LoopContext;
 import io.sluicemq.broker.eventloop.QueueProxy;
@@ -51,10 +51,10 @@ final class PublishHandler {
     }
 
     /**
-     * @param exchange the exchange's account, or null
+     * @param exchange the accounts of the message's topics or exchanges, or null
      * @param maySpool false for a publish that precedes the spooled ones, and for a link, which cancels blocked ones
      */
-    void publish(Message message, RoutingResult route, @Nullable CapacityAccount exchange,
+    void publish(Message message, RoutingResult route, @Nullable MulticastAccounts exchange,
             @Nullable Completion completion, @Nullable Producer producer, boolean maySpool) {
         if (producer != null && producer.credit() instanceof CreditReservation credit) {
             publishOnCredit(message, route, exchange, completion, producer, credit, maySpool);
@@ -72,8 +72,8 @@ final class PublishHandler {
     }
 
     private void publishOnCredit(
-            Message message, RoutingResult route, @Nullable CapacityAccount exchange, @Nullable Completion completion,
-            Producer producer, CreditReservation credit, boolean maySpool) {
+            Message message, RoutingResult route, @Nullable MulticastAccounts exchange,
+            @Nullable Completion completion, Producer producer, CreditReservation credit, boolean maySpool) {
         credit.onRouted(route);
         if (maySpool && spool.mustTake(producer, route)) {
             credit.spendBlocked();
@@ -82,11 +82,13 @@ final class PublishHandler {
         }
         if (!admission.isIdle() && admission.mustFollow(producer, route.targets())) {
             credit.spendBlocked();
+        } else if (exchange != null && !exchange.copies().isEmpty()) {
+            credit.spendUnreserved(); // credit covers one topic
         } else {
-            boolean[] reserved = credit.spend(message.sizeBytes(), route, exchange);
+            boolean[] reserved = credit.spend(message.sizeBytes(), route, exchange == null ? null : exchange.own());
             if (reserved != null) {
                 if (exchange != null && route.size() > 0) {
-                    message.charge(new ExchangeUsageCharge(exchange, message.sizeBytes(), route.size()));
+                    message.charge(exchange.charge(message.sizeBytes(), message.memoryBytes(), route.targets()));
                 }
                 proceed(message, route, reserved, completion, producer);
                 return;
@@ -97,8 +99,9 @@ final class PublishHandler {
 
     /** @param credit the producer's credit, which does not cover this message, or null */
     void admit(
-            Message message, RoutingResult route, @Nullable CapacityAccount exchange, @Nullable Completion completion,
-            @Nullable Producer producer, @Nullable CreditReservation credit, boolean maySpool) {
+            Message message, RoutingResult route, @Nullable MulticastAccounts exchange,
+            @Nullable Completion completion, @Nullable Producer producer, @Nullable CreditReservation credit,
+            boolean maySpool) {
         Object key = producer == null ? this : producer;
         boolean limited = exchange != null || route.isLimited();
         if (!limited && (admission.isIdle() || !admission.mustFollow(key, route.targets()))) {
@@ -230,8 +233,10 @@ final class PublishHandler {
         if (completion instanceof StreamCompletion link) {
             link.onStored(route.size());
         }
-        // Set the timestamp only now, so that time spent blocked does not count against consumers.
-        message.published(context.loop.currentTimeMillis());
+        if (position == BrokerJournal.NONE) {
+            // Set the timestamp only now, so that time spent blocked does not count against consumers.
+            message.published(context.loop.currentTimeMillis());
+        }
         QueueProxy[] targets = route.targets();
         for (int i = 0; i < targets.length; i++) {
             if (completion != null) {
@@ -255,7 +260,7 @@ final class PublishHandler {
         private final @Nullable Producer producer;
         private boolean blocked;
 
-        PublishRequest(Message message, RoutingResult route, @Nullable CapacityAccount exchange,
+        PublishRequest(Message message, RoutingResult route, @Nullable MulticastAccounts exchange,
                 @Nullable Completion completion, @Nullable Producer producer) {
             super(context.counters, message, route.targets(), exchange);
             this.route = route;

@@ -12,6 +12,7 @@ import io.sluicemq.base.LoopOwned;
 import io.sluicemq.base.SharedBudget;
 import io.sluicemq.broker.admission.AdmissionController;
 import io.sluicemq.broker.admission.MessageAdmissionRequest;
+import io.sluicemq.broker.admission.MulticastAccounts;
 import io.sluicemq.broker.admission.PublishDeferrer;
 import io.sluicemq.broker.admission.RouteProbe;
 import io.sluicemq.broker.capacity.CapacityAccount;
@@ -30,6 +31,7 @@ import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.SequencedSet;
 import org.jspecify.annotations.Nullable;
 
@@ -109,7 +111,7 @@ final class PublishSpool {
     }
 
     /** Takes a publish, which is stored at once if nothing blocks it. */
-    void add(Message message, RoutingResult route, @Nullable CapacityAccount exchange,
+    void add(Message message, RoutingResult route, @Nullable MulticastAccounts exchange,
             @Nullable Completion completion, Producer producer, long sinceNanos) {
         Lane lane = laneFor(producer, route);
         int overheadBytes = ENTRY_BYTES + (lane.latest == null ? LANE_BYTES : 0);
@@ -235,10 +237,10 @@ final class PublishSpool {
     }
 
     /** What consecutive publishes share. */
-    private record Destination(RoutingResult route, @Nullable CapacityAccount exchange, Message address) {
+    private record Destination(RoutingResult route, @Nullable MulticastAccounts exchange, Message address) {
 
-        boolean matches(Message message, RoutingResult other, @Nullable CapacityAccount account) {
-            return Arrays.equals(route.targets(), other.targets()) && exchange == account
+        boolean matches(Message message, RoutingResult other, @Nullable MulticastAccounts accounts) {
+            return Arrays.equals(route.targets(), other.targets()) && Objects.equals(exchange, accounts)
                     && address.exchange().equals(message.exchange())
                     && address.routingKey().equals(message.routingKey()) && address.scope() == message.scope();
         }
@@ -410,12 +412,17 @@ final class PublishSpool {
         private Lane lane;
         private boolean[] reservedTargets = {};
 
-        private Request(Lane lane, Entry entry, RoutingResult route, @Nullable CapacityAccount exchange) {
+        private Request(Lane lane, Entry entry, RoutingResult route, @Nullable MulticastAccounts exchange) {
             super(context.counters, Message.placeholder(0, 0, entry.sizeBytes - Message.OVERHEAD_BYTES),
                     route.targets(), exchange);
             this.lane = lane;
             this.entry = entry;
             this.route = route;
+        }
+
+        @Override
+        protected List<Message> routedMessages() {
+            return List.of(entry.destination.address);
         }
 
         @Override

@@ -19,11 +19,11 @@ import io.sluicemq.api.topology.TopologyOperations;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.admission.AdmissionController;
+import io.sluicemq.broker.admission.MulticastAccounts;
 import io.sluicemq.broker.admission.PublishDeferrer;
 import io.sluicemq.broker.admission.RouteProbe;
 import io.sluicemq.broker.admission.credit.CreditReservation;
 import io.sluicemq.broker.bridge.BridgeSession;
-import io.sluicemq.broker.capacity.CapacityAccount;
 import io.sluicemq.broker.eventloop.LoopContext;
 import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.eventloop.RoutingResult;
@@ -217,8 +217,7 @@ public final class SessionProducers
         if (producer != null) {
             producer.onRouted(route.size());
         }
-        publisher.publish(message, route, host.multicastAccount(message.exchange(), message.routingKey()), completion,
-                producer, true);
+        publisher.publish(message, route, MulticastAccounts.of(host, message), completion, producer, true);
         return result;
     }
 
@@ -440,7 +439,7 @@ public final class SessionProducers
     public void publishRouted(
             Message message,
             RoutingResult route,
-            @Nullable CapacityAccount multicast,
+            @Nullable MulticastAccounts multicast,
             Completion completion,
             Producer producer,
             boolean onCredit) {

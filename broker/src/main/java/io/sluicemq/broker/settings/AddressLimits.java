@@ -22,17 +22,28 @@ public record AddressLimits(
     /** No limit. */
     public static final long NONE = -1;
 
-    /** Whether a matching exchange needs an account. Page and ring policies apply only to queues. */
-    public boolean limitsExchanges() {
-        return switch (policy) {
-            case BLOCK, DROP, FAIL -> maxBytes != NONE || maxMessages != NONE;
-            case PAGE, RING -> false;
-        };
+    /** Whether a matching topic or exchange needs an account. */
+    public boolean hasLimit() {
+        return hasMaxSize() || policy == AddressFullPolicy.PAGE && pageLimitBytes != NONE;
     }
 
-    /** Whether a matching topic needs an account. Its subscriptions enforce the ring and the memory limit. */
-    public boolean limitsTopics() {
-        return limitsExchanges() || policy == AddressFullPolicy.PAGE && pageLimitBytes != NONE;
+    /** Whether {@link #maxBytes} or {@link #maxMessages} limits the messages in memory. */
+    public boolean limitsMemory() {
+        return policy == AddressFullPolicy.PAGE && hasMaxSize();
+    }
+
+    /** Whether a limit covers the messages that are paged out. */
+    public boolean countsPagedMessages() {
+        return policy == AddressFullPolicy.PAGE ? pageLimitBytes != NONE : hasMaxSize();
+    }
+
+    /** Whether the oldest messages make room for new ones. */
+    public boolean isRing() {
+        return policy == AddressFullPolicy.RING && hasMaxSize();
+    }
+
+    private boolean hasMaxSize() {
+        return maxBytes != NONE || maxMessages != NONE;
     }
 
     public static final int DEFAULT_RESUME_THRESHOLD_PERCENT = 80;

@@ -20,7 +20,6 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
-import java.util.function.Predicate;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -53,7 +52,7 @@ public final class AddressSettings {
     private record Entry(WildcardPattern pattern, @Nullable RoutingType type, AddressRule rule) {
 
         boolean setsSize() {
-            return rule.has(MAX_SIZE_BYTES) || rule.has(MAX_SIZE_MESSAGES) || rule.has(PAGE_LIMIT_BYTES);
+            return AddressSettings.setsSize(rule);
         }
 
         /** Whether it limits particular addresses, as opposed to providing defaults for queues and topics alike. */
@@ -74,6 +73,7 @@ public final class AddressSettings {
     private final Map<String, List<Entry>> byPrefix;
 
     private final boolean limitsTopicExchange;
+    private final boolean setsSizes;
     private final Set<String> deadLetterQueues;
 
     public AddressSettings(List<AddressRule> rules) {
@@ -106,9 +106,9 @@ public final class AddressSettings {
                         .flatMap(key -> rule.queueName(key).stream()))
                 .collect(Collectors.toUnmodifiableSet());
         this.byPrefix = index(rules);
+        this.setsSizes = rules.stream().anyMatch(AddressSettings::setsSize);
         List<Entry> exchange = matching(TOPIC_EXCHANGE, RoutingType.MULTICAST);
-        this.limitsTopicExchange = merge(exchange).limits().limitsExchanges()
-                && !sizeEntry(exchange).startsWithWildcard();
+        this.limitsTopicExchange = merge(exchange).limits().hasLimit() && !sizeEntry(exchange).startsWithWildcard();
     }
 
     private static Map<String, List<Entry>> index(List<AddressRule> rules) {
@@ -176,48 +176,44 @@ public final class AddressSettings {
         return ruleOf(queue).limits();
     }
 
+    /** A wildcard subscription inherits no ring, which would make its topics evict each other's messages. */
     public AddressLimits limitsOf(QueueSpec queue) {
-        return DeferralQueue.isName(queue.name()) ? DeferralQueue.LIMITS : ruleOf(queue).limits();
+        if (DeferralQueue.isName(queue.name())) {
+            return DeferralQueue.LIMITS;
+        }
+        AddressLimits limits = ruleOf(queue).limits();
+        boolean ringOfTopics = limits.isRing()
+                && queue.arguments().get(QueueSpec.SUBSCRIPTION_TOPIC) instanceof CharSequence topic
+                && WildcardPattern.hasWildcardCharacter(topic.toString())
+                && isSpecific(matching(topic.toString(), RoutingType.MULTICAST))
+                && !isSpecific(matching(queue.name(), RoutingType.ANYCAST));
+        return ringOfTopics ? AddressLimits.UNLIMITED : limits;
     }
 
-    /** Returns the limits of an exchange's account. A wildcard does not make all topics share one limit. */
+    /**
+     * Returns the limits of an exchange's account. A leading wildcard does not make all topics share one limit, or the
+     * queues of an exchange share one ring or page limit.
+     */
     public AddressLimits exchangeLimitsOf(String exchange) {
-        AddressLimits limits = merge(matching(exchange, RoutingType.MULTICAST)).limits();
-        boolean limited = exchange.equals(TOPIC_EXCHANGE) ? limitsTopicExchange : limits.limitsExchanges();
+        List<Entry> matching = matching(exchange, RoutingType.MULTICAST);
+        AddressLimits limits = merge(matching).limits();
+        boolean perQueue = (limits.policy() == AddressFullPolicy.RING || limits.policy() == AddressFullPolicy.PAGE)
+                && !isSpecific(matching);
+        boolean limited = exchange.equals(TOPIC_EXCHANGE) ? limitsTopicExchange : limits.hasLimit() && !perQueue;
         return limited ? limits : AddressLimits.UNLIMITED;
+    }
+
+    private static boolean isSpecific(List<Entry> matching) {
+        return matching.stream().anyMatch(Entry::setsSpecificLimits);
     }
 
     /** Returns the limits of a topic's account. A limit on {@code amq.topic} overrides a leading wildcard. */
     public AddressLimits topicLimitsOf(String topic) {
         List<Entry> matching = matching(topic, RoutingType.MULTICAST);
         AddressLimits limits = merge(matching).limits();
-        return !limits.limitsTopics() || limitsTopicExchange && sizeEntry(matching).startsWithWildcard()
+        return !limits.hasLimit() || limitsTopicExchange && sizeEntry(matching).startsWithWildcard()
                 ? AddressLimits.UNLIMITED
                 : limits;
-    }
-
-    /** Returns false if {@link #inheritedLimitsOf} is always unlimited. */
-    public boolean hasInheritableLimits() {
-        return byPrefix.values().stream().flatMap(List::stream).anyMatch(Entry::setsSpecificLimits);
-    }
-
-    /**
-     * Returns the ring or page limits that a binding passes on to its queue. They are unlimited if the source has
-     * another policy, or if the queue has limits of its own. A rule must match all topics of the binding key.
-     */
-    public AddressLimits inheritedLimitsOf(String queue, String exchange, String bindingKey) {
-        WildcardPattern key = WildcardPattern.of(bindingKey);
-        List<Entry> source = exchange.equals(TOPIC_EXCHANGE)
-                ? select(bindingKey, RoutingType.MULTICAST, pattern -> pattern.covers(key))
-                : List.of();
-        if (source.stream().noneMatch(Entry::setsSpecificLimits)) {
-            source = matching(exchange, RoutingType.MULTICAST);
-        }
-        AddressLimits limits = merge(source).limits();
-        boolean inherited = (limits.policy() == AddressFullPolicy.RING || limits.policy() == AddressFullPolicy.PAGE)
-                && source.stream().anyMatch(Entry::setsSpecificLimits)
-                && matching(queue, RoutingType.ANYCAST).stream().noneMatch(Entry::setsSpecificLimits);
-        return inherited ? limits : AddressLimits.UNLIMITED;
     }
 
     /** Returns the most specific pattern that sets a size for the topic, which must be limited. */
@@ -227,9 +223,30 @@ public final class AddressSettings {
 
     /** Returns false if no topic or exchange can need an account. */
     public boolean mayLimitMulticastAddresses() {
-        return rules.stream().anyMatch(rule -> rule.has(PAGE_LIMIT_BYTES) || rule.find(ADDRESS_FULL_POLICY)
-                .filter(policy -> policy != AddressFullPolicy.PAGE && policy != AddressFullPolicy.RING)
-                .isPresent());
+        return setsSizes;
+    }
+
+    /** Returns false if no limit of a topic or exchange can cover paged-out messages. */
+    public boolean mayCountPagedMessages() {
+        return rules.stream().anyMatch(rule -> rule.has(PAGE_LIMIT_BYTES)
+                || rule.find(ADDRESS_FULL_POLICY).filter(policy -> policy != AddressFullPolicy.PAGE).isPresent());
+    }
+
+    /** Returns whether both settings limit the same addresses with the same policies, whatever the amounts. */
+    public boolean limitsSameAddressesAs(AddressSettings other) {
+        return limitKinds().equals(other.limitKinds());
+    }
+
+    private List<List<Object>> limitKinds() {
+        return rules.stream()
+                .filter(rule -> setsSize(rule) || rule.has(ADDRESS_FULL_POLICY))
+                .map(rule -> List.<Object>of(rule.match(), rule.find(ADDRESS_FULL_POLICY), setsSize(rule),
+                        rule.has(PAGE_LIMIT_BYTES), rule.limits().hasLimit(), rule.limits().countsPagedMessages()))
+                .toList();
+    }
+
+    private static boolean setsSize(AddressRule rule) {
+        return rule.has(MAX_SIZE_BYTES) || rule.has(MAX_SIZE_MESSAGES) || rule.has(PAGE_LIMIT_BYTES);
     }
 
     private static Entry sizeEntry(List<Entry> matching) {
@@ -268,19 +285,17 @@ public final class AddressSettings {
     }
 
     private List<Entry> matching(String address, RoutingType type) {
-        return type == RoutingType.ANYCAST && DeferralQueue.isName(address)
-                ? List.of()
-                : select(address, type, pattern -> pattern.matches(address));
+        return type == RoutingType.ANYCAST && DeferralQueue.isName(address) ? List.of() : select(address, type);
     }
 
     /** Returns the entries that apply, most specific first: a longer literal prefix is always more specific. */
-    private List<Entry> select(String address, RoutingType type, Predicate<WildcardPattern> applies) {
+    private List<Entry> select(String address, RoutingType type) {
         List<Entry> selected = new ArrayList<>();
         String words = address + ".";
         for (int end = words.length(); end >= 0; end--) {
             if (end == 0 || words.charAt(end - 1) == '.') {
                 for (Entry entry : byPrefix.getOrDefault(words.substring(0, end), List.of())) {
-                    if ((entry.type() == null || entry.type() == type) && applies.test(entry.pattern())) {
+                    if ((entry.type() == null || entry.type() == type) && entry.pattern().matches(address)) {
                         selected.add(entry);
                     }
                 }

@@ -35,6 +35,7 @@ import org.jspecify.annotations.Nullable;
 final class CommitRequest extends NetAdmissionRequest implements PublishDeferrer.Deferrable {
 
     private static final long[] NOTHING = {0, 0};
+    private static final int MAX_REPORTED_MESSAGES = 64;
 
     final LocalTransaction transaction;
     final TransactionBuffer buffer;
@@ -67,6 +68,7 @@ final class CommitRequest extends NetAdmissionRequest implements PublishDeferrer
             Callback<@Nullable Void> callback, long sinceNanos) {
         AdmissionController admission = transaction.session.admission();
         List<PendingPublish> all = buffer.seal();
+        all.forEach(publish -> publish.findAccounts(transaction.session.host()));
         Map<QueueProxy, List<PendingPublish>> batches = buffer.batches(admission);
         admission.submit(
                 new CommitRequest(transaction, buffer, all, batches, acks, callback, demandByExchange(all)),
@@ -139,6 +141,11 @@ final class CommitRequest extends NetAdmissionRequest implements PublishDeferrer
     }
 
     @Override
+    protected List<Message> routedMessages() {
+        return all.stream().limit(MAX_REPORTED_MESSAGES).map(PendingPublish::messageOrProbe).toList();
+    }
+
+    @Override
     protected void onBlocked(CapacityAccount account) {}
 
     @Override
@@ -152,8 +159,8 @@ final class CommitRequest extends NetAdmissionRequest implements PublishDeferrer
         }
         for (PendingPublish publish : all) {
             if (publish.exchange != null) {
-                publish.charge(new ExchangeUsageCharge(
-                        publish.exchange, publish.sizeBytes(), publish.route.size()));
+                publish.charge(
+                        publish.exchange.charge(publish.sizeBytes(), publish.memoryBytes(), publish.route.targets()));
             }
         }
         reserveInQueues();
@@ -204,7 +211,7 @@ final class CommitRequest extends NetAdmissionRequest implements PublishDeferrer
         for (PendingPublish publish : requireNonNull(batches.remove(queue))) {
             here.counters.increment(Counter.DROPPED_BY_POLICY);
             full.recordDropped();
-            publish.removeTarget(queue, here);
+            publish.removeTargets(queue::equals, here);
         }
         all.removeIf(publish -> publish.route.size() == 0);
         recountExchanges();
@@ -213,14 +220,14 @@ final class CommitRequest extends NetAdmissionRequest implements PublishDeferrer
     @Override
     protected QueueProxy[] onDropped(CapacityAccount exchange) {
         for (PendingPublish publish : all) {
-            if (publish.exchange == exchange) {
+            if (publish.queuesIn(exchange) > 0) {
                 here.counters.increment(Counter.DROPPED_BY_POLICY);
                 exchange.recordDropped();
-                publish.discard(here);
+                publish.removeTargets(target -> publish.countsAgainst(exchange, target), here);
             }
         }
-        all.removeIf(publish -> publish.exchange == exchange);
-        batches.values().forEach(batch -> batch.removeIf(publish -> publish.exchange == exchange));
+        all.removeIf(publish -> publish.route.size() == 0);
+        batches.forEach((queue, batch) -> batch.removeIf(publish -> publish.countsAgainst(exchange, queue)));
         batches.values().removeIf(List::isEmpty);
         recountExchanges();
         return batches.keySet().toArray(QueueProxy[]::new);
@@ -236,9 +243,12 @@ final class CommitRequest extends NetAdmissionRequest implements PublishDeferrer
         Map<CapacityAccount, long[]> sums = new LinkedHashMap<>();
         for (PendingPublish publish : all) {
             if (publish.exchange != null) {
-                long[] sum = sums.computeIfAbsent(publish.exchange, account -> new long[2]);
-                sum[0] += ExchangeUsageCharge.bytes(publish.sizeBytes(), publish.route.size());
-                sum[1]++;
+                for (CapacityAccount account : publish.exchange.all()) {
+                    long[] sum = sums.computeIfAbsent(account, _ -> new long[2]);
+                    int queues = publish.queuesIn(account);
+                    sum[0] += ExchangeUsageCharge.bytes(publish.sizeBytes(), queues);
+                    sum[1] += Math.min(1, queues);
+                }
             }
         }
         return sums;

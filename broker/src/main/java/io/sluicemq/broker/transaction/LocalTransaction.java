@@ -9,6 +9,7 @@ import io.sluicemq.api.producer.PublishResult;
 import io.sluicemq.api.session.BrokerSession.Transaction;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.admission.AdmissionController;
+import io.sluicemq.broker.admission.MulticastAccounts;
 import io.sluicemq.broker.admission.RoutingView;
 import io.sluicemq.broker.admission.credit.CreditReservation;
 import io.sluicemq.broker.eventloop.LoopContext;
@@ -109,8 +110,7 @@ public final class LocalTransaction implements Transaction {
         }
         PublishResult found = session.route(message);
         if (found instanceof RoutingResult route && route.size() > 0) {
-            uncommitted.add(new PendingPublish(
-                    message, route, session.host().multicastAccount(message.exchange(), message.routingKey())));
+            uncommitted.add(new PendingPublish(message, route, MulticastAccounts.of(session.host(), message)));
         }
         return found;
     }

@@ -8,6 +8,9 @@ import io.sluicemq.api.message.DuplicateId;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.message.MessageCapacityCharge;
 import io.sluicemq.broker.admission.AdmissionController;
+import io.sluicemq.broker.admission.MulticastAccounts;
+import io.sluicemq.broker.admission.RouteProbe;
+import io.sluicemq.broker.admission.RoutingView;
 import io.sluicemq.broker.capacity.BodyCharge;
 import io.sluicemq.broker.capacity.CapacityAccount;
 import io.sluicemq.broker.eventloop.LoopContext;
@@ -20,6 +23,7 @@ import io.sluicemq.broker.queue.Queue;
 import io.sluicemq.broker.queue.entry.CommittedMessage;
 import io.sluicemq.broker.queue.index.PagedIndex;
 import java.util.Arrays;
+import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -28,10 +32,13 @@ import org.jspecify.annotations.Nullable;
  */
 final class PendingPublish implements CommittedMessage {
 
-    /** The exchange's account, or null. */
+    /** The accounts of its topics or exchanges, or null. */
     @Nullable
-    CapacityAccount exchange;
+    MulticastAccounts exchange;
     RoutingResult route;
+    private final String exchangeName;
+    private final String routingKey;
+    private boolean deferred;
     private final Metadata metadata;
     private final int memoryBytes;
     final boolean durable;
@@ -46,12 +53,14 @@ final class PendingPublish implements CommittedMessage {
     private long pagedLocation = PagedIndex.IN_MEMORY;
     private int pagedShare;
 
-    PendingPublish(Message message, RoutingResult route, @Nullable CapacityAccount exchange) {
+    PendingPublish(Message message, RoutingResult route, @Nullable MulticastAccounts exchange) {
         this.duplicateId = message.duplicateId() instanceof DuplicateId id && !id.isSequence() ? id : null;
         this.message = message.duplicateId(null);
         this.metadata = Metadata.of(message);
         this.durable = message.durable();
         this.route = route;
+        this.exchangeName = message.exchange();
+        this.routingKey = message.routingKey();
         this.exchange = exchange;
         this.memoryBytes = message.memoryBytes();
         if (message.chunks() instanceof ChunkedBody body) {
@@ -62,6 +71,23 @@ final class PendingPublish implements CommittedMessage {
     @Override
     public @Nullable Message message() {
         return message;
+    }
+
+    /** Returns the message or, if it is paged out, a probe with its address. */
+    Message messageOrProbe() {
+        return message != null ? message : RouteProbe.of(exchangeName, routingKey);
+    }
+
+    /** Applies a limit that was added after the message was sent. */
+    void findAccounts(RoutingView host) {
+        if (exchange == null && !deferred && host.mayLimitMulticastAddresses()) {
+            exchange = MulticastAccounts.of(host, messageOrProbe());
+        }
+    }
+
+    /** Returns the number of its queues whose copies count against a topic or exchange. */
+    int queuesIn(CapacityAccount account) {
+        return exchange == null ? 0 : exchange.queuesIn(account, route.targets());
     }
 
     /** Returns the message of a publish that is not paged out. */
@@ -112,8 +138,9 @@ final class PendingPublish implements CommittedMessage {
 
     /** Follows the deferred messages of its address, and returns whether there are any. */
     boolean divert(AdmissionController admission) {
-        if (!hasRecord() && admission.divert(residentMessage(), route, exchange) instanceof RoutingResult deferred) {
-            route = deferred;
+        if (!hasRecord() && admission.divert(residentMessage(), route, exchange) instanceof RoutingResult other) {
+            route = other;
+            deferred = true;
             exchange = null;
             return true;
         }
@@ -173,7 +200,9 @@ final class PendingPublish implements CommittedMessage {
             held.retain(route.size());
         }
         if (message != null) {
-            message.published(here.loop.currentTimeMillis());
+            if (bodyPosition == BrokerJournal.NONE) {
+                message.published(here.loop.currentTimeMillis());
+            }
             if (route.size() > 1) {
                 message.share(new SharedMessageState(route.targets()));
                 here.memory.charge(memoryBytes);
@@ -191,10 +220,14 @@ final class PendingPublish implements CommittedMessage {
         }
     }
 
-    void removeTarget(QueueProxy target, LoopContext here) {
-        releaseShare(target, here);
-        route = RoutingResult
-                .of(Arrays.stream(route.targets()).filter(each -> each != target).toArray(QueueProxy[]::new));
+    boolean countsAgainst(CapacityAccount account, QueueProxy target) {
+        return exchange != null && exchange.accountOf(target.queue()) == account;
+    }
+
+    /** Removes targets and releases their shares of the records. */
+    void removeTargets(Predicate<QueueProxy> removed, LoopContext here) {
+        Arrays.stream(route.targets()).filter(removed).forEach(target -> releaseShare(target, here));
+        route = RoutingResult.of(Arrays.stream(route.targets()).filter(removed.negate()).toArray(QueueProxy[]::new));
     }
 
     /** Removes all targets and releases the records. */

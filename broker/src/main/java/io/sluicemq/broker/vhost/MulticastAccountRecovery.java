@@ -1,10 +1,16 @@
 package io.sluicemq.broker.vhost;
 
+import static java.util.Objects.requireNonNull;
+
+import io.sluicemq.api.message.Message;
 import io.sluicemq.base.LogEvent;
+import io.sluicemq.broker.admission.MulticastAccounts;
+import io.sluicemq.broker.admission.RouteProbe;
 import io.sluicemq.broker.capacity.CapacityAccount;
 import io.sluicemq.broker.capacity.ExchangeUsageCharge;
 import io.sluicemq.broker.config.BrokerConfig;
 import io.sluicemq.broker.journal.MessageRecord;
+import io.sluicemq.broker.queue.Queue;
 import io.sluicemq.broker.recovery.RecoveredQueue;
 import io.sluicemq.store.Journal;
 import java.io.IOException;
@@ -12,6 +18,7 @@ import java.nio.LongBuffer;
 import java.util.Arrays;
 import java.util.Collection;
 import java.util.List;
+import java.util.stream.Stream;
 import org.agrona.collections.Long2ObjectHashMap;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -27,21 +34,28 @@ public final class MulticastAccountRecovery {
     private static final int ENTRY_BYTES = 200;
 
     private static final class PendingCharge {
-        private final CapacityAccount account;
-        private final int queues;
-        private @Nullable ExchangeUsageCharge charge;
+        private final MulticastAccounts accounts;
+        /** The charges so far; a message has more than one only if it was diverted. */
+        private List<ExchangeUsageCharge> charges = List.of();
 
-        PendingCharge(CapacityAccount account, int queues) {
-            this.account = account;
-            this.queues = queues;
+        PendingCharge(MulticastAccounts accounts) {
+            this.accounts = accounts;
         }
 
-        ExchangeUsageCharge charge(int sizeBytes) {
-            if (charge == null) {
-                account.addUnreserved(ExchangeUsageCharge.bytes(sizeBytes, queues), 1);
-                charge = new ExchangeUsageCharge(account, sizeBytes, queues);
+        @Nullable
+        ExchangeUsageCharge charge(Queue queue, int sizeBytes) {
+            CapacityAccount account = accounts.accountOf(queue);
+            if (account == null || !account.limits().countsPagedMessages()) {
+                return null;
             }
-            return charge;
+            for (ExchangeUsageCharge charge : charges) {
+                if (charge.account() == account && charge.tryAddQueue()) {
+                    return charge;
+                }
+            }
+            ExchangeUsageCharge added = ExchangeUsageCharge.ofStored(account, sizeBytes, Message.ENTRY_BYTES);
+            charges = charges.isEmpty() ? List.of(added) : Stream.concat(charges.stream(), Stream.of(added)).toList();
+            return added;
         }
     }
 
@@ -55,7 +69,7 @@ public final class MulticastAccountRecovery {
 
     public MulticastAccountRecovery(Journal journal, BrokerConfig config) {
         this.journal = journal;
-        this.enabled = config.addressSettings().mayLimitMulticastAddresses();
+        this.enabled = config.addressSettings().mayCountPagedMessages();
         this.remainingEntries = config.memoryBudgetBytes() / ENTRY_BYTES;
     }
 
@@ -65,16 +79,18 @@ public final class MulticastAccountRecovery {
             return;
         }
         List<RecoveredQueue> bound =
-                queues.stream().filter(queue -> host.table().hasBindingsToQueue(queue.spec().name())
-                        || host.table().hasAnycastMembers(queue.spec().address())).toList();
+                queues.stream().filter(queue -> MulticastRecount.isRelevant(host.table(), queue.spec())).toList();
         LongBuffer positions =
                 LongBuffer.allocate(Math.toIntExact(bound.stream().mapToLong(queue -> queue.messages().size()).sum()));
         bound.forEach(queue -> queue.messages().forEachPosition(positions::put));
         Long2ObjectHashMap<PendingCharge> charges = read(host, positions.array());
-        bound.forEach(queue -> queue.messages().attachCharges((position, sizeBytes) -> {
-            PendingCharge pending = charges.get(position);
-            return pending == null ? null : pending.charge(sizeBytes);
-        }));
+        for (RecoveredQueue each : bound) {
+            Queue queue = requireNonNull(host.table().queue(each.spec().name())).queue();
+            each.messages().attachCharges((position, sizeBytes) -> {
+                PendingCharge pending = charges.get(position);
+                return pending == null ? null : pending.charge(queue, sizeBytes);
+            });
+        }
     }
 
     /** @param positions has a message's position once for each queue that holds it */
@@ -84,6 +100,8 @@ public final class MulticastAccountRecovery {
         long uncounted = 0;
         String cause = "message memory is too small to track them";
         int next = 0;
+        MessageRecord.PublishAddress previous = null;
+        MulticastAccounts accounts = null;
         while (next < positions.length && remainingEntries > 0) {
             int first = next;
             while (next < positions.length && positions[next] == positions[first]) {
@@ -91,9 +109,13 @@ public final class MulticastAccountRecovery {
             }
             try {
                 MessageRecord.PublishAddress address = MessageRecord.address(journal.peekRecovered(positions[first]));
-                CapacityAccount account = host.multicastAccount(address.exchange(), address.routingKey());
-                if (account != null) {
-                    charges.put(positions[first], new PendingCharge(account, next - first));
+                if (!address.equals(previous)) {
+                    previous = address;
+                    accounts = MulticastAccounts.of(host, RouteProbe.of(address.exchange(), address.routingKey()));
+                }
+                if (accounts != null
+                        && accounts.all().stream().anyMatch(account -> account.limits().countsPagedMessages())) {
+                    charges.put(positions[first], new PendingCharge(accounts));
                     remainingEntries -= next - first;
                 }
             } catch (IOException e) {

@@ -33,7 +33,6 @@ import io.sluicemq.broker.routing.HeapSizeEstimator;
 import io.sluicemq.broker.routing.RoutingArguments;
 import io.sluicemq.broker.routing.RoutingTable;
 import io.sluicemq.broker.routing.RoutingTableUpdateResult;
-import io.sluicemq.broker.settings.AddressLimits;
 import io.sluicemq.store.disk.RecordVersion;
 import java.util.ArrayList;
 import java.util.List;
@@ -596,14 +595,9 @@ public final class TopologyWriter {
         }
         published.publish(table);
         accounts.rebuild(host, recovered.queues());
-        InheritedQueueLimits queueLimits = host.resolveQueueLimits();
         for (RecoveredQueue each : recovered.queues()) {
             QueueProxy proxy = requireNonNull(table.queue(each.spec().name()));
-            AddressLimits limits = queueLimits.limitsOf(each.spec());
-            proxy.home().loop.execute(() -> {
-                proxy.queue().limits(limits);
-                proxy.restore(each.messages());
-            });
+            proxy.home().loop.execute(() -> proxy.restore(each.messages()));
         }
         for (RecoveredQueue each : recovered.tombstones()) {
             QueueProxy proxy = recreate(each);

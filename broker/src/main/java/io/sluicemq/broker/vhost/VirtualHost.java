@@ -88,7 +88,7 @@ public final class VirtualHost implements RoutingView {
     private final Set<String> deletedExchanges = new HashSet<>();
 
     private final TopicAccountRegistry topicAccounts;
-    private InheritedQueueLimits queueLimits;
+    private final MulticastRecount recount;
     private final DeadLetterQueueCreator deadLetterQueues = new DeadLetterQueueCreator(this);
     private final RoutingRuleApplier ruleApplier = new RoutingRuleApplier(this, deadLetterQueues);
     private final SnapshotRef<RoutingRules> rules;
@@ -126,7 +126,7 @@ public final class VirtualHost implements RoutingView {
         table.publish(withPolicies(table.get()));
         this.topicAccounts = new TopicAccountRegistry(config.addressSettings(),
                 (topic, limits) -> newAccount(CapacityAccount.Kind.TOPIC, topic, null, home.loop, limits));
-        this.queueLimits = new InheritedQueueLimits(config.addressSettings(), table.get());
+        this.recount = new MulticastRecount(this, home.loop);
         this.slowConsumerSettings = new SlowConsumerSettingsUpdater(home.loop, config.addressSettings(), table.get());
         this.topology = new TopologyWriter(this, home, contexts, table, this::newName,
                 new TopologyBudget(shares.of(Budget.TOPOLOGY)));
@@ -239,6 +239,9 @@ public final class VirtualHost implements RoutingView {
             }
         });
         created.gate().setListener(contexts[loop.index()].gateListener);
+        if (kind.isMulticast()) {
+            created.ring().chargeMemoryTo(home.memory::adjustLater);
+        }
         return created;
     }
 
@@ -249,19 +252,15 @@ public final class VirtualHost implements RoutingView {
     /** Updates the settings that depend on bindings. Call on the topology's loop, after publishing the table. */
     void onBound(Binding binding) {
         slowConsumerSettings.bound(binding, table.get());
-        queueLimits.onChanged(home.loop, List.of(binding), 1, table.get());
     }
 
     /** Like {@link #onBound}, for removed bindings. */
     void onUnbound(List<Binding> bindings, RoutingTable<QueueProxy> before) {
         slowConsumerSettings.unbound(bindings, before, table.get());
-        queueLimits.onChanged(home.loop, bindings, -1, table.get());
     }
 
-    /** Recounts all bindings, after recovery or a reload. */
-    InheritedQueueLimits resolveQueueLimits() {
-        queueLimits = new InheritedQueueLimits(settings.get(), table.get());
-        return queueLimits;
+    MulticastRecount recount() {
+        return recount;
     }
 
     // ---- credit
@@ -295,6 +294,11 @@ public final class VirtualHost implements RoutingView {
     }
 
     @Override
+    public boolean mayLimitMulticastAddresses() {
+        return settings.get().mayLimitMulticastAddresses();
+    }
+
+    @Override
     public @Nullable CapacityAccount multicastAccount(String exchange, String routingKey) {
         boolean byKey = exchange.isEmpty()
                 ? table.get().hasAnycastMembers(routingKey)
@@ -314,7 +318,7 @@ public final class VirtualHost implements RoutingView {
     public @Nullable CapacityAccount exchangeAccount(String exchange) {
         HashMap<String, CapacityAccount> accounts = exchangeAccounts.get();
         CapacityAccount found = accounts.isEmpty() ? null : accounts.getOrElse(exchange, null);
-        return found == null || !found.isLimited() ? null : found;
+        return found == null || !found.limits().hasLimit() ? null : found;
     }
 
     public Map<String, CapacityAccount> exchangeAccounts() {
@@ -358,7 +362,7 @@ public final class VirtualHost implements RoutingView {
         CapacityAccount existing = exchangeAccounts.get().getOrElse(exchange, null);
         if (existing != null) {
             existing.limits(limits);
-        } else if (limits.limitsExchanges()) {
+        } else if (limits.hasLimit()) {
             CapacityAccount created = newAccount(CapacityAccount.Kind.EXCHANGE, exchange, null, home.loop, limits);
             exchangeAccounts.publish(exchangeAccounts.get().put(exchange, created));
         }
@@ -433,6 +437,9 @@ public final class VirtualHost implements RoutingView {
         } else {
             recovered.forEach(queue -> queue.home().loop.execute(queue::start));
         }
+        if (multicastAccounts().stream().anyMatch(each -> each.limits().isRing())) {
+            home.loop.execute(() -> recount.start(true, () -> {}));
+        }
     }
 
     /** Whether the address is configured as a dead-letter or expiry address. May be called on any loop. */
@@ -474,20 +481,24 @@ public final class VirtualHost implements RoutingView {
         if (lacksDeadLetterQueues()) {
             createAllDeadLetterQueues();
         }
-        resolveQueueLimits();
         for (QueueProxy proxy : table.get().queues()) {
             Queue queue = proxy.queue();
-            AddressLimits limits = queueLimits.limitsOf(queue.spec());
+            AddressLimits limits = next.limitsOf(queue.spec());
             proxy.run(home.loop, () -> {
                 queue.reconfigure(next);
                 queue.limits(limits);
             });
         }
-        for (LoopContext context : contexts) {
-            home.loop.send(context.loop, () -> {
-                retryDeadLetters(context.loop);
-                applied.get(context.loop.index()).complete(null);
-            });
+        retryDeadLetters(home.loop);
+        Runnable complete = () -> {
+            for (LoopContext context : contexts) {
+                home.loop.send(context.loop, () -> applied.get(context.loop.index()).complete(null));
+            }
+        };
+        if (next.mayLimitMulticastAddresses() && !next.limitsSameAddressesAs(before)) {
+            recount.start(false, complete);
+        } else {
+            complete.run();
         }
     }
 

@@ -5,6 +5,8 @@ import io.sluicemq.api.message.Message;
 import io.sluicemq.base.LogRateLimiter;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.admission.AdmissionController;
+import io.sluicemq.broker.admission.MulticastAccounts;
+import io.sluicemq.broker.capacity.CapacityAccount;
 import io.sluicemq.broker.deadletter.DeadLetterPublisher;
 import io.sluicemq.broker.eventloop.LoopContext;
 import io.sluicemq.broker.journal.MalformedRecordException;
@@ -21,6 +23,7 @@ import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
 
 /** One virtual host on one loop: connects its queues there to the journal, dead-lettering and the topology. */
 @LoopOwned
@@ -81,6 +84,18 @@ public final class VirtualHostShard implements QueueHost {
 
     void retryDeadLetters() {
         deadLetters.retryHeld();
+    }
+
+    @Override
+    public @Nullable CapacityAccount multicastAccountOf(Message message, Queue queue) {
+        return MulticastAccounts.of(host, message) instanceof MulticastAccounts accounts
+                ? accounts.accountOf(queue)
+                : null;
+    }
+
+    @Override
+    public void recount() {
+        host.home().loop.execute(() -> host.recount().start(false, () -> {}));
     }
 
     @Override

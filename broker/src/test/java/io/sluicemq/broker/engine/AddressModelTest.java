@@ -19,7 +19,6 @@ import io.sluicemq.api.consumer.ConsumerTarget;
 import io.sluicemq.api.consumer.Delivery.Outcome;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.topology.AddressOperations;
-import io.sluicemq.api.topology.TopologyOperations.BindingSpec;
 import io.sluicemq.api.topology.TopologyOperations.ExchangeSpec;
 import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
 import io.sluicemq.api.topology.TopologyOperations.QueueStatus;
@@ -164,14 +163,14 @@ class AddressModelTest {
     @ParameterizedTest
     @CsvSource({"ticks.a, amq.topic, ticks.a", "ticks.#, amq.topic, ticks.*", "amq.fanout, amq.fanout, any"})
     void shouldApplyRingAndPageToQueuesThatClientsBind(String match, String exchange, String key) {
-        start(limit("#", RING, 1), limit(match, RING, 3), limit("own", RING, 5));
+        start(limit("#", RING, 4), limit(match, RING, 3), limit("own", RING, 2));
         bind("a", exchange, key, Map.of());
         bind("own", exchange, key, Map.of());
         Runnable fill = () -> IntStream.range(0, 9)
                 .forEach(i -> client.publishesConfirmed(persistent(exchange, "ticks.a", "m" + i)).result());
 
         fill.run();
-        assertThat(List.of("a", "own")).map(client::depth).containsExactly(3L, 5L);
+        assertThat(List.of("a", "own")).map(client::depth).containsExactly(3L, 2L);
         use(broker.stopAndReopen());
         assertThat(client.depth("a")).isEqualTo(3);
         fill.run();
@@ -181,20 +180,6 @@ class AddressModelTest {
         fill.run();
         assertThat(client.depth("a")).isEqualTo(12);
         assertThat(broker.queue("a").gauges().residentMessages()).isLessThanOrEqualTo(2);
-    }
-
-    @Test
-    void shouldNotApplyARingToAQueueThatReceivesOtherTopics() {
-        start(limit("ticks.*", RING, 2));
-        bind("wider", "ticks.#");
-        bind("mixed", "ticks.a");
-        bind("mixed", "orders");
-        publish("ticks.a", 5).result();
-        assertThat(List.of("wider", "mixed")).map(client::depth).containsExactly(5L, 5L);
-
-        client.<Void>asks(reply -> client.client.topology().unbind(
-                new BindingSpec(TOPICS, "mixed", false, "orders", Map.of()), reply)).result();
-        assertThat(client.depth("mixed")).isEqualTo(2);
     }
 
     @Test

@@ -106,11 +106,9 @@ final class AddressLimitModel {
         if (exchanges && random.nextInt(3) == 0) {
             rules.add(rule(random, BrokerModel.TEMPORARY_EXCHANGE, null));
         }
-        // The model derives a queue's limits from its name, and bound queues would inherit these.
+        // The model expects evictions only from a queue's own ring.
         rules.removeIf(rule -> !BrokerModel.QUEUES.contains(rule.match())
-                && rule.find(ADDRESS_FULL_POLICY)
-                        .filter(policy -> policy == AddressFullPolicy.RING || policy == AddressFullPolicy.PAGE)
-                        .isPresent());
+                && rule.find(ADDRESS_FULL_POLICY).filter(AddressFullPolicy.RING::equals).isPresent());
         if (random.nextInt(6) == 0) {
             rules.add(AddressRule.of("#").with(RESUME_THRESHOLD, oneOf(random, 0, 50, 100)));
         }

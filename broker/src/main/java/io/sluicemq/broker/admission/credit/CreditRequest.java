@@ -1,6 +1,7 @@
 package io.sluicemq.broker.admission.credit;
 
 import io.sluicemq.api.BrokerError;
+import io.sluicemq.api.message.Message;
 import io.sluicemq.api.producer.BlockedReason;
 import io.sluicemq.api.producer.Producer;
 import io.sluicemq.base.Loop;
@@ -9,6 +10,7 @@ import io.sluicemq.broker.admission.AdmissionRequest;
 import io.sluicemq.broker.capacity.CapacityAccount;
 import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.eventloop.RoutingResult;
+import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /** Requests capacity for as many messages as fit, and at least one. */
@@ -122,6 +124,11 @@ final class CreditRequest extends AdmissionRequest {
         } else if (!obsolete) {
             credit.onReserved(size, size * each);
         }
+    }
+
+    @Override
+    protected List<Message> routedMessages() {
+        return List.of(credit.probe);
     }
 
     @Override

@@ -7,6 +7,7 @@ import io.sluicemq.api.producer.ProducerCredits;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.admission.AdmissionController;
+import io.sluicemq.broker.admission.MulticastAccounts;
 import io.sluicemq.broker.admission.RouteProbe;
 import io.sluicemq.broker.admission.RoutingView;
 import io.sluicemq.broker.capacity.CapacityAccount;
@@ -65,7 +66,7 @@ public final class CreditReservation implements ProducerCredits {
     private final Producer producer;
     private final Listener listener;
     /** An empty message used to look up the producer's route. */
-    private final Message probe;
+    final Message probe;
 
     private @Nullable RoutingTable<QueueProxy> table;
     private CreditAccountSet plan = new CreditAccountSet(RoutingResult.EMPTY, null);
@@ -366,7 +367,8 @@ public final class CreditReservation implements ProducerCredits {
         RoutingTable<QueueProxy> now = host().table();
         RoutingResult route = session.routeFor(probe);
         table = now;
-        CapacityAccount exchange = host().multicastAccount(probe.exchange(), probe.routingKey());
+        CapacityAccount exchange =
+                MulticastAccounts.of(host(), probe) instanceof MulticastAccounts accounts ? accounts.own() : null;
         if (plan.isValidFor(route, exchange)) {
             return;
         }

@@ -181,6 +181,7 @@ public final class AckHandler {
 
     private void requeue(QueueEntry entry) {
         queue.onReady(queue.ready.level(entry), entry.sequence);
+        pager.topics().addToRing(entry.message.charge(), queue.ready.level(entry), entry.sequence, 0, true);
         if (!entry.message.hasContent() || queue.ready.belongsInPagedIndex(entry)) {
             requeuePaged(entry);
             return;

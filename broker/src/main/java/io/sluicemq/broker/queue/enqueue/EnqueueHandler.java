@@ -8,6 +8,7 @@ import io.sluicemq.api.message.Message;
 import io.sluicemq.api.message.MessageCapacityCharge;
 import io.sluicemq.api.producer.Producer;
 import io.sluicemq.base.LoopOwned;
+import io.sluicemq.broker.capacity.Charges;
 import io.sluicemq.broker.queue.dispatch.Dispatcher;
 import io.sluicemq.broker.queue.entry.CommittedMessage;
 import io.sluicemq.broker.queue.entry.QueueEntry;
@@ -52,8 +53,9 @@ public final class EnqueueHandler {
         this.options = queue.options();
     }
 
-    public @Nullable BrokerError enqueue(Message message, long position, int share, boolean reserved,
+    public @Nullable BrokerError enqueue(Message incoming, long position, int share, boolean reserved,
             @Nullable Producer producer) {
+        Message message = withOwnCharge(incoming);
         if (!admit(message, position, share, reserved)) {
             return null;
         }
@@ -83,15 +85,28 @@ public final class EnqueueHandler {
             long location = each.location(queue.durable);
             int share = each.share(queue.durable);
             if (each.message() == null) {
-                enqueuePaged(each.metadata(), each.charge(), location, share, reserved);
+                enqueuePaged(each.metadata(), Charges.ofQueue(each.charge(), queue.account()), location, share,
+                        reserved);
                 anyPaged = true;
-            } else if (admit(each.message(), location, share, reserved)) {
-                add(each.message(), location, share);
+            } else {
+                Message message = withOwnCharge(each.message());
+                if (admit(message, location, share, reserved)) {
+                    add(message, location, share);
+                }
             }
         }
         if (anyPaged) {
             onBatchEnd();
         }
+    }
+
+    /** The copies of a diverted message may count against different topics. */
+    private Message withOwnCharge(Message message) {
+        if (message.charge() == null) {
+            return message;
+        }
+        MessageCapacityCharge own = Charges.ofQueue(message.charge(), queue.account());
+        return own == message.charge() ? message : message.withCharge(own);
     }
 
     /** Adds a message that is only in the journal, without reading it. */
@@ -160,6 +175,7 @@ public final class EnqueueHandler {
         if (dispatcher.tryDispatchDirectly(message, level, position, share, expiresAt, waited)) {
             return;
         }
+        pager.topics().onAppending(message, level);
         if (pager.tryAppend(level, position, share, message, expiresAt)) {
             queue.pending.onAdded(message.bodyBytes(), expiresAt);
             if (lastValues != null) {

@@ -178,6 +178,23 @@ public final class OverflowPolicyHandler {
         return enough || !queue.account().overflowsWith(bytes, messages);
     }
 
+    /** Drops a message that the ring of its topic has evicted, unless it is no longer ready. */
+    public void evict(int level, long sequence) {
+        long before = queue.ready.sizeBytes();
+        if (queue.ready.find(level, sequence) instanceof QueueEntry entry) {
+            queue.dequeue.discard(entry, RemovalReason.RING);
+        } else if (queue.ready.hasPaged(level) && queue.ready.paged(level).contains(sequence)) {
+            pager.remover().drop(level, sequence, RemovalReason.RING);
+        } else {
+            return;
+        }
+        queue.account().recordDropped();
+        slowConsumers.onDropped(1, Math.max(0, before - queue.ready.sizeBytes()));
+        if (queue.ready.size() > 0 && queue.ready.first() == null) {
+            dispatcher.onReadCancelled(); // the new head must be paged in
+        }
+    }
+
     private void scheduleDrop() {
         if (!dropScheduled) {
             dropScheduled = true;

@@ -3,6 +3,7 @@ package io.sluicemq.broker.queue.enqueue;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
+import io.sluicemq.broker.capacity.Charges;
 import io.sluicemq.broker.queue.context.QueueJournal;
 import io.sluicemq.broker.queue.entry.QueueEntry;
 import io.sluicemq.broker.queue.index.PagedIndex;
@@ -149,6 +150,9 @@ public final class ScheduledDeliveryHandler {
         if (heap == null) {
             heap = new PriorityQueue<>();
         }
+        if (entry.message == null) {
+            entry.charge = Charges.onPagedOut(entry.charge, queue.loop());
+        }
         entry.arrivalOrder = nextArrivalOrder++;
         heap.add(entry);
         sizeBytes += entry.sizeBytes();
@@ -169,7 +173,13 @@ public final class ScheduledDeliveryHandler {
         return entry.message.isShared() ? Message.ENTRY_BYTES : entry.message.memoryBytes();
     }
 
+    /** Returns a copy, in no particular order. */
+    public List<ScheduledMessage> all() {
+        return heap == null ? List.of() : List.copyOf(heap);
+    }
+
     private void onRemoved(ScheduledMessage entry) {
+        entry.removed = true;
         sizeBytes -= entry.sizeBytes();
         bodyBytes -= entry.bodyBytes;
         residentBytes -= entry.message == null ? 0 : entry.message.memoryBytes();
@@ -239,6 +249,7 @@ public final class ScheduledDeliveryHandler {
                 return false;
             }
             ScheduledMessage entry = remaining.next();
+            entry.removed = true;
             addMemoryBytes(-memoryBytes(entry));
             if (entry.charge != null) {
                 entry.charge.onRemoved(queue.loop());

@@ -210,6 +210,12 @@ public final class PagedIndex {
         return chunk.message(chunk.indexOf(sequence));
     }
 
+    /** Replaces the message of a pinned entry with a copy. */
+    public void replaceMessage(long sequence, Message copy) {
+        PagedIndexChunk chunk = chunkOf(sequence);
+        chunk.replaceMessage(chunk.indexOf(sequence), copy);
+    }
+
     public long expiresAt(long sequence) {
         PagedIndexChunk chunk = chunkOf(sequence);
         return chunk.expiresAt(chunk.indexOf(sequence));

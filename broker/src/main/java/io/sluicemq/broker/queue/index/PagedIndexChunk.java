@@ -1,5 +1,7 @@
 package io.sluicemq.broker.queue.index;
 
+import static java.util.Objects.requireNonNull;
+
 import io.sluicemq.api.message.Message;
 import io.sluicemq.broker.queue.entry.QueueEntry;
 import java.util.Arrays;
@@ -142,6 +144,10 @@ final class PagedIndexChunk {
     @Nullable
     Message message(int index) {
         return messages == null ? null : messages[index];
+    }
+
+    void replaceMessage(int index, Message copy) {
+        requireNonNull(messages)[index] = copy;
     }
 
     void visit(int index, PagedIndex.EntryVisitor out) {

@@ -125,6 +125,16 @@ public final class ResidentMessageList {
         }
     }
 
+    /** Returns the lowest sequence number at or above {@code from}; {@link Long#MAX_VALUE} if none. */
+    public long firstFrom(long from) {
+        long slot = firstSlot(from);
+        while (slot < tail && at(slot) == null) {
+            slot++;
+        }
+        long first = slot < tail ? requireNonNull(at(slot)).sequence : Long.MAX_VALUE;
+        return requeued != null && requeued.ceilingKey(from) instanceof Long other ? Math.min(first, other) : first;
+    }
+
     /** Returns the number of entries that the last {@link #firstFor} examined. */
     public int scanned() {
         return scanned;

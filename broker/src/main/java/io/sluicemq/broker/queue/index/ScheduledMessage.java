@@ -26,6 +26,8 @@ public final class ScheduledMessage implements Comparable<ScheduledMessage> {
     /** Its charge to accounts other than the queue's; may be null. */
     public @Nullable MessageCapacityCharge charge;
     public long arrivalOrder;
+    /** Whether it has become due or was discarded. */
+    public boolean removed;
 
     public ScheduledMessage(
             int level, long location, int share, int headerBytes, int bodyBytes, long expiresAtMillis,

@@ -41,6 +41,10 @@ public final class UnackedMessages {
         return oldest;
     }
 
+    public boolean contains(QueueEntry entry) {
+        return entry.previous != null || oldest == entry;
+    }
+
     /** Returns {@link #sizeBytes} without the headers, bodies and chunks that are only in the journal. */
     public long residentBytes() {
         return memoryBytes - pagedOutBytes;

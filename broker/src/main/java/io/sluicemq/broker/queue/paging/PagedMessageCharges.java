@@ -3,6 +3,7 @@ package io.sluicemq.broker.queue.paging;
 import io.sluicemq.api.message.MessageCapacityCharge;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
+import io.sluicemq.broker.capacity.Charges;
 import io.sluicemq.broker.queue.context.QueueJournal;
 import java.util.Iterator;
 import org.agrona.collections.Long2ObjectHashMap;
@@ -13,7 +14,7 @@ import org.jspecify.annotations.Nullable;
 final class PagedMessageCharges {
 
     /** Approximate heap size of a charge, its counter and its map slot. */
-    private static final long ENTRY_BYTES = 96;
+    private static final long ENTRY_BYTES = 112;
 
     private final Loop loop;
     private @Nullable Long2ObjectHashMap<MessageCapacityCharge> charges;
@@ -26,14 +27,20 @@ final class PagedMessageCharges {
         return charges == null ? 0 : ENTRY_BYTES * charges.size();
     }
 
-    /** Ignores a null charge. */
-    void put(long position, @Nullable MessageCapacityCharge charge) {
+    /** Keeps the part of a charge that still applies to a paged-out message. */
+    void put(long position, @Nullable MessageCapacityCharge inMemory) {
+        MessageCapacityCharge charge = Charges.onPagedOut(inMemory, loop);
         if (charge != null) {
             if (charges == null) {
                 charges = new Long2ObjectHashMap<>();
             }
             charges.put(position, charge);
         }
+    }
+
+    @Nullable
+    MessageCapacityCharge get(long position) {
+        return charges == null ? null : charges.get(position);
     }
 
     /** Removes and returns a message's charge, or null. */

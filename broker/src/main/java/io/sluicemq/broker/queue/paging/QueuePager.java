@@ -6,12 +6,15 @@ import io.sluicemq.api.message.Message;
 import io.sluicemq.api.message.MessageCapacityCharge;
 import io.sluicemq.api.message.RemovalReason;
 import io.sluicemq.base.LoopOwned;
+import io.sluicemq.broker.capacity.Charges;
+import io.sluicemq.broker.capacity.ResidentUsage;
 import io.sluicemq.broker.queue.context.QueueJournal;
 import io.sluicemq.broker.queue.entry.QueueEntry;
 import io.sluicemq.broker.queue.index.PagedIndex;
 import io.sluicemq.broker.queue.index.ReadyMessages;
 import io.sluicemq.broker.queue.index.ScheduledMessage;
 import io.sluicemq.broker.queue.pending.QueueState;
+import io.sluicemq.broker.settings.SlowConsumerSettings;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
@@ -57,6 +60,7 @@ public final class QueuePager {
     private final UnackedMessagePager unackedPager;
     private final PagedEntryMapper mapper;
     private final PagedMessageRemover remover;
+    private final TopicLimits topics;
     private long indexBytes;
     private int pinned;
 
@@ -75,6 +79,7 @@ public final class QueuePager {
         this.unackedPager = new UnackedMessagePager(queue);
         this.mapper = new PagedEntryMapper(queue);
         this.charges = new PagedMessageCharges(queue.loop());
+        this.topics = new TopicLimits(queue);
         this.remover = new PagedMessageRemover(queue, this, charges);
     }
 
@@ -84,6 +89,21 @@ public final class QueuePager {
 
     public PagedMessageRemover remover() {
         return remover;
+    }
+
+    public TopicLimits topics() {
+        return topics;
+    }
+
+    /** Returns the charge of a message that is paged out, or null. */
+    public @Nullable MessageCapacityCharge chargeAt(long position) {
+        return charges.get(position);
+    }
+
+    public void replaceCharge(long position, @Nullable MessageCapacityCharge charge) {
+        charges.take(position);
+        charges.put(position, charge);
+        updateMemoryUsage();
     }
 
     public int resident() {
@@ -105,16 +125,29 @@ public final class QueuePager {
     }
 
     private boolean isLimited() {
-        return maxBytes != NONE || maxMessages != NONE;
+        return maxBytes != NONE || maxMessages != NONE || topics.isLimited();
+    }
+
+    /** Returns the lower of the queue's own limit and its part of its topic's. */
+    private long maxBytes() {
+        long part = topics.isLimited() ? topics.maxBytes(residentBytes()) : NONE;
+        return part == NONE ? maxBytes : SlowConsumerSettings.lower(maxBytes, part + queue.unacked.sizeBytes());
+    }
+
+    private long maxMessages() {
+        long part = topics.isLimited() ? topics.maxMessages(resident()) : NONE;
+        return part == NONE ? maxMessages : SlowConsumerSettings.lower(maxMessages, part + queue.unacked.size());
     }
 
     /** Returns the unused part of the per-queue limit; negative if exceeded. */
     private long freeBytes() {
-        return maxBytes == NONE ? Long.MAX_VALUE : maxBytes - residentBytes() - queue.unacked.sizeBytes();
+        long max = maxBytes();
+        return max == NONE ? Long.MAX_VALUE : max - residentBytes() - queue.unacked.sizeBytes();
     }
 
     private long freeMessages() {
-        return maxMessages == NONE ? Long.MAX_VALUE : maxMessages - resident() - queue.unacked.size();
+        long max = maxMessages();
+        return max == NONE ? Long.MAX_VALUE : max - resident() - queue.unacked.size();
     }
 
     private boolean exceeds(int messages, long bytes) {
@@ -188,19 +221,22 @@ public final class QueuePager {
         if (inMemory) {
             queue.memory.retain(message);
         } else {
+            topics.onPagedOut();
             charges.put(PagedIndex.position(location), message.charge());
             queue.memory.releaseUnretained(message);
             queue.counters().addPagedOut(message.memoryBytes());
         }
         updateMemoryUsage();
-        if (inMemory) {
+        if (inMemory || topics.isLimited()) {
             trim();
         }
         return true;
     }
 
     private boolean isMemoryFull(Message message, boolean durable) {
-        return exceeds(1, message.memoryBytes())
+        // The topic already counts the new message. If the queue then exceeds its own limit, it is trimmed.
+        boolean counted = topics.isLimited() && Charges.find(message.charge(), ResidentUsage.Charge.class) != null;
+        return (counted ? exceeds(0, 0) : exceeds(1, message.memoryBytes()))
                 || (durable || queue.memory.isTight())
                         && (resident() > MAX_RESIDENT || residentBytes() > queue.memory.maxResidentBytes());
     }
@@ -212,6 +248,7 @@ public final class QueuePager {
                 entry.expiresAtMillis, null);
         ready.addPagedCount(1);
         charges.put(PagedIndex.position(entry.location), entry.charge);
+        topics.addToRing(entry.charge, entry.level, ready.nextSequence(entry.level) - 1, 0, false);
         queue.onReady(entry.level, ready.nextSequence(entry.level) - 1);
         updateMemoryUsage();
     }
@@ -271,6 +308,7 @@ public final class QueuePager {
                 share = queue.journal.lastRecordBytes();
             }
             budget.spend(entry.hasRecord() ? 0 : share);
+            topics.onPagedOut();
             moveToIndex(level, entry, location, share);
             queue.memory.release(entry.message);
         }
@@ -383,9 +421,8 @@ public final class QueuePager {
                 || !queue.memory.isTight()
                         && resident < READ_AHEAD_THRESHOLD
                         && ready.residentBytes() <= queue.memory.maxResidentBytes()
-                        && (maxBytes == NONE
-                                || freeBytes() >= Math.max(maxBytes / MIN_FREE_DIVISOR, firstBytes(level)))
-                        && (maxMessages == NONE || freeMessages() >= maxMessages / MIN_FREE_DIVISOR);
+                        && freeBytes() >= Math.max(maxBytes() / MIN_FREE_DIVISOR, firstBytes(level))
+                        && freeMessages() >= maxMessages() / MIN_FREE_DIVISOR;
     }
 
     private boolean isOversized(int level) {
@@ -486,6 +523,7 @@ public final class QueuePager {
                     }
                     message = decoded;
                     message.charge(charges.take(PagedIndex.position(location)));
+                    topics.onPagedIn(message);
                     queue.memory.retain(message);
                     queue.dequeue.correctSize(message,
                             sizeBytes(index.firstHeaderBytes(), index.firstBodyBytes()));
@@ -643,6 +681,7 @@ public final class QueuePager {
     public int discard(boolean queueDeleted) {
         int count = 0;
         charges.releaseAll(queue.journal);
+        topics.follow(null);
         generation++;
         loading = -1;
         for (int level = 0; level < ready.levels(); level++) {

@@ -1,10 +1,12 @@
 package io.sluicemq.broker.queue.pending;
 
 import io.sluicemq.api.message.ConnectionIdentity;
+import io.sluicemq.api.message.Message;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.base.SnapshotRef;
 import io.sluicemq.broker.capacity.CapacityAccount;
+import io.sluicemq.broker.capacity.TopicRing;
 import io.sluicemq.broker.queue.checkpoint.JournaledMessages;
 import io.sluicemq.broker.queue.consumer.MessageGroups;
 import io.sluicemq.broker.queue.consumer.QueueConsumers;
@@ -30,7 +32,7 @@ import org.jspecify.annotations.Nullable;
  * accessors of {@link QueueEntryOwner}.
  */
 @LoopOwned
-public abstract class QueueState implements QueueEntryOwner {
+public abstract class QueueState implements QueueEntryOwner, TopicRing.Member {
 
     /** Whether the queue and its persistent messages survive a restart. */
     public final boolean durable;
@@ -133,6 +135,9 @@ public abstract class QueueState implements QueueEntryOwner {
 
     /** Returns whether deliveries are paused by an operator or because too many redeliveries are delayed. */
     public abstract boolean isPaused();
+
+    /** Returns the account of the topic or exchange through which a message reaches this queue, or null. */
+    public abstract @Nullable CapacityAccount multicastAccountOf(Message message);
 
     /** Returns whether it holds messages for a prepared XA branch. */
     public abstract boolean hasPrepared();

@@ -1,0 +1,229 @@
+package io.sluicemq.broker.queue;
+
+import static java.util.Objects.requireNonNull;
+
+import io.sluicemq.api.message.Message;
+import io.sluicemq.api.message.MessageCapacityCharge;
+import io.sluicemq.base.LoopOwned;
+import io.sluicemq.broker.capacity.CapacityAccount;
+import io.sluicemq.broker.capacity.Charges;
+import io.sluicemq.broker.capacity.ExchangeUsageCharge;
+import io.sluicemq.broker.capacity.StoredMessageCharges;
+import io.sluicemq.broker.capacity.TopicRing;
+import io.sluicemq.broker.queue.context.QueueJournal;
+import io.sluicemq.broker.queue.entry.QueueEntry;
+import io.sluicemq.broker.queue.index.PagedIndex;
+import io.sluicemq.broker.queue.index.ResidentMessageList;
+import io.sluicemq.broker.queue.index.ScheduledMessage;
+import java.io.IOException;
+import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.Iterator;
+import java.util.List;
+import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Charges one queue's messages to the topics and exchanges that do not count them yet, and reports them to their rings.
+ * It handles one batch per loop iteration while the queue keeps working. It visits the scheduled, the unacknowledged, the
+ * ready and again the unacknowledged messages, so that it also finds those that move on in the meantime.
+ */
+@LoopOwned
+final class StoredMessageScan implements QueueJournal.MessageReadCallback {
+
+    private static final int BATCH = 256;
+    private static final long BATCH_BYTES = 1 << 20;
+
+    /**
+     * A message that must be read.
+     *
+     * @param visit repeats the visit with the content, or with null after compaction may have moved the record
+     */
+    private record Read(long position, Consumer<@Nullable Message> visit) {}
+
+    private final QueueCoordinator queue;
+    private final StoredMessageCharges charges;
+    private final Runnable onDone;
+    /** The remaining visits. A visit may add others at the front. */
+    private final ArrayDeque<Runnable> visits = new ArrayDeque<>();
+    private final ArrayDeque<Read> reads = new ArrayDeque<>();
+    /** The size of the batch's messages that must be read, and of those in memory. */
+    private long batchBytes;
+    private long checkedBytes;
+    private long failedPosition = -1;
+    private long lastOrder;
+    private long lastSequence;
+
+    StoredMessageScan(QueueCoordinator queue, StoredMessageCharges charges, Runnable onDone) {
+        this.queue = queue;
+        this.charges = charges;
+        this.onDone = onDone;
+    }
+
+    void start() {
+        queue.hasUncountedPrepared = queue.hasPrepared();
+        visits.add(() -> visitEach(queue.scheduled.all().iterator(), entry -> visit(entry, null)));
+        visits.add(this::visitUnacked);
+        for (int i = 0; i < queue.ready.levels(); i++) {
+            int level = i;
+            visits.add(() -> {
+                lastOrder = 0;
+                lastSequence = -1;
+                visitReady(level, 0, queue.ready.nextSequence(level));
+            });
+        }
+        visits.add(this::visitUnacked);
+        queue.loop().execute(this::runBatch);
+    }
+
+    private void runBatch() {
+        batchBytes = 0;
+        if (visits.isEmpty() || queue.isRemoved() || charges.isExhausted()) {
+            onDone.run();
+            return;
+        }
+        checkedBytes = 0;
+        for (int i = 0; i < BATCH && batchBytes + checkedBytes < BATCH_BYTES && !visits.isEmpty(); i++) {
+            visits.remove().run();
+        }
+        queue.pager.trim();
+        if (reads.isEmpty()) {
+            queue.loop().execute(this::runBatch);
+        } else {
+            queue.journal.read(reads.stream().mapToLong(Read::position).toArray(), reads.size(), batchBytes, this);
+        }
+    }
+
+    private <T> void visitEach(Iterator<T> items, Consumer<T> visit) {
+        if (items.hasNext()) {
+            visits.addFirst(() -> visitEach(items, visit));
+            visit.accept(items.next());
+        }
+    }
+
+    private void visitUnacked() {
+        List<QueueEntry> entries = new ArrayList<>(queue.unacked.size());
+        for (QueueEntry entry = queue.unacked.oldest(); entry != null; entry = entry.next) {
+            entries.add(entry);
+        }
+        visitEach(entries.iterator(), entry -> visit(entry, null));
+    }
+
+    private void visitReady(int level, long from, long end) {
+        long sequence = Math.min(
+                queue.ready.residents(level) instanceof ResidentMessageList list ? list.firstFrom(from) : end,
+                queue.ready.hasPaged(level) ? queue.ready.paged(level).firstFrom(from) : end);
+        if (sequence < end) {
+            visits.addFirst(() -> visitReady(level, sequence + 1, end));
+            visit(level, sequence, null);
+        } else if (!reads.isEmpty()) {
+            checkedBytes = BATCH_BYTES; // ends the batch, so that the next visit finds what is delivered meanwhile
+        }
+    }
+
+    private void visit(ScheduledMessage entry, @Nullable Message read) {
+        if (entry.removed) {
+            return;
+        }
+        if (entry.message instanceof Message resident) {
+            entry.charge = charge(resident, entry.charge, true);
+            entry.message = withCharge(resident, entry.charge);
+        } else if (read != null) {
+            entry.charge = charge(read, entry.charge, false);
+        } else {
+            read(entry.location, entry.sizeBytes(), entry.charge, message -> visit(entry, message));
+        }
+    }
+
+    private void visit(QueueEntry unacked, @Nullable Message read) {
+        if (!queue.unacked.contains(unacked)) {
+            return;
+        }
+        Message message = unacked.message;
+        if (message.hasContent() || read != null) {
+            Message content = message.hasContent() ? message : requireNonNull(read);
+            unacked.message = withCharge(message, charge(content, message.charge(), message.hasContent()));
+        } else if (unacked.hasRecord()) {
+            read(unacked.position, message.sizeBytes(), message.charge(), content -> visit(unacked, content));
+        }
+    }
+
+    private void visit(int level, long sequence, @Nullable Message read) {
+        if (queue.ready.find(level, sequence) instanceof QueueEntry entry) {
+            entry.message = withCharge(entry.message, charge(entry.message, entry.message.charge(), true));
+            addToRing(entry.message, entry.message.charge(), level, sequence, entry.position);
+            return;
+        }
+        if (!queue.ready.hasPaged(level) || !queue.ready.paged(level).contains(sequence)) {
+            return;
+        }
+        PagedIndex index = queue.ready.paged(level);
+        long position = PagedIndex.position(index.location(sequence));
+        if (index.message(sequence) instanceof Message pinned) {
+            Message charged = withCharge(pinned, charge(pinned, pinned.charge(), true));
+            index.replaceMessage(sequence, charged);
+            addToRing(charged, charged.charge(), level, sequence, position);
+        } else if (read != null) {
+            MessageCapacityCharge charge = charge(read, queue.pager.chargeAt(position), false);
+            queue.pager.replaceCharge(position, charge);
+            addToRing(read, charge, level, sequence, position);
+        } else {
+            read(position, index.bytesToRead(sequence, sequence), queue.pager.chargeAt(position),
+                    message -> visit(level, sequence, message));
+        }
+    }
+
+    private static Message withCharge(Message message, @Nullable MessageCapacityCharge charge) {
+        return charge == message.charge() ? message : message.withCharge(charge);
+    }
+
+    /** Returns {@code current} with the charges that it lacks. */
+    private @Nullable MessageCapacityCharge charge(
+            Message content, @Nullable MessageCapacityCharge current, boolean resident) {
+        CapacityAccount account = queue.multicastAccountOf(content);
+        MessageCapacityCharge charge = current;
+        checkedBytes += content.memoryBytes();
+        if (account != null && account.limits().countsPagedMessages()
+                && !(Charges.find(current, ExchangeUsageCharge.class) instanceof ExchangeUsageCharge usage
+                        && usage.account() == account)) {
+            charge = Charges.add(current, charges.charge(content, account, queue));
+        }
+        return resident ? queue.pager.topics().chargeResident(content, charge, account) : charge;
+    }
+
+    private void addToRing(
+            Message content, @Nullable MessageCapacityCharge charge, int level, long sequence, long position) {
+        // Compaction and paging change positions, but the order within a queue is certain.
+        long order = TopicRing.orderOf(content.publishedMillis(), position);
+        if (sequence > lastSequence) {
+            order = Math.max(lastOrder + 1, order);
+            lastOrder = order;
+            lastSequence = sequence;
+        }
+        queue.pager.topics().addToRing(charge, level, sequence, order, true);
+    }
+
+    private void read(
+            long location, long bytes, @Nullable MessageCapacityCharge charge, Consumer<@Nullable Message> visit) {
+        // A record that is unreadable at the same position again is reported when the queue needs it.
+        if (charges.mustRead(charge) && PagedIndex.position(location) != failedPosition) {
+            reads.add(new Read(PagedIndex.position(location), visit));
+            batchBytes += bytes;
+        }
+    }
+
+    @Override
+    public void onMessage(Message message) {
+        reads.remove().visit.accept(message);
+    }
+
+    @Override
+    public void onComplete(int messages, @Nullable IOException failure) {
+        failedPosition = reads.isEmpty() ? -1 : reads.element().position;
+        while (!reads.isEmpty()) {
+            Read unread = reads.removeLast();
+            visits.addFirst(() -> unread.visit.accept(null));
+        }
+        queue.loop().execute(this::runBatch);
+    }
+}
