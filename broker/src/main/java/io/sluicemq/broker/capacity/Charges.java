@@ -37,7 +37,7 @@ public final class Charges {
             CapacityAccount account, int sizeBytes, int memoryBytes, int queues) {
         ExchangeUsageCharge usage = new ExchangeUsageCharge(account, sizeBytes, queues, Message.ENTRY_BYTES);
         return account.limits().limitsMemory()
-                ? new Pair(usage, ResidentUsage.Charge.add(account, memoryBytes, queues))
+                ? new Pair(usage, new ResidentUsage.Charge(account, memoryBytes, queues))
                 : usage;
     }
 

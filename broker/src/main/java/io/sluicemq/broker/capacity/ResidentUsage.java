@@ -9,17 +9,34 @@ import io.sluicemq.base.RefCount;
 public final class ResidentUsage {
 
     /** One message in memory. Each of its queues releases it when it removes the message or pages it out. */
-    public record Charge(CapacityAccount account, int bytes, RefCount queues) implements MessageCapacityCharge {
+    public static final class Charge implements MessageCapacityCharge {
 
-        public static Charge add(CapacityAccount account, int bytes, int queues) {
-            account.resident().bytes.add(bytes);
-            account.resident().messages.add(1);
-            return new Charge(account, bytes, new RefCount(queues));
+        private final CapacityAccount account;
+        private final int bytes;
+        private final RefCount queues;
+        private final RefCount uncounted = new RefCount(1);
+
+        public Charge(CapacityAccount account, int bytes, int queues) {
+            this.account = account;
+            this.bytes = bytes;
+            this.queues = new RefCount(queues);
+        }
+
+        public CapacityAccount account() {
+            return account;
+        }
+
+        /** Counts the message when the first queue has to keep it. Until then, the charge may be abandoned. */
+        public void count() {
+            if (uncounted.release()) {
+                account.resident().bytes.add(bytes);
+                account.resident().messages.add(1);
+            }
         }
 
         @Override
         public void onRemoved(Loop caller) {
-            if (queues.release()) {
+            if (queues.release() && uncounted.count() <= 0) {
                 account.resident().bytes.add(-bytes);
                 account.resident().messages.add(-1);
             }

@@ -147,6 +147,9 @@ class TopicLimitTest {
     private void assertEmpty(String... topics) {
         assertThat(topics).allSatisfy(topic -> assertThat(List.of(account(topic).usedMessages(),
                 account(topic).usedBytes(), account(topic).resident().messages())).containsOnly(0L));
+        for (String queue : broker.queues().map(each -> each.name()).toList()) {
+            client.<Long>asks(reply -> client.client.topology().purgeQueue(queue, reply)).result(); // frees the index
+        }
         assertThat(broker.messageBytes()).isZero();
     }
 
@@ -347,6 +350,16 @@ class TopicLimitTest {
         assertThat(drain("mixed")).isEqualTo(IntStream.range(0, 60).mapToObj(Integer::toString).toList());
         assertThat(drain("even")).hasSize(30);
         assertThat(drain("odd")).hasSize(30);
+        assertEmpty("t");
+    }
+
+    @Test
+    void shouldNotCountTheMemoryOfARejectedCommit() {
+        start(limit("t", PAGE, 10));
+        bind("a", "t", Map.of("x-max-length", 1, "x-overflow", "reject-publish"));
+
+        assertThat(client.<Void>asks(send("t", 0, 2)::commit).error()).isNotNull();
+
         assertEmpty("t");
     }
 

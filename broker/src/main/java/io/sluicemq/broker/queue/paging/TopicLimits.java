@@ -40,6 +40,7 @@ public final class TopicLimits {
         }
         if (message.charge() != null) {
             if (Charges.find(message.charge(), ResidentUsage.Charge.class) instanceof ResidentUsage.Charge resident) {
+                resident.count();
                 follow(resident.account());
             }
             addToRing(message.charge(), level, queue.ready.nextSequence(level), 0, false);
@@ -65,7 +66,9 @@ public final class TopicLimits {
             return charge;
         }
         follow(account);
-        return Charges.add(charge, ResidentUsage.Charge.add(account, message.memoryBytes(), 1));
+        ResidentUsage.Charge added = new ResidentUsage.Charge(account, message.memoryBytes(), 1);
+        added.count();
+        return Charges.add(charge, added);
     }
 
     void onPagedIn(Message message) {
