@@ -47,7 +47,7 @@ public final class TopicLimits {
         }
     }
 
-    /** Reports a ready message to the ring of its topic, if that has one; see {@link TopicRing#add}. */
+    /** Reports a ready message to the ring of its topic, if that has one; see {@code TopicRing.add}. */
     public void addToRing(
             @Nullable MessageCapacityCharge charge, int level, long sequence, long order, boolean repeated) {
         if (Charges.find(charge, ExchangeUsageCharge.class) instanceof ExchangeUsageCharge usage

@@ -13,9 +13,11 @@ import io.sluicemq.server.config.format.ConfigException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import org.awaitility.Awaitility;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -98,6 +100,30 @@ class RoutingRulesTest {
             bodies.add(new String(next.getBody(), StandardCharsets.UTF_8));
         }
         return bodies;
+    }
+
+    @Test
+    void shouldTrimTheStoredCopiesOfADivertToTheRingOfTheirTopic() throws Exception {
+        String divert = "diverts: [{name: copy, match: orders, targets: [{name: ticks, type: topic}]}]\n";
+        start(divert);
+        declare("orders", "exact", "all");
+        channel.queueBind("exact", "amq.topic", "ticks");
+        channel.queueBind("all", "amq.topic", "#");
+        publish("amq.topic", "other", "kept");
+        for (int i = 0; i < 5000; i++) { // more than a queue keeps in memory
+            channel.basicPublish("", "orders", MessageProperties.PERSISTENT_BASIC, new byte[0]);
+        }
+        publish("", "orders", "a");
+
+        configure(divert + "address-settings: [{match: ticks, max-size-messages: 2, address-full-policy: ring}]");
+        broker.reload();
+        publish("", "orders", "b");
+
+        Awaitility.await().atMost(Duration.ofSeconds(60))
+                .until(() -> channel.messageCount("exact") + channel.messageCount("all") <= 5);
+        assertThat(drain("exact")).containsExactly("a", "b");
+        assertThat(drain("all")).containsExactly("kept", "a", "b");
+        assertThat(channel.messageCount("orders")).isEqualTo(5002);
     }
 
     @ParameterizedTest
