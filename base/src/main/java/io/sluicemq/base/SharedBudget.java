@@ -21,6 +21,7 @@ public final class SharedBudget {
     private static final int USER_HEADROOM_DIVISOR = 8;
 
     private final Set<Share> shares = new LinkedHashSet<>();
+    private final Set<Runnable> waiters = new LinkedHashSet<>(0);
     private long limit;
     private long used;
     private long guarantee;
@@ -96,6 +97,27 @@ public final class SharedBudget {
             }
         }
 
+        /**
+         * Adds {@code bytes} if they fit, and returns whether it did. Otherwise {@code onReleased} runs once, under the
+         * lock, when any tenant next releases bytes.
+         */
+        public boolean acquireOrWait(long bytes, Runnable onReleased) {
+            synchronized (SharedBudget.this) {
+                boolean acquired = tryAcquire(bytes, 0);
+                if (!acquired) {
+                    waiters.add(onReleased);
+                }
+                return acquired;
+            }
+        }
+
+        /** Returns the usage that this tenant can reach once no other tenant uses anything. */
+        public long maxBytes() {
+            synchronized (SharedBudget.this) {
+                return limit - limit / SPARE_DIVISOR - limit / GUARANTEES_DIVISOR;
+            }
+        }
+
         /** Adds {@code bytes}, which may be negative, regardless of the limit. */
         public void acquire(long bytes) {
             synchronized (SharedBudget.this) {
@@ -103,6 +125,10 @@ public final class SharedBudget {
                 own += bytes;
                 used += bytes;
                 claimed += unusedGuarantee();
+                if (bytes < 0 && !waiters.isEmpty()) {
+                    waiters.forEach(Runnable::run);
+                    waiters.clear();
+                }
             }
         }
 

@@ -165,8 +165,17 @@ public sealed class Message {
         return source.chunks() instanceof ChunkedBody chunks ? withBody(chunks, source.body) : withBody(source.body());
     }
 
+    /** Returns a copy with an empty body, for delivery in another format that decodes the same header. */
+    public Message withFormat(MessageFormat other) {
+        return copyTo(new Message(this, other, new byte[0]));
+    }
+
     private Message(Message original, byte[] body) {
-        this(original.format, original.exchange, original.routingKey, original.extraKeys, original.header(), body,
+        this(original, original.format, body);
+    }
+
+    private Message(Message original, @Nullable MessageFormat format, byte[] body) {
+        this(format, original.exchange, original.routingKey, original.extraKeys, original.header(), body,
                 original.durable, original.priority(), original.ttlMillis, original.publisher(), original.deaths);
     }
 

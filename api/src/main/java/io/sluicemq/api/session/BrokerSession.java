@@ -7,6 +7,7 @@ import io.sluicemq.api.consumer.ConsumerOperations;
 import io.sluicemq.api.consumer.Delivery;
 import io.sluicemq.api.message.BodyStore;
 import io.sluicemq.api.message.ConnectionIdentity;
+import io.sluicemq.api.message.ConversionStore;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.producer.Producer;
 import io.sluicemq.api.producer.ProducerOperations;
@@ -44,6 +45,8 @@ public interface BrokerSession extends ConnectionIdentity {
 
     /** Returns the store of this session's event loop for bodies that are too large for the heap. */
     BodyStore bodies();
+
+    ConversionStore conversions();
 
     /**
      * Claims exclusive use of a client ID for a session that connected without one. Fails with

@@ -16,6 +16,7 @@ public enum WaitReason {
     YIELDING("its turn to route messages"),
     THROTTLED("consumers to catch up"),
     FULL_ADDRESS("capacity in a full address"),
+    CONVERSION("the conversion of a large message"),
     OUTPUT("the client to read pending output"),
     ALARM("a resource alarm to clear"),
     INPUT_MEMORY("memory for incoming data");

@@ -17,6 +17,9 @@ abstract sealed class ChunkWriter implements BodyWriter permits HeapChunkWriter,
 
     final LoopBodyStore store;
     final Listener listener;
+    /** Whether the writer fails instead of waiting while the journal is full. */
+    boolean temporary;
+
     private byte[] prefix = {};
     private int length;
     private boolean ended;

@@ -9,9 +9,11 @@ import io.sluicemq.api.message.BodyReader;
 import io.sluicemq.api.message.BodyStore;
 import io.sluicemq.api.message.BodyWriter;
 import io.sluicemq.api.message.ChunkedBody;
+import io.sluicemq.api.message.ConversionStore;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
+import io.sluicemq.base.SharedBudget.Share;
 import io.sluicemq.broker.journal.BrokerJournal;
 import io.sluicemq.broker.journal.HeapBody;
 import io.sluicemq.broker.journal.JournalBody;
@@ -56,6 +58,7 @@ public final class LoopBodyStore implements BodyStore {
     private final SequencedSet<JournalChunkWriter> waiting = new LinkedHashSet<>();
     /** The bytes that each virtual host has written in this round. */
     private final Map<String, Long> roundBytes = new HashMap<>();
+    private final ConversionScheduler conversions;
     private @Nullable BrokerJournal journal;
     private @Nullable ChunkReadScheduler reads;
     private boolean resumeScheduled;
@@ -66,6 +69,7 @@ public final class LoopBodyStore implements BodyStore {
         this.counters = counters;
         this.memory = memory;
         this.whenDurable = whenDurable;
+        this.conversions = new ConversionScheduler(this, loop);
     }
 
     /** Call once, before the loop has work, unless the broker has no journal. */
@@ -125,7 +129,23 @@ public final class LoopBodyStore implements BodyStore {
         };
     }
 
-    private BodyWriter openWriter(BodyWriter.Listener listener, InputBudget.@Nullable Account input) {
+    /** @param share the virtual host's share of the memory for conversions */
+    public ConversionStore conversions(Share share) {
+        return conversions.forHost(share);
+    }
+
+    @Nullable
+    BodyWriter openTemporaryWriter(BodyWriter.Listener listener) {
+        if (journal == null || !journal.canWrite(RecordVersion.V2)
+                || journal.state().kind() != JournalState.Kind.OPEN) {
+            return null;
+        }
+        ChunkWriter writer = openWriter(listener, null);
+        writer.temporary = true;
+        return writer;
+    }
+
+    private ChunkWriter openWriter(BodyWriter.Listener listener, InputBudget.@Nullable Account input) {
         ChunkWriter writer = journal != null && journal.canWrite(RecordVersion.V2)
                 ? new JournalChunkWriter(this, listener, journal, input)
                 : new HeapChunkWriter(this, listener);
@@ -212,6 +232,8 @@ public final class LoopBodyStore implements BodyStore {
         if (state.kind() == JournalState.Kind.OPEN) {
             return;
         }
+        List.copyOf(writers).stream().filter(each -> each.temporary)
+                .forEach(each -> each.fail(new BrokerError.Unavailable(state.reason())));
         writers.forEach(this::reportIfFull);
         long partialBytes = memory.budget().partialBodyBytes().sum();
         if (state.isFinal() || requireNonNull(journal).isMostlyFilledBy(partialBytes)) {

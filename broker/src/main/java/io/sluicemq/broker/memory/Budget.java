@@ -20,13 +20,16 @@ public enum Budget {
     /** The recent sequence numbers of producers. */
     PRODUCER_SEQUENCES,
     /** The journal space of blocked publishes. */
-    BLOCKED_PUBLISHES;
+    BLOCKED_PUBLISHES,
+    /** The conversions of large bodies, and their results if the journal cannot store them. */
+    CONVERSIONS;
 
     /** Returns the initial limit in bytes. A budget with its own setting is unlimited until that is applied. */
     long limitBytes(MessageMemoryLimits limits) {
         return switch (this) {
             case TOPOLOGY, CONNECTIONS -> Quota.UNLIMITED;
             case BLOCKED_PUBLISHES -> 1L << 30;
+            case CONVERSIONS -> limits.conversionBytes();
             case XA -> limits.xaBytes();
             case TRANSACTIONS -> limits.unpageableTransactionBytes();
             case UNACKNOWLEDGED -> limits.unackedEntryBytes();

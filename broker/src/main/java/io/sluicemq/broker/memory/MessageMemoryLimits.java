@@ -10,6 +10,7 @@ public record MessageMemoryLimits(long budgetBytes, boolean hasJournal) {
 
     static final int ALARM_PERCENT = 80;
 
+    private static final long MIN_CONVERSION_BYTES = 1 << 20;
     private static final long MAX_DUPLICATE_ID_CACHE_BYTES = 16 << 20;
 
     // ---- thresholds of the total usage
@@ -58,6 +59,11 @@ public record MessageMemoryLimits(long budgetBytes, boolean hasJournal) {
     /** The chunks that have been read ahead of consumers. */
     long chunkReadBytes() {
         return budgetBytes / 16;
+    }
+
+    /** The conversions of large bodies. The minimum lets one run. */
+    long conversionBytes() {
+        return Math.max(MIN_CONVERSION_BYTES, budgetBytes / (hasJournal ? 4 : 2));
     }
 
     /** The partial bodies of a broker without a journal, unless there is only one. */

@@ -10,6 +10,7 @@ import io.sluicemq.api.auth.UserPrincipal;
 import io.sluicemq.api.bridge.BridgeOperations;
 import io.sluicemq.api.message.BodyStore;
 import io.sluicemq.api.message.ConnectionIdentity;
+import io.sluicemq.api.message.ConversionStore;
 import io.sluicemq.api.session.Broker.SessionSpec;
 import io.sluicemq.api.session.ConnectionDetails;
 import io.sluicemq.api.session.ConnectionMemory;
@@ -28,6 +29,7 @@ import io.sluicemq.broker.bridge.SessionBridgeOperations;
 import io.sluicemq.broker.eventloop.CrossLoopCallback;
 import io.sluicemq.broker.eventloop.LoopContext;
 import io.sluicemq.broker.eventloop.QueueProxy;
+import io.sluicemq.broker.memory.Budget;
 import io.sluicemq.broker.memory.UnsentMessageBudget;
 import io.sluicemq.broker.metrics.ProtocolCounters;
 import io.sluicemq.broker.queue.Queue;
@@ -212,6 +214,11 @@ public final class ServerSession implements BridgeSession, UnsentMessageBudget.R
     @Override
     public BodyStore bodies() {
         return context.bodies.forConnection(producers.input());
+    }
+
+    @Override
+    public ConversionStore conversions() {
+        return context.bodies.conversions(host.shares().of(Budget.CONVERSIONS));
     }
 
     @Override

@@ -135,8 +135,8 @@ final class BrokerMetrics {
                         single(data -> data.broker().topologyLimitBytes())),
                 gauge("sluicemq_vhost_share_used_bytes",
                         "A virtual host's usage of a broker-wide budget: `topology`, `connections`, `xa`,"
-                                + " `transactions`, `unacknowledged`, `duplicate-ids`, `producer-sequences` or"
-                                + " `blocked-publishes`.",
+                                + " `transactions`, `unacknowledged`, `duplicate-ids`, `producer-sequences`,"
+                                + " `blocked-publishes` or `conversions`.",
                         (data, points) -> data.broker().shares()
                                 .forEach(each -> points.add(each.usedBytes(), each.virtualHost(), each.budget())))
                         .by("vhost", "budget"),

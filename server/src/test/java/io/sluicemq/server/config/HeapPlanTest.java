@@ -22,7 +22,7 @@ class HeapPlanTest {
                 case TOPOLOGY -> plan.topologyBytes();
                 case CONNECTIONS -> plan.connectionBytes();
                 case DUPLICATE_IDS, PRODUCER_SEQUENCES -> limit;
-                case XA, TRANSACTIONS, UNACKNOWLEDGED -> {
+                case XA, TRANSACTIONS, UNACKNOWLEDGED, CONVERSIONS -> {
                     assertThat(limit).isLessThan(plan.messageBytes());
                     yield 0; // a part of message memory
                 }

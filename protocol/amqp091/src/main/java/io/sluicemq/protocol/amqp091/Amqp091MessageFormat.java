@@ -10,8 +10,11 @@ import io.sluicemq.protocol.amqp091.codec.BasicProperty;
 import io.sluicemq.protocol.amqp091.codec.ProtocolFaultException;
 import io.sluicemq.protocol.amqp091.conversion.Amqp091ToPortableConverter;
 import io.sluicemq.protocol.amqp091.conversion.PortableToAmqp091Converter;
+import io.sluicemq.protocol.common.conversion.BodyDecoder;
+import io.sluicemq.protocol.common.conversion.BodyEncoder;
 import io.sluicemq.protocol.common.conversion.DeadLetterHeaders;
 import io.sluicemq.protocol.common.conversion.QpidAddressConverter;
+import io.sluicemq.protocol.common.conversion.QpidBodyCodec;
 import io.sluicemq.protocol.common.jms.JmsMessageFormat;
 import io.sluicemq.protocol.common.jms.JmsRules;
 import java.util.Arrays;
@@ -113,5 +116,15 @@ public final class Amqp091MessageFormat extends JmsMessageFormat<BasicProperties
     @Override
     protected PortableMessage convert(Message message, BasicProperties header, Map<Property, Object> properties) {
         return new Amqp091ToPortableConverter(header, properties).convert(message, priority(header));
+    }
+
+    @Override
+    public List<BodyDecoder> decoders(Message message) {
+        return QpidBodyCodec.decoders(message);
+    }
+
+    @Override
+    public List<BodyEncoder> encoders(PortableMessage sample) {
+        return QpidBodyCodec.encoders(sample);
     }
 }

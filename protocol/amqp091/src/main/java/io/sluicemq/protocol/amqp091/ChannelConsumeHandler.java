@@ -472,8 +472,11 @@ final class ChannelConsumeHandler {
         if (delivery == null) {
             FrameEncoder.basicGetEmpty(connection.out(), channel.number());
         } else if (LargeMessageConverter.isNeeded(delivery.message(), Amqp091MessageFormat.INSTANCE)) {
-            newConverter(channel.<Delivery>request(MethodId.BASIC_GET, this::sendGetOk)
-                    .onLateResult(ChannelConsumeHandler::returnUnsent)::onSuccess).deliver(delivery);
+            Callback<Delivery> response = channel.<Delivery>request(MethodId.BASIC_GET, this::sendGetOk)
+                    .onLateResult(ChannelConsumeHandler::returnUnsent);
+            LargeMessageConverter converter = newConverter(response::onSuccess);
+            converter.deliver(delivery);
+            converter.inOrder(Callback.always(converter::close)).onSuccess(null);
         } else {
             sendGetOk(delivery);
         }

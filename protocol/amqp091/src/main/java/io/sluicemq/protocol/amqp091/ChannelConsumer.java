@@ -73,6 +73,7 @@ final class ChannelConsumer implements ConsumerTarget {
     /** Stops all further deliveries to the client. */
     void end() {
         ended = true;
+        converter.close();
     }
 
     boolean ended() {

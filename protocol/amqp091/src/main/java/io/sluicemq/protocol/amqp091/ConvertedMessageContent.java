@@ -1,6 +1,7 @@
 package io.sluicemq.protocol.amqp091;
 
 import io.sluicemq.api.consumer.Delivery;
+import io.sluicemq.api.message.ChunkedBody;
 import io.sluicemq.api.message.DeadLetterEvent;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.message.PortableMessage;
@@ -8,6 +9,7 @@ import io.sluicemq.protocol.amqp091.codec.BasicProperties;
 import io.sluicemq.protocol.amqp091.codec.BasicProperty;
 import io.sluicemq.protocol.amqp091.codec.ShortString;
 import io.sluicemq.protocol.amqp091.conversion.PortableToAmqp091Converter;
+import io.sluicemq.protocol.common.connection.OutgoingBody;
 import io.sluicemq.protocol.common.conversion.ForeignMessageCache;
 import java.nio.charset.StandardCharsets;
 import java.time.Instant;
@@ -15,7 +17,7 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /** The AMQP 0-9-1 property bytes and body of a message from another protocol. */
-record ConvertedMessageContent(byte[] header, PortableMessage.Body.Data body) {
+record ConvertedMessageContent(byte[] header, @Nullable ChunkedBody chunks, PortableMessage.Body.Data body) {
 
     /** @param created the creation time at full precision; null if absent */
     private record ConvertedHeader(BasicProperties properties, List<DeadLetterEvent> deaths,
@@ -26,7 +28,11 @@ record ConvertedMessageContent(byte[] header, PortableMessage.Body.Data body) {
 
     /** @param absoluteExpiry whether the client reads the expiration and timestamp as epoch milliseconds (Qpid JMS) */
     static ConvertedMessageContent of(Delivery delivery, boolean absoluteExpiry) {
-        Message message = delivery.message();
+        return of(delivery, delivery.message(), absoluteExpiry);
+    }
+
+    /** Converts a message that stands for that of the delivery. */
+    static ConvertedMessageContent of(Delivery delivery, Message message, boolean absoluteExpiry) {
         String expiration = expiration(delivery, absoluteExpiry);
         ForeignMessageCache.Converted<ConvertedHeader> content = CACHE.convert(message);
         ConvertedHeader converted = content.header();
@@ -37,8 +43,7 @@ record ConvertedMessageContent(byte[] header, PortableMessage.Body.Data body) {
             properties = properties.edit().set(BasicProperty.TIMESTAMP, converted.created().toEpochMilli()).build();
         }
         return new ConvertedMessageContent(
-                DeliveryHeaderEncoder.of(properties, converted.deaths(), delivery),
-                content.body());
+                DeliveryHeaderEncoder.of(properties, converted.deaths(), delivery), message.chunks(), content.body());
     }
 
     private static ForeignMessageCache.Converted<ConvertedHeader> convert(Message message, PortableMessage portable) {
@@ -74,6 +79,7 @@ record ConvertedMessageContent(byte[] header, PortableMessage.Body.Data body) {
     }
 
     void write(Amqp091Connection connection, int channel) {
-        ContentFrameWriter.write(connection, channel, header, null, body.bytes(), body.from(), body.length());
+        ContentFrameWriter.write(connection, channel, header, chunks, body.bytes(), body.from(),
+                OutgoingBody.length(chunks, body));
     }
 }

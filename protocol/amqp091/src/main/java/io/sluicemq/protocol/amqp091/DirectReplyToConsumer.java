@@ -50,6 +50,7 @@ final class DirectReplyToConsumer implements ConsumerTarget {
     void close() {
         if (!closed) {
             closed = true;
+            converter.close();
             address.close();
         }
     }
@@ -90,6 +91,7 @@ final class DirectReplyToConsumer implements ConsumerTarget {
     @Override
     public void onCancelled(String reason) {
         closed = true;
+        converter.close();
         consumeHandler.repliesEnded();
     }
 

@@ -4,6 +4,8 @@ import io.sluicemq.api.consumer.Delivery;
 import io.sluicemq.api.consumer.DeliveryConstraint;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.protocol.amqp091.codec.FrameEncoder;
+import io.sluicemq.protocol.common.consumer.LargeMessageConverter;
+import io.sluicemq.protocol.common.conversion.BodyConversion;
 
 /**
  * A content header cannot be split (§4.2.6), so a message's properties must fit the consumer's frame-max.
@@ -26,18 +28,20 @@ record FrameMaxConstraint(int frameMax, boolean absoluteExpiry) implements Deliv
         boolean converts = message.format() != Amqp091MessageFormat.INSTANCE;
         long header = message.headerBytes();
         long bound = converts ? header * CONVERSION_FACTOR + CONVERSION_BYTES : header + ADDED_BYTES;
-        // The channel checks a chunked message after its conversion.
-        if ((bound <= frameMax && message.deaths().isEmpty()) || (converts && message.chunks() != null)) {
+        if (bound <= frameMax && message.deaths().isEmpty()) {
             return 0;
         }
-        return converts ? message.sizeBytes() : bound;
+        return converts ? message.memoryBytes() : bound;
     }
 
     @Override
     public boolean allows(Delivery delivery) {
-        byte[] header = delivery.message().format() == Amqp091MessageFormat.INSTANCE
+        Message message = LargeMessageConverter.isNeeded(delivery.message(), Amqp091MessageFormat.INSTANCE)
+                ? BodyConversion.preview(delivery.message())
+                : delivery.message();
+        byte[] header = message.format() == Amqp091MessageFormat.INSTANCE
                 ? DeliveryHeaderEncoder.of(delivery)
-                : ConvertedMessageContent.of(delivery, absoluteExpiry).header();
+                : ConvertedMessageContent.of(delivery, message, absoluteExpiry).header();
         return FrameEncoder.contentHeaderLength(header) <= frameMax;
     }
 

@@ -10,6 +10,7 @@ import io.sluicemq.api.consumer.ConsumerTarget;
 import io.sluicemq.api.consumer.Delivery;
 import io.sluicemq.api.consumer.DeliveryConstraint;
 import io.sluicemq.api.message.BodyStore;
+import io.sluicemq.api.message.ConversionStore;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.producer.BlockedReason;
 import io.sluicemq.api.producer.Producer;
@@ -26,6 +27,7 @@ import io.sluicemq.api.topology.AddressOperations;
 import io.sluicemq.api.topology.AddressSpec;
 import io.sluicemq.api.topology.TopologyOperations;
 import io.sluicemq.base.Loop;
+import io.sluicemq.base.SharedBudget;
 import io.sluicemq.broker.body.LoopBodyStore;
 import io.sluicemq.broker.memory.MemoryBudget;
 import io.sluicemq.broker.memory.ResourceAlarmMonitor;
@@ -419,6 +421,11 @@ final class StubBrokerSession
             bodies = new LoopBodyStore(loop, counters, memory, Runnable::run);
         }
         return bodies;
+    }
+
+    @Override
+    public ConversionStore conversions() {
+        return ((LoopBodyStore) bodies()).conversions(new SharedBudget(32 << 20).open());
     }
 
     @Override

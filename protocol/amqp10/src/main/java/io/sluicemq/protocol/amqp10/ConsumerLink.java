@@ -63,8 +63,9 @@ sealed class ConsumerLink extends TerminusLink implements ConsumerTarget, Output
     /** Writes the head of {@link #resuming}, or of {@link #pending} if nothing is being resumed. */
     private final DeliveryFrameWriter current = new DeliveryFrameWriter(this);
 
-    private final LargeMessageConverter converter =
-            new LargeMessageConverter(connection(), Amqp10MessageFormat.INSTANCE, this::enqueue, this::fail);
+    private final LargeMessageConverter converter = new LargeMessageConverter(
+            connection(), Amqp10MessageFormat.INSTANCE, this::enqueue, this::fail,
+            converted -> !(constraint() instanceof DeliveryConstraint limited) || limited.allows(converted));
 
     private final ConsumerDispositionHandler outcomes = new ConsumerDispositionHandler(this);
 
@@ -589,6 +590,7 @@ sealed class ConsumerLink extends TerminusLink implements ConsumerTarget, Output
 
     @Override
     void onEnded(LinkEndCause cause, boolean orderly) {
+        converter.close();
         resuming.onEnded(orderly);
         connection().output().remove(this);
         session().unblock(this);

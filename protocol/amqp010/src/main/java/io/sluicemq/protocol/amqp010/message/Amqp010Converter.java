@@ -78,7 +78,8 @@ final class Amqp010Converter {
 
     static ForeignMessageCache.Converted<byte[]> fromPortable(Message message, PortableMessage portable) {
         QpidBodyConverter.Content content = QpidBodyConverter.encode(portable);
-        StructBuilder fields = StructType.MESSAGE_PROPERTIES.builder().set("content-length", content.body().length());
+        int length = message.chunks() == null ? content.body().length() : message.bodyBytes();
+        StructBuilder fields = StructType.MESSAGE_PROPERTIES.builder().set("content-length", length);
         Map<String, @Nullable Object> headers = new LinkedHashMap<>(portable.annotations());
         headers.keySet().removeIf(name -> name.startsWith(JMS_ANNOTATIONS));
         if (headers.get(PortableMessage.APP_ID) instanceof String id && setBinary(fields, "app-id", id)) {

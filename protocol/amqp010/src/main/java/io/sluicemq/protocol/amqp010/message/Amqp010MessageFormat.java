@@ -6,7 +6,10 @@ import io.sluicemq.api.message.PortableMessage;
 import io.sluicemq.api.message.PortableMessage.Property;
 import io.sluicemq.api.value.FieldValueConverter;
 import io.sluicemq.protocol.amqp010.codec.MalformedInputException;
+import io.sluicemq.protocol.common.conversion.BodyDecoder;
+import io.sluicemq.protocol.common.conversion.BodyEncoder;
 import io.sluicemq.protocol.common.conversion.DeadLetterHeaders;
+import io.sluicemq.protocol.common.conversion.QpidBodyCodec;
 import io.sluicemq.protocol.common.jms.JmsMessageFormat;
 import io.sluicemq.protocol.common.jms.JmsRules;
 import java.util.List;
@@ -89,5 +92,15 @@ public final class Amqp010MessageFormat extends JmsMessageFormat<TransferHeader>
     @Override
     protected PortableMessage convert(Message message, TransferHeader header, Map<Property, Object> properties) {
         return Amqp010Converter.toPortable(message, header, priority(header), properties);
+    }
+
+    @Override
+    public List<BodyDecoder> decoders(Message message) {
+        return QpidBodyCodec.decoders(message);
+    }
+
+    @Override
+    public List<BodyEncoder> encoders(PortableMessage sample) {
+        return QpidBodyCodec.encoders(sample);
     }
 }

@@ -30,7 +30,7 @@ public record TransferContent(byte[] header, @Nullable ChunkedBody chunks, Body.
                     update(message.header(), delivery, clock), message.chunks(), new Body.Data(message.bodyPrefix()));
         }
         ForeignMessageCache.Converted<byte[]> converted = FOREIGN.convert(message);
-        return new TransferContent(update(converted.header(), delivery, clock), null, converted.body());
+        return new TransferContent(update(converted.header(), delivery, clock), message.chunks(), converted.body());
     }
 
     /** Returns the cost in byte credit (spec, message.flow). */

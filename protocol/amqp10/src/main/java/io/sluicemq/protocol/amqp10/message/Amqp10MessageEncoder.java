@@ -95,7 +95,7 @@ public final class Amqp10MessageEncoder {
     }
 
     private void otherFormat(Delivery delivery, Message message, long nowMillis) {
-        boolean large = message.bodyBytes() >= OutputHold.MIN_BYTES;
+        boolean large = message.chunks() == null && message.bodyBytes() >= OutputHold.MIN_BYTES;
         byte[] shared = large ? CONVERTED.get(message) : null;
         if (shared != null) {
             useShared(delivery, shared, nowMillis);
@@ -111,6 +111,13 @@ public final class Amqp10MessageEncoder {
         }
         header(delivery, priority, nowMillis);
         PortableToAmqp10Converter.writeBeforeBody(prefix, portable, message);
+        chunks = message.chunks();
+        if (chunks != null) {
+            if (portable.body() instanceof PortableMessage.Body.Data) {
+                prefix.section(MessageSectionCode.DATA).octet(Amqp10TypeCode.BINARY_32).fourOctets(chunks.length());
+            }
+            return;
+        }
         PortableMessage.Body.Data own = PortableToAmqp10Converter.writeBody(prefix, portable);
         body = own.bytes();
         bodyFrom = own.from();

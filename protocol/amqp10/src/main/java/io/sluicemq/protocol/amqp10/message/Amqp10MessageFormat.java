@@ -5,6 +5,8 @@ import io.sluicemq.api.message.Message;
 import io.sluicemq.api.message.PortableMessage;
 import io.sluicemq.api.message.PortableMessage.Property;
 import io.sluicemq.api.value.Symbol;
+import io.sluicemq.protocol.common.conversion.BodyDecoder;
+import io.sluicemq.protocol.common.conversion.BodyEncoder;
 import io.sluicemq.protocol.common.jms.JmsMessageFormat;
 import io.sluicemq.protocol.common.jms.JmsRules;
 import java.util.List;
@@ -84,5 +86,15 @@ public final class Amqp10MessageFormat extends JmsMessageFormat<byte[]> {
     private static int fieldAt(byte[] header, int section, int field) {
         int list = EncodedValueReader.findSection(header, section);
         return list < 0 ? -1 : EncodedValueReader.field(header, list, field);
+    }
+
+    @Override
+    public List<BodyDecoder> decoders(Message message) {
+        return Amqp10BodyCodec.decoders(message);
+    }
+
+    @Override
+    public List<BodyEncoder> encoders(PortableMessage sample) {
+        return Amqp10BodyCodec.encoders(sample);
     }
 }

@@ -20,6 +20,9 @@ import org.jspecify.annotations.Nullable;
 /** Decodes validated AMQP values (part 1) into {@link io.sluicemq.api.message.PortableMessage} value types. */
 final class Amqp10ValueDecoder {
 
+    /** How far the descriptors of the elements of an array may exceed its size. */
+    private static final int MAX_REPEATED_BYTES = 128;
+
     private Amqp10ValueDecoder() {}
 
     static @Nullable Object decode(byte[] bytes, int at) {
@@ -115,6 +118,13 @@ final class Amqp10ValueDecoder {
         while (bytes[constructor] == Amqp10TypeCode.DESCRIBED) {
             descriptors.addFirst(decode(bytes, constructor + 1));
             constructor = EncodedValueReader.end(bytes, constructor + 1);
+        }
+        int descriptorBytes = constructor - at - 2 * width;
+        if (descriptors.size() > 1
+                || (long) count * descriptorBytes > MAX_REPEATED_BYTES + number(bytes, at, width)
+                || (descriptorBytes > 0 && !(descriptors.getFirst() instanceof Symbol
+                        || descriptors.getFirst() instanceof UnsignedLong))) {
+            descriptors.clear(); // every element would repeat them, so a small array could decode to any size
         }
         int code = EncodedValueReader.code(bytes, constructor);
         List<@Nullable Object> elements = new ArrayList<>(count);

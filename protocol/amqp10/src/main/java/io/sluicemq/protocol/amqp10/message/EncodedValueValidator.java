@@ -51,6 +51,16 @@ public final class EncodedValueValidator {
         }
     }
 
+    /** Validates one of the values of a body that is read in pieces, and returns the offset after it. */
+    int valueEnd(byte[] piece, int at, int end) throws MalformedMessageException {
+        bytes = piece;
+        try {
+            return end(at, end, 1);
+        } finally {
+            bytes = NO_BYTES;
+        }
+    }
+
     /** Validates a value recursively and returns the offset after it. */
     int end(int at) throws MalformedMessageException {
         return end(at, limit, 0);

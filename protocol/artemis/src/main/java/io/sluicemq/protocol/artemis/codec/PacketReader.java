@@ -88,7 +88,11 @@ public final class PacketReader {
 
     /** Reads a SimpleString: a length in bytes, then UTF-16LE. */
     public String simpleString() {
-        int length = int32();
+        return utf16(int32());
+    }
+
+    /** Reads {@code length} bytes of UTF-16LE. */
+    public String utf16(int length) {
         int start = skip(length);
         char[] text = new char[length / 2];
         for (int i = 0; i < text.length; i++) {
@@ -204,6 +208,23 @@ public final class PacketReader {
         return values;
     }
 
+    /**
+     * Moves to the bytes of the next value if it is a string or byte array of more than {@code maxBytes}.
+     *
+     * @return the length, negated for a string; 0 if the value is anything else, and has not been read
+     */
+    public int beginLongValue(boolean inStream, int maxBytes) {
+        int start = position;
+        byte type = int8();
+        boolean text = type == CoreValueType.STRING && (!inStream || (bool() && int32() >= PacketWriter.LONG_STRING));
+        int length = text || type == CoreValueType.BYTES ? int32() : 0;
+        if (length > maxBytes) {
+            return text ? -length : length;
+        }
+        position = start;
+        return 0;
+    }
+
     private void skipValue() {
         byte type = int8();
         skip(switch (type) {
@@ -217,7 +238,7 @@ public final class PacketReader {
         });
     }
 
-    private @Nullable Object value(boolean inStream) {
+    public @Nullable Object value(boolean inStream) {
         byte type = int8();
         return switch (type) {
             case CoreValueType.NULL -> null;

@@ -21,8 +21,8 @@ import org.jspecify.annotations.Nullable;
 
 /** Converts the bodies of the JMS message types. A body that does not match its type is kept as bytes. */
 final class CoreBodyConverter {
-    /** Inflation runs on an event loop, and a small input can have any output size. */
-    private static final int MAX_INFLATED_BYTES = 16 << 20;
+    /** A consumer gets a larger body through {@link CoreBodyCodec}, so this limits only what the admin API shows. */
+    private static final int MAX_INFLATED_BYTES = 1 << 20;
 
     private static final Map<JmsMessageType, Integer> CODES = Map.of(
             JmsMessageType.MESSAGE, 0,
@@ -42,7 +42,7 @@ final class CoreBodyConverter {
     }
 
     static Decoded decode(CoreHeader header, byte[] stored) {
-        byte[] bytes = header.isCompressed() ? inflate(stored) : stored;
+        byte[] bytes = header.isCompressed() && stored.length > 0 ? inflate(stored) : stored;
         if (bytes == null) {
             return new Decoded(JmsMessageType.BYTES, new Body.Data(stored), true);
         }

@@ -7,9 +7,12 @@ import io.sluicemq.api.value.FieldValueConverter;
 import io.sluicemq.protocol.artemis.codec.MalformedPacketException;
 import io.sluicemq.protocol.artemis.codec.PacketReader;
 import io.sluicemq.protocol.common.address.JmsDestination;
+import io.sluicemq.protocol.common.conversion.BodyDecoder;
+import io.sluicemq.protocol.common.conversion.BodyEncoder;
 import io.sluicemq.protocol.common.jms.JmsMessageFormat;
 import io.sluicemq.protocol.common.jms.JmsRules;
 import java.util.LinkedHashMap;
+import java.util.List;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
@@ -77,5 +80,20 @@ public final class CoreMessageFormat extends JmsMessageFormat<CoreHeader> {
     @Override
     protected PortableMessage convert(Message message, CoreHeader header, Map<Property, Object> properties) {
         return CoreConverter.toPortable(message, header, properties);
+    }
+
+    @Override
+    public int compressedFrom(Message message) {
+        return view(message.header()).isCompressed() ? 0 : -1;
+    }
+
+    @Override
+    public List<BodyDecoder> decoders(Message message) {
+        return CoreBodyCodec.decoders(message);
+    }
+
+    @Override
+    public List<BodyEncoder> encoders(PortableMessage sample) {
+        return CoreBodyCodec.encoders(sample);
     }
 }

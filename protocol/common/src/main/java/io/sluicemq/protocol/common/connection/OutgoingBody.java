@@ -2,12 +2,14 @@ package io.sluicemq.protocol.common.connection;
 
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.message.BodyReader;
+import io.sluicemq.api.message.BodyStore;
 import io.sluicemq.api.message.ChunkedBody;
 import io.sluicemq.api.message.PortableMessage.Body;
 import io.sluicemq.api.session.OutputHold;
 import io.sluicemq.base.LogEvent;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.protocol.common.ClientError;
+import io.sluicemq.protocol.common.conversion.ConvertedBody;
 import java.nio.ByteBuffer;
 import java.util.Objects;
 import java.util.function.Consumer;
@@ -25,6 +27,7 @@ public final class OutgoingBody {
 
     private final ProtocolConnection connection;
     private final @Nullable BodyReader reader;
+    private final @Nullable ConvertedBody converted;
     private ByteBuffer heap = EMPTY;
     private OutputHold hold = OutputHold.NONE;
 
@@ -39,13 +42,14 @@ public final class OutgoingBody {
             ProtocolConnection connection, @Nullable ChunkedBody chunks, Body.Data data, Runnable onReadable,
             Consumer<String> onFailed) {
         this.connection = connection;
+        this.converted = chunks instanceof ConvertedBody body ? body : null;
         if (chunks == null) {
             reader = null;
             heap = ByteBuffer.wrap(data.bytes(), data.from(), data.length());
             hold = connection.session().holdOutput(data.bytes());
             return;
         }
-        reader = connection.session().bodies().openReader(chunks, new BodyReader.Listener() {
+        BodyReader.Listener listener = new BodyReader.Listener() {
             @Override
             public void onReadable() {
                 onReadable.run();
@@ -57,7 +61,9 @@ public final class OutgoingBody {
                 connection.log().log(LogEvent.SESSION_ERROR, "Delivery failed: {}", reason);
                 onFailed.accept(reason);
             }
-        });
+        };
+        BodyStore store = connection.session().bodies();
+        reader = converted == null ? store.openReader(chunks, listener) : converted.open(store, listener);
     }
 
     /** Returns the length in bytes of the body that the constructor opens for these arguments. */
@@ -86,6 +92,9 @@ public final class OutgoingBody {
     public void close() {
         if (reader != null) {
             reader.close();
+        }
+        if (converted != null) {
+            converted.release();
         }
         heap = EMPTY;
         OutputHold released = hold;

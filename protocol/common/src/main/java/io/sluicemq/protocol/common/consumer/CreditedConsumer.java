@@ -378,6 +378,7 @@ public abstract class CreditedConsumer implements ConsumerTarget {
      */
     public final void cancel(Runnable done) {
         ended = true;
+        converter.close();
         cancelRequests.add(done);
         continueCancel();
     }

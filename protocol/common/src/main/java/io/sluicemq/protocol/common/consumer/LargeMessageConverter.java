@@ -1,87 +1,97 @@
 package io.sluicemq.protocol.common.consumer;
 
-import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.Callback;
 import io.sluicemq.api.Completion;
 import io.sluicemq.api.consumer.Delivery;
-import io.sluicemq.api.message.BodyStore;
 import io.sluicemq.api.message.ChunkedBody;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.message.MessageFormat;
+import io.sluicemq.api.session.BrokerSession;
+import io.sluicemq.api.session.WaitReason;
 import io.sluicemq.base.LogEvent;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.protocol.common.ClientError;
 import io.sluicemq.protocol.common.connection.ProtocolConnection;
+import io.sluicemq.protocol.common.conversion.BodyCodec;
+import io.sluicemq.protocol.common.conversion.BodyConversion;
+import io.sluicemq.protocol.common.conversion.ConvertedBody;
 import java.util.ArrayDeque;
 import java.util.Objects;
 import java.util.function.Consumer;
+import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Prepares one consumer's chunked messages of other protocols, and keeps its deliveries in order meanwhile. Every
- * delivery passes through here first, so an encoder sees chunks only in a message of its own format.
+ * Has one consumer's large messages of other protocols {@linkplain BodyConversion converted}, and keeps its deliveries in
+ * order meanwhile. Every delivery passes through here first, so an encoder can send any chunks as they are.
  */
 @LoopOwned
 public final class LargeMessageConverter {
-
-    private static final long MAX_LOADED_BYTES = Runtime.getRuntime().maxMemory() / 4;
 
     private final ProtocolConnection connection;
     private final MessageFormat target;
     private final Consumer<Delivery> receiver;
     private final Consumer<String> onFailed;
+    private final Predicate<Delivery> fits;
 
     /** The steps that follow the conversion in progress. */
     private final ArrayDeque<Runnable> waiting = new ArrayDeque<>(0);
 
-    private boolean converting;
-    private boolean failed;
+    /** The results that the receiver may not have started to send. */
+    private final ArrayDeque<ConvertedBody> unsent = new ArrayDeque<>(0);
 
-    /**
-     * @param onFailed receives the reason why a message cannot be converted, and must end the consumer at once. The
-     *     receiver then gets that delivery and the later ones unconverted, in order to return them to the queue.
-     */
+    /** Abandons the conversion in progress. */
+    private @Nullable Runnable abandon;
+
+    private boolean converting;
+    private boolean closed;
+
     public LargeMessageConverter(
             ProtocolConnection connection, MessageFormat target, Consumer<Delivery> receiver,
             Consumer<String> onFailed) {
+        this(connection, target, receiver, onFailed, _ -> true);
+    }
+
+    /**
+     * @param target a format that is a {@link BodyCodec}
+     * @param onFailed receives the reason why a message cannot be converted, and must end the consumer at once
+     * @param fits tests whether a converted message is within the consumer's size limit
+     */
+    public LargeMessageConverter(
+            ProtocolConnection connection, MessageFormat target, Consumer<Delivery> receiver,
+            Consumer<String> onFailed, Predicate<Delivery> fits) {
         this.connection = connection;
         this.target = target;
         this.receiver = receiver;
         this.onFailed = onFailed;
+        this.fits = fits;
     }
 
     /** Returns whether a message needs this class before it can be encoded in the format. */
     public static boolean isNeeded(Message message, MessageFormat target) {
-        return message.chunks() != null && message.format() != target;
-    }
-
-    /** Supplies a message that is in the target format or has its body on the heap. */
-    private void convert(Message message, BodyStore bodies, Callback<Message> callback) {
-        if (message.bodyBytes() > MAX_LOADED_BYTES) {
-            callback.onFailure(new BrokerError.Unavailable("its body exceeds " + MAX_LOADED_BYTES + " bytes"));
-        } else {
-            bodies.load(message, message.bodyBytes(), callback);
-        }
+        return message.format() != target && BodyConversion.isNeeded(message);
     }
 
     /** Passes a delivery to the receiver, at once unless it or an earlier one must be converted. */
     public void deliver(Delivery delivery) {
         if (converting) {
-            // The broker releases a pre-settled body when its consumer is cancelled.
-            ChunkedBody chunks = delivery.message().chunks();
-            boolean retained = chunks != null && chunks.retain();
+            Runnable release = holdBody(delivery);
             waiting.add(() -> {
                 deliver(delivery);
-                if (retained) {
-                    Objects.requireNonNull(chunks).release();
-                }
+                release.run();
             });
-        } else if (failed || !isNeeded(delivery.message(), target)) {
+        } else if (closed || !isNeeded(delivery.message(), target)) {
             receiver.accept(delivery);
         } else {
             start(delivery);
         }
+    }
+
+    /** The broker releases a pre-settled body when its consumer is cancelled. */
+    private static Runnable holdBody(Delivery delivery) {
+        ChunkedBody chunks = delivery.message().chunks();
+        return chunks != null && chunks.retain() ? chunks::release : () -> {};
     }
 
     /** Returns a callback for a drain or cancellation, which runs once the earlier deliveries have been passed on. */
@@ -98,28 +108,76 @@ public final class LargeMessageConverter {
         }
     }
 
+    /**
+     * Call when the consumer has ended and will start no more deliveries. The receiver then gets the remaining ones
+     * unconverted, in order to return them to the queue.
+     */
+    public void close() {
+        closed = true;
+        unsent.forEach(ConvertedBody::discard);
+        unsent.clear();
+        if (abandon != null) {
+            abandon.run();
+            abandon = null;
+        }
+    }
+
     private void start(Delivery delivery) {
         converting = true;
         connection.beginCleanup();
-        BodyStore bodies = connection.session().bodies();
-        // A later task, because the queue may be dispatching.
-        Loop loop = connection.loop();
-        convert(delivery.message(), bodies, Callback.of(
-                result -> loop.execute(() -> finish(new ConvertedDelivery(delivery, result, bodies))),
-                error -> loop.execute(() -> fail(delivery, error))));
+        connection.report().onWaitChanged(WaitReason.CONVERSION, true);
+        BrokerSession session = connection.session();
+        long maxBytes = Math.min(connection.limits().maxMessageBytes(), session.producers().maxMessageBytes());
+        BodyConversion.Context context =
+                new BodyConversion.Context(connection.loop(), session.conversions(), (BodyCodec) target, maxBytes);
+        convert(delivery, context, null, holdBody(delivery));
     }
 
-    private void fail(Delivery delivery, BrokerError error) {
-        String reason = "cannot convert a message in queue '" + delivery.queue() + "' to " + target.name() + ": "
-                + ClientError.of(error).description();
-        connection.log().log(LogEvent.SESSION_ERROR, "Delivery failed: {}", reason);
-        failed = true;
-        onFailed.accept(reason);
-        finish(delivery);
+    private void convert(
+            Delivery delivery, BodyConversion.Context context, @Nullable String skipReason, Runnable release) {
+        Consumer<String> fail = cause -> {
+            abandon = null;
+            String reason =
+                    "cannot convert a message in queue '" + delivery.queue() + "' to " + target.name() + ": " + cause;
+            // A pre-settled message may have left its queue, so its stored bytes are better than an error.
+            boolean sendsStored = delivery.settled() && skipReason == null;
+            connection.log().log(LogEvent.SESSION_ERROR,
+                    sendsStored ? "Sending a pre-settled message with its stored body: {}" : "Delivery failed: {}",
+                    reason);
+            if (sendsStored && delivery.message().chunks() != null) {
+                convert(delivery, context, cause, release);
+                return;
+            }
+            if (!sendsStored) {
+                close();
+                onFailed.accept(reason);
+            }
+            finish(delivery, release);
+        };
+        Runnable cancel = BodyConversion.request(context, delivery.message(), skipReason, Callback.of(result -> {
+            abandon = null;
+            ConvertedDelivery converted = new ConvertedDelivery(delivery, result, context);
+            if (converted.body != null) {
+                unsent.removeIf(ConvertedBody::isOpened);
+                unsent.add(converted.body);
+            }
+            if (fits.test(converted)) {
+                finish(converted, release);
+            } else {
+                converted.discard();
+                fail.accept("the result exceeds the consumer's maximum message size");
+            }
+        }, error -> fail.accept(ClientError.of(error).description())));
+        abandon = () -> {
+            cancel.run();
+            connection.loop().execute(() -> finish(delivery, release));
+        };
     }
 
-    private void finish(Delivery delivery) {
+    private void finish(Delivery delivery, Runnable release) {
+        connection.report().onWaitChanged(WaitReason.CONVERSION, false);
         receiver.accept(delivery);
+        release.run();
         converting = false;
         while (!converting && !waiting.isEmpty()) {
             waiting.removeFirst().run();
@@ -132,14 +190,19 @@ public final class LargeMessageConverter {
         return delivery instanceof ConvertedDelivery converted ? converted.original() : delivery;
     }
 
-    private final class ConvertedDelivery extends ForwardingDelivery {
-        private final BodyStore bodies;
+    private static final class ConvertedDelivery extends ForwardingDelivery {
+        private final BodyConversion.Context context;
         private @Nullable Message message;
+        /** The latest result. A resumed link may reload and settle the delivery on another loop. */
+        private volatile @Nullable ConvertedBody body;
 
-        ConvertedDelivery(Delivery original, Message message, BodyStore bodies) {
+        private volatile boolean ended;
+
+        ConvertedDelivery(Delivery original, Message message, BodyConversion.Context context) {
             super(original);
             this.message = message;
-            this.bodies = bodies;
+            this.context = context;
+            this.body = (ConvertedBody) message.chunks();
         }
 
         @Override
@@ -155,19 +218,34 @@ public final class LargeMessageConverter {
 
         @Override
         public void reloadMessage(Loop caller, Consumer<@Nullable Message> callback) {
-            Loop owner = connection.loop();
-            Consumer<@Nullable Message> reply = result -> owner.send(caller, () -> callback.accept(result));
+            Loop owner = context.loop();
+            Consumer<@Nullable Message> reply = result -> {
+                discard();
+                body = result == null ? null : (ConvertedBody) result.chunks();
+                if (ended) {
+                    discard();
+                }
+                owner.send(caller, () -> callback.accept(result));
+            };
             caller.send(owner, () -> original().reloadMessage(owner, stored -> {
                 if (stored == null) {
                     reply.accept(null);
                 } else {
-                    convert(stored, bodies, Callback.of(reply::accept, _ -> reply.accept(null)));
+                    BodyConversion.request(context, stored, null, Callback.of(reply::accept, _ -> reply.accept(null)));
                 }
             }));
         }
 
+        void discard() {
+            if (body instanceof ConvertedBody latest) {
+                latest.discard();
+            }
+        }
+
         @Override
         public void settle(Outcome outcome, @Nullable Completion completion) {
+            ended = true;
+            discard();
             original().settle(outcome, completion);
         }
     }

@@ -27,7 +27,7 @@ public final class ForeignMessageCache<H> {
     }
 
     public Converted<H> convert(Message message) {
-        boolean large = message.bodyBytes() >= OutputHold.MIN_BYTES;
+        boolean large = message.chunks() == null && message.bodyBytes() >= OutputHold.MIN_BYTES;
         byte[] shared = large ? bodies.get(message) : null;
         if (shared == null) {
             Converted<H> converted = converter.apply(message, message.format().toPortable(message));

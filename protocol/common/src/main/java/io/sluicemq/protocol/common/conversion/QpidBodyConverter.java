@@ -13,10 +13,10 @@ public final class QpidBodyConverter {
     /** The original encoding of a map or list that was not sent over AMQP 1.0. */
     public static final Body.Encoded NOT_ENCODED = new Body.Encoded(new Body.Data(new byte[0]));
 
-    private static final String QPID_MAP = "amqp/map";
-    private static final String QPID_LIST = "amqp/list";
-    private static final String JMS_MAP = "jms/map-message";
-    private static final String JMS_STREAM = "jms/stream-message";
+    static final String QPID_MAP = "amqp/map";
+    static final String QPID_LIST = "amqp/list";
+    static final String JMS_MAP = "jms/map-message";
+    static final String JMS_STREAM = "jms/stream-message";
     private static final String QPID_OBJECT = "application/java-object-stream";
 
     /** @param sections whether the body consists of AMQP 1.0 sections, because it has no other representation */
@@ -74,7 +74,7 @@ public final class QpidBodyConverter {
     }
 
     /** Without AMQP 1.0 sections to fall back on, an approximation is better than an empty body. */
-    private static boolean isAbsent(Body.Encoded original) {
+    static boolean isAbsent(Body.Encoded original) {
         return original.sections().length() == 0;
     }
 

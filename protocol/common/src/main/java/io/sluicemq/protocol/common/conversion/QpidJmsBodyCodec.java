@@ -171,4 +171,87 @@ public final class QpidJmsBodyCodec {
         }
         return true;
     }
+
+    /** Reads a large map or stream message. */
+    static final class Decoder extends BodyDecoder {
+        private final boolean isMap;
+        private int missing;
+
+        Decoder(boolean isMap) {
+            super(new byte[isMap ? Integer.BYTES : 0]);
+            this.isMap = isMap;
+        }
+
+        @Override
+        protected void decode(ByteBuffer in, boolean first, BodyOutput out) {
+            if (first && isMap) {
+                missing = checkLength(in.getInt());
+                return;
+            }
+            out.name(isMap ? string(in) : null);
+            int type = in.mark().get();
+            if (type == BYTES && in.getInt() > MAX_UNIT_STRING_BYTES) {
+                content(in.getInt(in.position() - Integer.BYTES), Encoding.BYTES, out);
+            } else if (type == STRING && in.remaining() > MAX_UNIT_STRING_BYTES
+                    && findTerminator(in, MAX_UNIT_STRING_BYTES) < 0) {
+                content(TERMINATED, Encoding.UTF8, out);
+            } else {
+                out.value(value(in.reset()));
+            }
+            missing--;
+        }
+
+        @Override
+        protected boolean isComplete() {
+            return !isMap || missing == 0;
+        }
+    }
+
+    /** Writes a large map or stream message. */
+    static final class Encoder extends BodyEncoder {
+        private final boolean approximate;
+        private final boolean textAsBytes;
+
+        /** @param textAsBytes whether long strings become bytes, for a body in which one of them contains U+0000 */
+        Encoder(Body sample, boolean approximate, boolean textAsBytes) {
+            super(sample);
+            this.approximate = approximate;
+            this.textAsBytes = textAsBytes;
+        }
+
+        @Override
+        protected byte[] prefix(int count, int length) {
+            return sample instanceof Body.Fields ? withLength(new byte[Integer.BYTES], count) : new byte[0];
+        }
+
+        @Override
+        protected byte[] map(Map<?, ?> map) {
+            return encode(map);
+        }
+
+        @Override
+        protected byte @Nullable [] list(List<?> list) {
+            return encode(list, approximate);
+        }
+
+        @Override
+        protected byte @Nullable [] text(byte[] utf8) {
+            return BodyDecoder.findTerminator(ByteBuffer.wrap(utf8), utf8.length) < 0 ? utf8 : null;
+        }
+
+        @Override
+        protected byte[] beginText(byte[] empty, int length) {
+            return Arrays.copyOf(empty, empty.length - 1);
+        }
+
+        @Override
+        protected byte[] endText() {
+            return new byte[1];
+        }
+
+        @Override
+        protected boolean writesTextAsBytes() {
+            return textAsBytes;
+        }
+    }
 }

@@ -306,4 +306,68 @@ public final class QpidMapListCodec {
         }
         return octet == 1;
     }
+
+    // ---- large bodies
+
+    static final class Decoder extends BodyDecoder {
+        private final boolean isMap;
+        private int missing;
+
+        Decoder(boolean isMap) {
+            super(new byte[] {0, 0, 0, Integer.BYTES, 0, 0, 0, 0});
+            this.isMap = isMap;
+        }
+
+        @Override
+        protected void decode(ByteBuffer in, boolean first, BodyOutput out) {
+            if (first) {
+                missing = checkLength((int) in.getLong()); // the count follows the size
+                return;
+            }
+            out.name(isMap ? text(in, in.get() & MAX_OCTET, StandardCharsets.UTF_8) : null);
+            int type = in.get() & MAX_OCTET;
+            in.mark();
+            int length = switch (type) {
+                case STR16, VBIN16 -> in.getShort() & MAX_SHORT;
+                case VBIN32, MAP, LIST, ARRAY -> in.getInt();
+                default -> 0;
+            };
+            if (length > MAX_UNIT_STRING_BYTES && type < MAP) {
+                content(length, type == STR16 ? Encoding.UTF8 : Encoding.BYTES, out);
+            } else if (length > in.remaining()) {
+                throw new BufferUnderflowException();
+            } else {
+                out.value(value(in.reset(), type, 1));
+            }
+            missing--;
+        }
+
+        @Override
+        protected boolean isComplete() {
+            return missing == 0;
+        }
+    }
+
+    static final class Encoder extends BodyEncoder {
+        Encoder(Body sample) {
+            super(sample);
+        }
+
+        @Override
+        protected byte[] prefix(int count, int length) {
+            return ByteBuffer.allocate(Long.BYTES).putInt(length + Integer.BYTES).putInt(count).array();
+        }
+
+        @Override
+        protected byte @Nullable [] map(Map<?, ?> map) {
+            return encode(map);
+        }
+
+        @Override
+        protected byte @Nullable [] beginText(byte[] empty, int length) {
+            return length > MAX_SHORT
+                    ? null
+                    : ByteBuffer.wrap(empty).putShort(empty.length - Short.BYTES, (short) length).array();
+        }
+    }
 }

@@ -4,6 +4,7 @@ import io.sluicemq.api.message.Message;
 import io.sluicemq.api.message.MessageFormat;
 import io.sluicemq.api.message.PortableMessage;
 import io.sluicemq.api.message.PortableMessage.Property;
+import io.sluicemq.protocol.common.conversion.BodyCodec;
 import java.util.EnumMap;
 import java.util.LinkedHashMap;
 import java.util.Map;
@@ -15,7 +16,7 @@ import org.jspecify.annotations.Nullable;
  *
  * @param <H> a view of the header bytes, which decodes only the field that is requested
  */
-public abstract class JmsMessageFormat<H> implements MessageFormat {
+public abstract class JmsMessageFormat<H> implements MessageFormat, BodyCodec {
 
     private static final Property[] PROPERTIES = Property.values();
 

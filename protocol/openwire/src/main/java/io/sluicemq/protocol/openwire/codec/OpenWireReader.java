@@ -18,6 +18,7 @@ import org.jspecify.annotations.Nullable;
 public final class OpenWireReader {
     private final byte[] bytes;
     private int position;
+    private boolean exhausted;
 
     public OpenWireReader(byte[] bytes, int position) {
         this.bytes = bytes;
@@ -28,6 +29,11 @@ public final class OpenWireReader {
         return position;
     }
 
+    /** Returns whether a read has failed because the array ended. */
+    public boolean isExhausted() {
+        return exhausted;
+    }
+
     public boolean hasRemaining() {
         return position < bytes.length;
     }
@@ -35,6 +41,7 @@ public final class OpenWireReader {
     /** Returns the position of the skipped bytes. */
     public int skip(int length) {
         if (length < 0 || length > bytes.length - position) {
+            exhausted = length > 0;
             throw new OpenWireFormatException("a field of " + length + " bytes exceeds its frame");
         }
         position += length;

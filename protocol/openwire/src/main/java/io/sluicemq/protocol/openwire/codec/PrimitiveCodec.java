@@ -132,6 +132,31 @@ public final class PrimitiveCodec {
         };
     }
 
+    /** Reads one value. */
+    public @Nullable Object readValue() {
+        return read(1);
+    }
+
+    /**
+     * Moves to the bytes of the next value if it is a string or byte array.
+     *
+     * @return the length, negated for a string; 0 for any other value
+     */
+    public int beginSizedValue() {
+        return switch (in.int8()) {
+            case STRING -> -in.uint16();
+            case BIG_STRING -> -Math.max(0, in.int32());
+            case BYTES -> Math.max(0, in.int32());
+            default -> 0;
+        };
+    }
+
+    /** Replaces the empty string at the end of an encoding with the start of one of {@code length} bytes. */
+    public static byte[] beginLongString(byte[] empty, int length) {
+        return new OpenWireWriter().raw(empty, 0, empty.length - 1 - Short.BYTES).int8(BIG_STRING).int32(length)
+                .toBytes();
+    }
+
     public static byte[] encodeMap(Map<?, ?> map) {
         return writeMap(new OpenWireWriter(), map).toBytes();
     }

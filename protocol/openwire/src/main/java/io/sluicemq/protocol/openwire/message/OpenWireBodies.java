@@ -18,8 +18,8 @@ import java.util.zip.InflaterInputStream;
 
 /** Converts message content, which is needed only between OpenWire and another protocol. */
 final class OpenWireBodies {
-    /** Bounds the time and memory that a small compressed message can cost. */
-    static final int MAX_INFLATED_BYTES = 16 << 20;
+    /** A consumer gets a larger body through {@link OpenWireBodyCodec}, so this limits only what the admin API shows. */
+    static final int MAX_INFLATED_BYTES = 1 << 20;
 
     static final Body.Data EMPTY = new Body.Data(new byte[0]);
 

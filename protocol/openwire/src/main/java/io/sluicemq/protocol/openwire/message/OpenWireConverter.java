@@ -10,6 +10,7 @@ import io.sluicemq.api.topology.TopologyOperations;
 import io.sluicemq.api.value.Binary;
 import io.sluicemq.api.value.UnsignedInteger;
 import io.sluicemq.protocol.common.address.JmsDestination;
+import io.sluicemq.protocol.common.conversion.ConvertedFormat;
 import io.sluicemq.protocol.common.conversion.DeadLetterHeaders;
 import io.sluicemq.protocol.common.conversion.ForeignMessageCache;
 import io.sluicemq.protocol.common.conversion.JmsMessageType;
@@ -79,12 +80,12 @@ public final class OpenWireConverter {
         Map<String, @Nullable Object> headers = header.properties();
         headers.keySet().removeIf(DeadLetterHeaders::isHistory);
         JmsRules.moveToProperties(HEADERS, headers, properties);
-        JmsMessageType type = TYPES.get(header.type() - OpenWireType.MESSAGE);
+        JmsMessageType type = typeOf(header);
         Body body;
         try {
             body = OpenWireBodies.decode(type, message.body(), header.isCompressed());
         } catch (OpenWireFormatException e) {
-            headers.put("x-conversion-error", e.getMessage());
+            headers.put(ConvertedFormat.ERROR_HEADER, e.getMessage());
             type = JmsMessageType.BYTES;
             body = new Body.Data(message.body());
         }
@@ -109,7 +110,7 @@ public final class OpenWireConverter {
         out.int64(JmsRules.epochMillis(source.get(Property.EXPIRY_TIME)));
         out.int8(source.jmsPriority());
         out.destination(replyTo(source)).int64(JmsRules.epochMillis(source.get(Property.CREATION_TIME)));
-        out.string(source.text(Property.SUBJECT)).bool(body.length() > 0);
+        out.string(source.text(Property.SUBJECT)).bool(body.length() > 0 || message.chunks() != null);
         out.binary(PrimitiveCodec.encodeMap(headers(source, type))).zeros(1 + OpenWireFrames.EMPTY_TRAILER_BYTES);
         OpenWireHeader header = new OpenWireHeader(out.toBytes());
         String user = JmsRules.userName(source.get(Property.USER_ID));
@@ -151,5 +152,9 @@ public final class OpenWireConverter {
             case Binary binary -> "ID:AMQP_BINARY:" + HexFormat.of().withUpperCase().formatHex(binary.bytes());
             default -> id.toString();
         };
+    }
+
+    static JmsMessageType typeOf(OpenWireHeader header) {
+        return TYPES.get(header.type() - OpenWireType.MESSAGE);
     }
 }

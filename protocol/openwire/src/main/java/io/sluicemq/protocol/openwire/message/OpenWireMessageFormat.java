@@ -5,10 +5,13 @@ import io.sluicemq.api.message.PortableMessage;
 import io.sluicemq.api.message.PortableMessage.Property;
 import io.sluicemq.api.value.FieldValueConverter;
 import io.sluicemq.protocol.common.address.JmsDestination;
+import io.sluicemq.protocol.common.conversion.BodyDecoder;
+import io.sluicemq.protocol.common.conversion.BodyEncoder;
 import io.sluicemq.protocol.common.jms.JmsMessageFormat;
 import io.sluicemq.protocol.common.jms.JmsRules;
 import io.sluicemq.protocol.openwire.codec.OpenWireFormatException;
 import io.sluicemq.protocol.openwire.codec.OpenWireHeader;
+import java.util.List;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
@@ -77,5 +80,20 @@ public final class OpenWireMessageFormat extends JmsMessageFormat<OpenWireHeader
     @Override
     protected PortableMessage convert(Message message, OpenWireHeader header, Map<Property, Object> properties) {
         return OpenWireConverter.toPortable(message, header, properties);
+    }
+
+    @Override
+    public int compressedFrom(Message message) {
+        return OpenWireBodyCodec.compressedFrom(view(message.header()));
+    }
+
+    @Override
+    public List<BodyDecoder> decoders(Message message) {
+        return OpenWireBodyCodec.decoders(message);
+    }
+
+    @Override
+    public List<BodyEncoder> encoders(PortableMessage sample) {
+        return OpenWireBodyCodec.encoders(sample);
     }
 }
