@@ -27,6 +27,7 @@ public final class TcpProxy implements AutoCloseable {
     private final AtomicLong withheldWrites = new AtomicLong();
     private final String host;
     private volatile int targetPort;
+    private volatile long stallAfterBytes = Long.MAX_VALUE;
     private volatile boolean discardingResponses;
     private boolean requestsPartitioned;
     private boolean responsesPartitioned;
@@ -63,6 +64,7 @@ public final class TcpProxy implements AutoCloseable {
 
     /** Withholds the traffic of the current connections in the given directions. New connections are not affected. */
     public synchronized void stall(boolean requests, boolean responses) {
+        stallAfterBytes = Long.MAX_VALUE;
         for (Tunnel tunnel : tunnels) {
             tunnel.requestsStalled = requests;
             tunnel.responsesStalled = responses;
@@ -78,6 +80,11 @@ public final class TcpProxy implements AutoCloseable {
         requestsPartitioned = requests;
         responsesPartitioned = responses;
         notifyAll();
+    }
+
+    /** Withholds the requests of each new connection after about this many bytes, until {@link #stall} is called. */
+    public void stallRequestsAfter(long bytes) {
+        stallAfterBytes = bytes;
     }
 
     /** Returns the number of writes that a stall or a partition has delayed or lost. */
@@ -155,6 +162,7 @@ public final class TcpProxy implements AutoCloseable {
         boolean requestsStalled;
         boolean responsesStalled;
         boolean released;
+        long requestBytes;
 
         Tunnel(Socket client) {
             this.client = client;
@@ -195,11 +203,21 @@ public final class TcpProxy implements AutoCloseable {
                     reset();
                     return;
                 }
+                if (requests) {
+                    countRequest(length);
+                }
                 awaitPassage(requests, true);
                 discarding |= !requests && discardingResponses;
                 if (!discarding) {
                     to.getOutputStream().write(buffer, 0, length);
                 }
+            }
+        }
+
+        private void countRequest(int bytes) {
+            synchronized (TcpProxy.this) {
+                requestsStalled |= requestBytes >= stallAfterBytes;
+                requestBytes += bytes;
             }
         }
 

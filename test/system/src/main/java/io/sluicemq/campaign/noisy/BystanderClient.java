@@ -7,10 +7,12 @@ import java.util.concurrent.ExecutionException;
 import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
 
-/** Repeatedly sends 10 transient bytes through its own empty queue, and times the confirm and the delivery. */
+/** Repeatedly sends a transient message through its own empty queue, and times the confirm and the delivery. */
 final class BystanderClient {
 
     private static final int BODY_BYTES = 10;
+    private static final int LARGE_BODY_BYTES = 2 << 20;
+    private static final int LARGE_PERIOD = 20;
     private static final int INTERVAL_MILLIS = 50;
 
     private final ClientProtocol protocol;
@@ -22,7 +24,8 @@ final class BystanderClient {
     private volatile Long inFlightSinceNanos;
     private volatile long maxNanos;
 
-    BystanderClient(ClientProtocol protocol, WorkloadClients clients) throws Exception {
+    /** @param large whether every twentieth message has 2 MiB instead of 10 bytes */
+    BystanderClient(ClientProtocol protocol, WorkloadClients clients, boolean large) throws Exception {
         this.protocol = protocol;
         this.clients = clients;
         this.template = MessageTemplate.toQueue("bystander-" + protocol, false);
@@ -30,19 +33,20 @@ final class BystanderClient {
         clients.declareQueue(template.destination());
         driver.subscribe(template.destination());
         // The first round trip loads classes in both processes and is not measured.
-        roundTrip();
+        int largeBytes = large ? LARGE_BODY_BYTES : BODY_BYTES;
+        roundTrip(largeBytes);
         maxNanos = 0;
         this.task = clients.start(() -> {
-            while (!stopping.await(INTERVAL_MILLIS, TimeUnit.MILLISECONDS)) {
-                roundTrip();
+            for (int i = 1; !stopping.await(INTERVAL_MILLIS, TimeUnit.MILLISECONDS); i++) {
+                roundTrip(i % LARGE_PERIOD == 0 ? largeBytes : BODY_BYTES);
             }
-            roundTrip();
+            roundTrip(largeBytes);
         });
     }
 
-    private void roundTrip() throws Exception {
+    private void roundTrip(int bodyBytes) throws Exception {
         inFlightSinceNanos = System.nanoTime();
-        clients.publish(driver, template, 1, BODY_BYTES);
+        clients.publish(driver, template, 1, bodyBytes);
         clients.receive(driver);
         maxNanos = maxLatency().toNanos();
         inFlightSinceNanos = null;

@@ -15,7 +15,10 @@ import picocli.CommandLine;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 
-/** Runs seeded random workloads or named scenarios, and prints a replay command for each failure. */
+/**
+ * Runs seeded random workloads or named scenarios, and prints a replay command for each failure. An odd seed selects a
+ * {@link WorkloadPlan} of a few busy clients, and an even one a {@link CrowdPlan} of up to 1,000 connections.
+ */
 @Command(name = "noisy-neighbour", mixinStandardHelpOptions = true, sortOptions = false,
         description = "Overloads a broker with a small heap and checks for crashes, standstills and delayed bystanders.",
         footer = {"", "Exit codes: 0 passed, 1 failed, 2 usage error."})
@@ -73,7 +76,7 @@ public final class NoisyNeighbourCampaign implements Callable<Integer> {
     @Override
     public Integer call() throws Exception {
         WorkloadRunner runner = new WorkloadRunner(Duration.ofMillis(maxMillis), Duration.ofSeconds(standstillSeconds),
-                List.of(ClientProtocol.values()));
+                List.of(ClientProtocol.values()), scenarios == null);
         if (scenarios != null) {
             for (NoisyScenario scenario : scenarios.isEmpty() ? List.of(NoisyScenario.values()) : scenarios) {
                 runScenario(runner, scenario);
@@ -110,15 +113,21 @@ public final class NoisyNeighbourCampaign implements Callable<Integer> {
 
     /** The workloads share one broker, so that leaks accumulate. */
     private void runSeedsUntilFailure(WorkloadRunner runner) throws Exception {
-        try (BrokerProcess broker = WorkloadRunner.broker(HEAP_MEBIBYTES, "").start()) {
+        try (BrokerProcess broker = WorkloadRunner.broker(HEAP_MEBIBYTES, CrowdWorkload.CONFIG).start()) {
             List<String> history = new ArrayList<>();
             while (passed + failed < workloads) {
                 int listed = Math.min(passed + failed, firstSeeds.size() - 1);
                 long seed = firstSeeds.get(listed) + passed + failed - listed;
                 history.add(Long.toString(seed));
                 WorkloadPlan plan = WorkloadPlan.of(seed, runner.protocols());
-                if (!report(plan.toString(), "--seed " + seed + " --workloads 1", () -> runner.run(broker, clients -> {
-                    new RandomNoisyWorkload(plan, WORKLOAD_BYTES, clients).run();
+                CrowdPlan crowd = seed % 2 == 0 ? CrowdPlan.of(seed) : null;
+                String name = (crowd == null ? plan : crowd).toString();
+                if (!report(name, "--seed " + seed + " --workloads 1", () -> runner.run(broker, clients -> {
+                    if (crowd == null) {
+                        new RandomNoisyWorkload(plan, WORKLOAD_BYTES, clients).run();
+                    } else {
+                        new CrowdWorkload(crowd, clients).run();
+                    }
                     awaitMemoryRelease(broker, clients, runner.standstillTimeout().dividedBy(2));
                 }))) {
                     out.println("  this broker's full history: --seed " + String.join(",", history) + " --workloads "

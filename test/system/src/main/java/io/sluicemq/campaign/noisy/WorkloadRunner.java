@@ -16,8 +16,10 @@ import java.util.stream.Stream;
  * @param maxLatency the limit for a bystander's round trip
  * @param standstillTimeout the limit for the time in which no client of the workload makes progress
  * @param protocols the protocols of the bystanders
+ * @param largeMessages whether the bystanders in the other virtual host also send 2 MiB
  */
-record WorkloadRunner(Duration maxLatency, Duration standstillTimeout, List<ClientProtocol> protocols) {
+record WorkloadRunner(
+        Duration maxLatency, Duration standstillTimeout, List<ClientProtocol> protocols, boolean largeMessages) {
 
     private static final int CHECK_MILLIS = 100;
 
@@ -26,6 +28,10 @@ record WorkloadRunner(Duration maxLatency, Duration standstillTimeout, List<Clie
 
     /** A system property with further JVM options for the broker, separated by spaces. */
     private static final String OPTIONS_PROPERTY = "noisy.broker.options";
+
+    WorkloadRunner(Duration maxLatency, Duration standstillTimeout, List<ClientProtocol> protocols) {
+        this(maxLatency, standstillTimeout, protocols, false);
+    }
 
     interface NoisyWorkload {
         void run(WorkloadClients clients) throws Exception;
@@ -56,8 +62,8 @@ record WorkloadRunner(Duration maxLatency, Duration standstillTimeout, List<Clie
                 WorkloadClients noisy = new WorkloadClients(broker, DEFAULT_HOST)) {
             noisy.start(() -> {
                 for (ClientProtocol protocol : protocols) {
-                    bystanders.add(new BystanderClient(protocol, sameHost));
-                    bystanders.add(new BystanderClient(protocol, otherHost));
+                    bystanders.add(new BystanderClient(protocol, sameHost, false));
+                    bystanders.add(new BystanderClient(protocol, otherHost, largeMessages));
                 }
                 workload.run(noisy);
                 for (BystanderClient bystander : bystanders) {

@@ -1,0 +1,96 @@
+package io.sluicemq.clients;
+
+import jakarta.jms.Connection;
+import jakarta.jms.Destination;
+import jakarta.jms.JMSException;
+import jakarta.jms.Session;
+import jakarta.jms.XAConnection;
+import java.util.concurrent.atomic.AtomicInteger;
+import org.apache.activemq.artemis.jms.client.ActiveMQXAConnectionFactory;
+import org.apache.qpid.client.AMQConnectionFactory;
+import org.apache.qpid.jms.JmsConnectionFactory;
+
+/** A JMS client for each protocol. It logs in to the default virtual host as {@code guest}. */
+public enum JmsLibrary {
+    AMQP091,
+    AMQP010,
+    AMQP10,
+    CORE,
+    OPENWIRE;
+
+    private static final String USER = "guest";
+    private static final String QPID_VERSION = "qpid.amqp.version";
+    private static final AtomicInteger CLIENT_IDS = new AtomicInteger();
+
+    public boolean compresses() {
+        return this == CORE || this == OPENWIRE;
+    }
+
+    public boolean supportsXa() {
+        return compresses() || this == AMQP010;
+    }
+
+    /** Returns a started connection whose persistent sends wait for their confirms. */
+    public Connection connect(int port, boolean compress) throws Exception {
+        Connection connection = open(port, compress, false);
+        connection.start();
+        return connection;
+    }
+
+    public XAConnection connectXa(int port, boolean compress) throws Exception {
+        return (XAConnection) open(port, compress, true);
+    }
+
+    private Connection open(int port, boolean compress, boolean xa) throws Exception {
+        String address = "://127.0.0.1:" + port;
+        switch (this) {
+            case AMQP10 -> {
+                return new JmsConnectionFactory(
+                        "amqp" + address + "?amqp.saslMechanisms=PLAIN&jms.connectTimeout=120000")
+                        .createConnection(USER, USER);
+            }
+            case CORE -> {
+                var factory = new ActiveMQXAConnectionFactory(
+                        "tcp" + address + "?callTimeout=600000&compressLargeMessage=" + compress);
+                return xa ? factory.createXAConnection(USER, USER) : factory.createConnection(USER, USER);
+            }
+            case OPENWIRE -> {
+                String url = "tcp" + address + "?jms.watchTopicAdvisories=false&jms.useCompression=" + compress;
+                return xa
+                        ? new org.apache.activemq.ActiveMQXAConnectionFactory(url).createXAConnection(USER, USER)
+                        : new org.apache.activemq.ActiveMQConnectionFactory(url).createConnection(USER, USER);
+            }
+            default -> {
+                var factory = new AMQConnectionFactory("amqp://guest:guest@client" + CLIENT_IDS.incrementAndGet()
+                        + "/?sync_publish='all'&failover='nofailover'&brokerlist='tcp" + address
+                        + "?sasl_mechs='PLAIN''");
+                synchronized (AMQConnectionFactory.class) { // the client reads its version from a system property
+                    System.setProperty(QPID_VERSION, this == AMQP091 ? "0-91" : "0-10");
+                    try {
+                        return JavaxJmsAdapter.adapt(xa ? factory.createXAConnection() : factory.createConnection());
+                    } finally {
+                        System.clearProperty(QPID_VERSION);
+                    }
+                }
+            }
+        }
+    }
+
+    /** Returns a durable queue that is bound to {@code amq.direct} with its name. */
+    public Destination queue(Session session, String name) throws JMSException {
+        return session.createQueue(switch (this) {
+            case AMQP091 -> "BURL:direct://amq.direct//" + name + "?durable='true'";
+            case AMQP010 -> "ADDR:" + name;
+            default -> name;
+        });
+    }
+
+    /** Returns a routing key of {@code amq.topic}. */
+    public Destination topic(Session session, String name) throws JMSException {
+        return session.createTopic(switch (this) {
+            case AMQP091 -> "BURL:topic://amq.topic/" + name + "/";
+            case AMQP010 -> "ADDR:amq.topic/" + name;
+            default -> name;
+        });
+    }
+}
