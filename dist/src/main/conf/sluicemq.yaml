@@ -171,6 +171,9 @@ limits:
   #max-transaction-size: 1GiB
   # Maximum time that a transaction with publishes or acknowledgements may be idle before it is rolled back.
   #transaction-timeout: 30m
+  # Maximum time that the broker collects topic messages for another broker's federation or duplex bridge
+  # while that is disconnected.
+  #absent-peer-timeout: 7d
   # Journal space for blocked publishes, at most an eighth of `storage.max-size`. A connection may use about a
   # sixteenth of it before the broker pauses the connection. With 0, they stay in memory.
   #blocked-publish-disk: 1GiB
@@ -324,7 +327,8 @@ address-settings:
     #auto-delete-delay: 1h
     # Maximum deliveries of a message before it is dead-lettered. Like `dead-letter-address` and
     # `expiry-address`, it applies to every queue; subscriptions are matched by topic name. Queue arguments
-    # take precedence.
+    # take precedence. If unset, it is 10 for auto-created queues and subscriptions that have a dead-letter
+    # queue, and otherwise unlimited.
     #max-delivery-attempts: 10
     # Time before a message is redelivered after its first failed delivery. Other messages are delivered
     # meanwhile. Redelivery is immediate if it is 0 or no matching entry sets it.
@@ -334,11 +338,22 @@ address-settings:
     #redelivery-delay-multiplier: 2.0
     # Maximum redelivery delay. Defaults to ten times `redelivery-delay` if no matching entry sets it.
     #max-redelivery-delay: 1m
-    # Queue for messages that are rejected or exceed their delivery attempts; created on demand. If unset,
-    # these messages are discarded.
+    # Queue for messages that are rejected or exceed their delivery attempts; created on demand. `{name}`
+    # stands for the queue or topic, as in `DLQ.{name}`. If unset, auto-created queues and subscriptions use
+    # `DLQ`; other queues discard these messages, as all do with `none`.
     #dead-letter-address: DLQ
-    # Queue for expired messages; created on demand. If unset, they go to `dead-letter-address`.
+    # Queue for expired messages; created on demand. It may contain `{name}`. If unset, they go to a
+    # configured `dead-letter-address`.
     #expiry-address: EXPIRED
+    # Maximum number of ready messages in each non-durable subscription of a topic. Beyond it, the oldest are
+    # discarded or dead-lettered. Durable subscriptions are not affected.
+    #non-durable-subscription-limit: 1000
+    # Header whose newest message a new queue or subscription keeps, unless its declaration names one.
+    # Existing, temporary and dead-letter queues are not affected.
+    #default-last-value-key: product
+    # Whether a new queue or subscription keeps its messages when they are consumed. Existing, temporary,
+    # auto-delete and dead-letter queues are not affected.
+    #default-non-destructive: false
     # Slow-consumer thresholds and policy. The section is taken as a whole from one entry, never merged.
     #slow-consumer:
       # Maximum size of a consumer's pending and unacknowledged messages, including headers and overhead.

@@ -380,6 +380,10 @@ public enum LogEvent {
     IN_DOUBT_RELEASED(8005, Level.WARN,
             "In-doubt messages were requeued by an operator, by `in-doubt-timeout` or because their entry was removed.",
             "Expect duplicates: the other broker may have stored these messages."),
+    PEER_ABSENT(8006, Level.WARN,
+            "Another broker's link has been disconnected for `limits.absent-peer-timeout`, so its"
+                    + " topic queue was unbound.",
+            "If the link was removed, delete the queue. Otherwise its subscribers miss messages until it reconnects."),
 
     // ---- 9: internal errors
 

@@ -43,6 +43,7 @@ public final class BridgeEngine implements BridgeAdmin {
     private final Amqp10Protocol protocol;
     private final StoredMessageCodec codec;
     private final InDoubtReleaser inDoubt;
+    private final AbsentPeerMonitor absentPeers;
     private final BridgeReports reports;
     private final LoginRetryLimiter loginRetries = new LoginRetryLimiter();
     private final Map<String, PeerDialer> configured = new LinkedHashMap<>();
@@ -61,6 +62,7 @@ public final class BridgeEngine implements BridgeAdmin {
                 environment.broker(), environment.authenticator(), environment.options(), this::accept);
         this.codec = new StoredMessageCodec(environment.formats());
         this.inDoubt = new InDoubtReleaser(environment.broker());
+        this.absentPeers = new AbsentPeerMonitor(environment.broker(), environment.absentPeerTimeout());
         this.reports = new BridgeReports(this, environment.admin());
     }
 
@@ -200,8 +202,10 @@ public final class BridgeEngine implements BridgeAdmin {
 
         @Override
         public boolean onOpened(BridgedPeer peer) {
-            key = new PeerKey(peer.session().virtualHost(), user, peer.entry().key());
+            PeerKey opened = new PeerKey(peer.session().virtualHost(), user, peer.entry().key());
+            key = opened;
             home.execute(() -> {
+                absentPeers.onOpened(opened.virtualHost, opened.entry);
                 BridgedPeer previous = accepted.put(key, peer);
                 if (previous != null) {
                     previous.loop().execute(() -> previous.connection().close(new ErrorCondition(
@@ -214,6 +218,9 @@ public final class BridgeEngine implements BridgeAdmin {
         @Override
         public void onClosed(BridgedPeer peer, String reason, boolean refused) {
             home.execute(() -> {
+                if (key != null) {
+                    absentPeers.onClosed(key.virtualHost, key.entry);
+                }
                 accepted.remove(key, peer);
                 BridgedPeer successor = accepted.get(key);
                 if (successor != null) {

@@ -8,6 +8,7 @@ import io.sluicemq.api.bridge.SaslClientExchange;
 import io.sluicemq.api.message.MessageFormat;
 import io.sluicemq.base.Loop;
 import io.sluicemq.protocol.amqp10.Amqp10Options;
+import java.time.Duration;
 import java.util.List;
 
 /**
@@ -16,6 +17,7 @@ import java.util.List;
  * @param loops the event loops across which outbound connections are distributed
  * @param formats the formats of the messages that a SluiceMQ peer may send
  * @param jitterSeed makes retry intervals reproducible
+ * @param absentPeerTimeout how long topic messages are collected for a disconnected peer; zero for no limit
  */
 public record BridgeEnvironment(
         BridgeBroker broker,
@@ -26,4 +28,5 @@ public record BridgeEnvironment(
         OutboundConnector connector,
         SaslClientExchange.Factory sasl,
         List<MessageFormat> formats,
-        long jitterSeed) {}
+        long jitterSeed,
+        Duration absentPeerTimeout) {}

@@ -117,7 +117,8 @@ final class EngineRuntime {
         linkConnector = new TcpConnector(loops, factory.settings().handshakeTimeout());
         links = new BridgeEngine(new BridgeEnvironment(
                 engine, operations, authenticator, Amqp10Provider.options(factory.settings()), loops.all(),
-                linkConnector, linkLogins, factory.formats(), System.nanoTime()));
+                linkConnector, linkLogins, factory.formats(), System.nanoTime(),
+                config.limits().absentPeerTimeout()));
         protocols = factory.create(engine, authenticator);
     }
 

@@ -52,6 +52,11 @@ public record ConsumerSpec(
                 false, null, arguments);
     }
 
+    /** Returns a copy that leaves the messages in the queue. */
+    public ConsumerSpec browsing() {
+        return new ConsumerSpec(queue, tag, true, exclusive, noLocal, 0, credit, priority, true, filter, arguments);
+    }
+
     public boolean sharedCredit() {
         return credit == CreditMode.SHARED;
     }

@@ -43,7 +43,7 @@ public sealed class Message {
     private final List<String> extraKeys;
     private final byte[] header;
     private final byte[] body;
-    private final boolean durable;
+    private boolean durable;
     private final byte priority;
     private long ttlMillis;
     private final @Nullable WeakReference<ConnectionIdentity> publisher;
@@ -363,6 +363,11 @@ public sealed class Message {
     /** Like {@link #withoutContent}, for a recovered message whose record has not been read. It has no format. */
     public static Message placeholder(int priority, int headerBytes, int bodyBytes) {
         return new PagedOutMessage(priority, headerBytes, bodyBytes);
+    }
+
+    /** Makes the broker store the message although its sender did not ask for that. */
+    public void makeDurable() {
+        durable = true;
     }
 
     public boolean durable() {

@@ -19,6 +19,7 @@ import io.sluicemq.api.topology.SubscriptionInfo;
 import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.eventloop.QueueProxy;
+import io.sluicemq.broker.queue.options.Conventions;
 import io.sluicemq.broker.routing.Address;
 import io.sluicemq.broker.routing.Exchange;
 import io.sluicemq.broker.routing.RoutingTable;
@@ -85,7 +86,7 @@ final class AddressResolver {
         String name = destination.name();
         RoutingType type = destination.type();
         RoutingTable<QueueProxy> table = host.table();
-        if (isInvalid(name)) {
+        if (isInvalid(name) || unsupported(name) != null) {
             return null;
         } else if (qualified(destination) instanceof QualifiedName qualified) {
             return belongs(qualified) ? toQueue(qualified.queue()) : null;
@@ -252,13 +253,18 @@ final class AddressResolver {
         return error != null;
     }
 
+    /** A queue that an earlier version created with such a name stays usable. */
+    private @Nullable BrokerError unsupported(String name) {
+        return operations.queueExists(name) ? null : Conventions.checkDestination(name, host.name());
+    }
+
     private static boolean isInvalid(String name) {
         return name.isEmpty() || !PublishDestination.fits(name);
     }
 
     private boolean rejectIfInvalid(Destination destination, Callback<?> callback) {
         String name = destination.name();
-        return isInvalid(name) && rejectIf(new BrokerError.InvalidArgument(
+        return rejectIf(unsupported(name), callback) || isInvalid(name) && rejectIf(new BrokerError.InvalidArgument(
                 destination.type() == RoutingType.MULTICAST ? Kind.EXCHANGE : Kind.QUEUE,
                 name.substring(0, Math.min(name.length(), PublishDestination.MAX_KEY_BYTES)),
                 host.name(),

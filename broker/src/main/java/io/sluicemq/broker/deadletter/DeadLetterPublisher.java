@@ -8,6 +8,7 @@ import io.sluicemq.api.admin.Counter;
 import io.sluicemq.api.message.DeadLetterEvent;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.producer.Producer;
+import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.admission.AdmissionController;
 import io.sluicemq.broker.admission.BlockedRequest;
@@ -29,6 +30,7 @@ import java.util.Arrays;
 import java.util.IdentityHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.function.BiPredicate;
 import java.util.function.IntConsumer;
 import org.jspecify.annotations.Nullable;
 
@@ -71,8 +73,9 @@ public final class DeadLetterPublisher {
 
     /** @param routeWatchers counts the queues that start (1) or cease (-1) to need {@link #retryHeld} */
     public DeadLetterPublisher(
-            RoutingView host, LoopContext context, IntConsumer routeWatchers, Runnable createPoisonQueue) {
-        this.router = new DeadLetterRouter(host, context, routeWatchers, createPoisonQueue, this);
+            RoutingView host, LoopContext context, IntConsumer routeWatchers,
+            BiPredicate<QueueSpec, String> createOnDemand) {
+        this.router = new DeadLetterRouter(host, context, routeWatchers, createOnDemand, this);
         this.host = host;
         this.context = context;
         this.admission = new AdmissionController(
@@ -313,6 +316,9 @@ public final class DeadLetterPublisher {
                 context.memory.charge(message().memoryBytes());
             }
             RoutingResult route = RoutingResult.of(targets);
+            if (route.persistsAll()) {
+                message().makeDurable();
+            }
             if (!pendingWrites.isEmpty() || !enqueue(route)) {
                 pendingWrites.add(new PendingJournalWrite(this, route));
                 countBlockedBytes();

@@ -6,6 +6,7 @@ import io.sluicemq.api.admin.Counter;
 import io.sluicemq.api.message.DeadLetterEvent;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.message.MessageFilter;
+import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
 import io.sluicemq.base.LogEvent;
 import io.sluicemq.base.LogRateLimiter;
 import io.sluicemq.base.LoopOwned;
@@ -29,6 +30,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.TimeUnit;
+import java.util.function.BiPredicate;
 import java.util.function.IntConsumer;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -48,7 +50,8 @@ final class DeadLetterRouter {
     private final RoutingView host;
     private final LoopContext context;
     private final IntConsumer routeWatchers;
-    private final Runnable createPoisonQueue;
+    /** Creates a missing target of a queue, or returns false if the broker does not create that one on demand. */
+    private final BiPredicate<QueueSpec, String> createOnDemand;
     private final DeadLetterPublisher publisher;
     private final MessageRouter<QueueProxy> router = new MessageRouter<>();
     private final TargetQueueSet<QueueProxy> routes = router.targets();
@@ -59,9 +62,9 @@ final class DeadLetterRouter {
     private final LogRateLimiter logLimiter = new LogRateLimiter(TimeUnit.SECONDS.toNanos(10));
 
     DeadLetterRouter(
-            RoutingView host, LoopContext context, IntConsumer routeWatchers, Runnable createPoisonQueue,
-            DeadLetterPublisher publisher) {
-        this.createPoisonQueue = createPoisonQueue;
+            RoutingView host, LoopContext context, IntConsumer routeWatchers,
+            BiPredicate<QueueSpec, String> createOnDemand, DeadLetterPublisher publisher) {
+        this.createOnDemand = createOnDemand;
         this.host = host;
         this.context = context;
         this.routeWatchers = routeWatchers;
@@ -110,14 +113,12 @@ final class DeadLetterRouter {
             }
             return;
         }
-        if (reason == DeadLetterEvent.Reason.POISONED
-                && table.queue(QueueOptions.POISON_QUEUE) == null
-                && !queue.isRemoved()) {
+        String routingKey = options.deadLetterRoutingKey(reason);
+        if (routingKey != null && "".equals(options.deadLetterExchange(reason)) && !table.hasDefaultRoute(routingKey)
+                && options.deadLettersAtLeastOnce(reason) && createOnDemand.test(queue.spec(), routingKey)) {
             keep(source, table);
-            createPoisonQueue.run();
             return;
         }
-        String routingKey = options.deadLetterRoutingKey(reason);
         boolean deferred = DeferralQueue.isName(queue.name());
         Message deadLetter = deferred
                 ? message.forwarded(message.path(), message.deaths()).scope(DeferralQueue.scopeOf(queue.name()))

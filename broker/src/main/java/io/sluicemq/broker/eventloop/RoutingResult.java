@@ -20,17 +20,19 @@ import org.jspecify.annotations.Nullable;
  * @param journaledIds the ids of the journaled targets
  * @param isSelective whether any target filters messages; see {@link #forMessage}
  * @param isDelayed see {@link TargetQueueSet#isDelayed}
+ * @param persistsAll whether a target is a quorum queue, which also stores transient messages
  * @param filters see {@link TargetQueueSet#filters}
  * @param anycast null unless {@link #forMessage} must choose among some of the targets
  */
 public record RoutingResult(QueueProxy[] targets, long[] journaledIds, boolean isSelective, boolean isDelayed,
-        Map<QueueProxy, List<BindingFilter>> filters, @Nullable Anycast anycast) implements PublishResult {
+        boolean persistsAll, Map<QueueProxy, List<BindingFilter>> filters, @Nullable Anycast anycast)
+        implements PublishResult {
 
     /** @param from the index of the first target that is reached only as an anycast queue of the addresses */
     public record Anycast(List<Address<QueueProxy>> addresses, int from) {}
 
     public static final RoutingResult EMPTY =
-            new RoutingResult(new QueueProxy[0], new long[0], false, false, Map.of(), null);
+            new RoutingResult(new QueueProxy[0], new long[0], false, false, false, Map.of(), null);
 
     /** Adds the candidates for anycast to {@code found}, which the caller must clear afterwards. */
     public static RoutingResult of(TargetQueueSet<QueueProxy> found) {
@@ -57,9 +59,11 @@ public record RoutingResult(QueueProxy[] targets, long[] journaledIds, boolean i
     private static RoutingResult filtered(QueueProxy[] targets, boolean delayed,
             Map<QueueProxy, List<BindingFilter>> filters, @Nullable Anycast anycast) {
         int journaled = 0;
+        boolean quorum = false;
         boolean selective = !filters.isEmpty() || anycast != null;
         for (QueueProxy target : targets) {
             selective |= target.queue().options().isSelective();
+            quorum |= target.queue().options().quorum();
             journaled += target.queue().isJournaled() ? 1 : 0;
         }
         long[] ids = new long[journaled];
@@ -69,7 +73,7 @@ public record RoutingResult(QueueProxy[] targets, long[] journaledIds, boolean i
                 ids[next++] = target.queue().id();
             }
         }
-        return new RoutingResult(targets, ids, selective, delayed, filters, anycast);
+        return new RoutingResult(targets, ids, selective, delayed, quorum, filters, anycast);
     }
 
     /** Estimates the work of {@link #forMessage}, in units of {@link MessageFilter#cost}. */

@@ -81,7 +81,8 @@ public final class SessionConsumers implements ConsumerOperations {
             return;
         }
         CrossLoopCallback<ConsumerHandle> response = session.crossLoop(callback);
-        QueueConsumer consumer = proxy.newConsumer(consumerSpec, target, context.loop, session);
+        QueueConsumer consumer = proxy.newConsumer(
+                keepsMessages(proxy) ? consumerSpec.browsing() : consumerSpec, target, context.loop, session);
         ConsumerProxy handle = new ConsumerProxy(session, proxy, consumer, target);
         consumers.add(handle);
         protocol.consumers++;
@@ -99,6 +100,10 @@ public final class SessionConsumers implements ConsumerOperations {
                 queue.consumers().startDeliveries(consumer);
             }
         });
+    }
+
+    private boolean keepsMessages(QueueProxy queue) {
+        return queue.queue().options().nonDestructive() && !session.isAdmin();
     }
 
     boolean hasConsumer(ConsumerProxy handle) {
@@ -128,6 +133,11 @@ public final class SessionConsumers implements ConsumerOperations {
         }
         QueueProxy proxy = session.topology().accessibleQueue(name, callback);
         if (proxy == null) {
+            return;
+        }
+        if (keepsMessages(proxy)) {
+            callback.onFailure(new BrokerError.NotAllowed(BrokerError.Kind.QUEUE, name, host.name(),
+                    "a non-destructive queue needs a consumer, because a get would always return the same message"));
             return;
         }
         CrossLoopCallback<@Nullable Delivery> response = session.crossLoop(callback);

@@ -283,6 +283,9 @@ public final class SessionProducers
             budget.chargeWork(route.filterCost(message));
             route = route.forMessage(message, session.clientId());
         }
+        if (route.persistsAll()) {
+            message.makeDurable();
+        }
         if (route.size() > 0 && message.duplicateId() != null) {
             publisher.duplicates.scope(message, route);
         }

@@ -17,6 +17,7 @@ import io.sluicemq.broker.journal.BrokerJournal;
 import io.sluicemq.broker.journal.TopologyRecord;
 import io.sluicemq.broker.queue.Queue;
 import io.sluicemq.broker.queue.options.ArgumentValidator;
+import io.sluicemq.broker.queue.options.Conventions;
 import io.sluicemq.broker.queue.options.QueueOptions;
 import io.sluicemq.broker.routing.Binding;
 import io.sluicemq.broker.routing.Exchange;
@@ -213,6 +214,8 @@ public final class SessionTopology implements TopologyOperations {
         // The broker finds its internal queues by name.
         boolean reserved = DeferralQueue.isName(queue.name()) || queue.name().startsWith(BridgeQueueSpec.PREFIX);
         if (rejectIf(refusal == null && reserved ? authorizer.refuseName(queue.name()) : refusal, callback)
+                || !session.addresses().queueExists(queue.name())
+                        && rejectIf(Conventions.checkDestination(queue.address(), host.name()), callback)
                 || rejectIf(ArgumentValidator.QUEUE.check(queue.name(), host.name(), queue.arguments()), callback)) {
             return;
         }

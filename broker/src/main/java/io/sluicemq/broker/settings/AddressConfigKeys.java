@@ -113,7 +113,8 @@ public final class AddressConfigKeys {
             OptionType.INT.orNone(DeadLetterSettings.UNLIMITED),
             "Maximum deliveries of a message before it is dead-lettered. Like `dead-letter-address` and"
                     + " `expiry-address`, it applies to every queue; subscriptions are matched by topic name."
-                    + " Queue arguments take precedence.")
+                    + " Queue arguments take precedence. If unset, it is 10 for auto-created queues and subscriptions"
+                    + " that have a dead-letter queue, and otherwise unlimited.")
             .atLeast(1)
             .example("10");
 
@@ -141,21 +142,45 @@ public final class AddressConfigKeys {
             .example("1m");
 
     private static final OptionType<String> QUEUE_NAME = NameOptionType.NAME.where(
-            "a queue name that does not begin with amq.",
-            name -> !name.startsWith("amq."));
+            "a queue name, or a prefix or suffix with one {name}, that does not begin with amq.",
+            name -> !name.startsWith("amq.") && TargetTemplate.isValid(name));
 
     public static final Option<String> DEAD_LETTER_ADDRESS = Option.of(
             "dead-letter-address",
             QUEUE_NAME.orNone(NO_ADDRESS),
-            "Queue for messages that are rejected or exceed their delivery attempts; created on demand. If unset,"
-                    + " these messages are discarded.")
+            "Queue for messages that are rejected or exceed their delivery attempts; created on demand. `{name}`"
+                    + " stands for the queue or topic, as in `DLQ.{name}`. If unset, auto-created queues and"
+                    + " subscriptions use `DLQ`; other queues discard these messages, as all do with `none`.")
             .example("DLQ");
 
     public static final Option<String> EXPIRY_ADDRESS = Option.of(
             "expiry-address",
             QUEUE_NAME.orNone(NO_ADDRESS),
-            "Queue for expired messages; created on demand. If unset, they go to `dead-letter-address`.")
+            "Queue for expired messages; created on demand. It may contain `{name}`. If unset, they go to a configured"
+                    + " `dead-letter-address`.")
             .example("EXPIRED");
+
+    public static final Option<Long> NON_DURABLE_LIMIT = Option.of(
+            "non-durable-subscription-limit",
+            OptionType.LONG.orNone(AddressLimits.NONE),
+            "Maximum number of ready messages in each non-durable subscription of a topic. Beyond it, the oldest are"
+                    + " discarded or dead-lettered. Durable subscriptions are not affected.")
+            .atLeast(1L)
+            .example("1000");
+
+    public static final Option<String> DEFAULT_LAST_VALUE_KEY = Option.of(
+            "default-last-value-key",
+            NameOptionType.NAME.orNone(NO_ADDRESS),
+            "Header whose newest message a new queue or subscription keeps, unless its declaration names one. Existing,"
+                    + " temporary and dead-letter queues are not affected.")
+            .example("product");
+
+    public static final Option<Boolean> DEFAULT_NON_DESTRUCTIVE = Option.of(
+            "default-non-destructive",
+            OptionType.BOOLEAN,
+            "Whether a new queue or subscription keeps its messages when they are consumed. Existing, temporary,"
+                    + " auto-delete and dead-letter queues are not affected.")
+            .example("false");
 
     public static final Option<Long> CONSUMER_DEPTH = Option.of(
             "depth",
@@ -269,6 +294,9 @@ public final class AddressConfigKeys {
                     MAX_REDELIVERY_DELAY,
                     DEAD_LETTER_ADDRESS,
                     EXPIRY_ADDRESS,
+                    NON_DURABLE_LIMIT,
+                    DEFAULT_LAST_VALUE_KEY,
+                    DEFAULT_NON_DESTRUCTIVE,
                     SLOW_CONSUMER));
 
     private AddressConfigKeys() {}

@@ -1,5 +1,8 @@
 package io.sluicemq.broker.settings;
 
+import java.util.Map;
+import org.jspecify.annotations.Nullable;
+
 /**
  * The size limits of an address and the policy applied when it is full. Any limit may be {@link #NONE}.
  *
@@ -51,6 +54,26 @@ public record AddressLimits(
     /** The default for addresses without settings. */
     public static final AddressLimits UNLIMITED =
             new AddressLimits(NONE, NONE, AddressFullPolicy.PAGE, DEFAULT_RESUME_THRESHOLD_PERCENT, NONE, NONE, false);
+
+    /** Qpid's queue arguments for producer flow control, in bytes. */
+    public static final String CAPACITY = "x-qpid-capacity";
+
+    public static final String RESUME_CAPACITY = "x-qpid-flow-resume-capacity";
+
+    /** Returns the limits of a queue with these arguments. A {@link #CAPACITY} can only lower the configured limit. */
+    public AddressLimits withCapacityOf(Map<String, @Nullable Object> arguments) {
+        long capacity = arguments.get(CAPACITY) instanceof Number bytes ? bytes.longValue() : 0;
+        boolean pages = policy == AddressFullPolicy.PAGE;
+        long configured = pages ? pageLimitBytes : maxBytes;
+        if (capacity <= 0 || configured != NONE && configured < capacity) {
+            return this;
+        }
+        int percent = arguments.get(RESUME_CAPACITY) instanceof Number bytes && bytes.longValue() > 0
+                ? Math.clamp((long) (100 * bytes.doubleValue() / capacity), 1, 100)
+                : resumeThresholdPercent;
+        return new AddressLimits(capacity, pages ? NONE : maxMessages, AddressFullPolicy.BLOCK, percent, NONE,
+                blockTimeoutNanos, closesChannel);
+    }
 
     /** Returns blocking limits on the total of all addresses in a virtual host. */
     public static AddressLimits ofVirtualHost(long maxBytes, long maxMessages) {

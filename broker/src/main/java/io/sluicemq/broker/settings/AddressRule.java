@@ -72,6 +72,16 @@ public record AddressRule(String match, Map<ConfigEntry, Value> values) {
         return new AddressRule(match, copy);
     }
 
+    /** Returns a copy in which the dead-letter and expiry addresses have {@code name} in place of the placeholder. */
+    AddressRule withTargetsFor(String name) {
+        Map<ConfigEntry, Value> copy = new HashMap<>(values);
+        for (Option<String> key : List.of(DEAD_LETTER_ADDRESS, EXPIRY_ADDRESS)) {
+            copy.computeIfPresent(key,
+                    (_, target) -> new Value(TargetTemplate.expand((String) target.value, name), target.source));
+        }
+        return new AddressRule(match, copy);
+    }
+
     public boolean has(ConfigEntry key) {
         return values.containsKey(key);
     }

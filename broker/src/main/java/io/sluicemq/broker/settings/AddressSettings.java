@@ -12,6 +12,7 @@ import static io.sluicemq.broker.settings.AddressConfigKeys.SLOW_CONSUMER;
 
 import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
 import io.sluicemq.base.WildcardPattern;
+import io.sluicemq.broker.queue.options.QueueOptions;
 import io.sluicemq.broker.routing.RoutingRules;
 import java.util.ArrayList;
 import java.util.Collection;
@@ -75,6 +76,7 @@ public final class AddressSettings {
     private final boolean limitsTopicExchange;
     private final boolean setsSizes;
     private final Set<String> deadLetterQueues;
+    private final List<TargetTemplate> templates;
 
     public AddressSettings(List<AddressRule> rules) {
         this(rules, SlowConsumerTopicRules.NONE);
@@ -101,10 +103,13 @@ public final class AddressSettings {
         this.policies = Map.copyOf(policies);
         this.rules = List.copyOf(rules);
         this.topics = topics;
-        this.deadLetterQueues = rules.stream()
+        Set<String> targets = rules.stream()
                 .flatMap(rule -> Stream.of(DEAD_LETTER_ADDRESS, EXPIRY_ADDRESS)
                         .flatMap(key -> rule.queueName(key).stream()))
                 .collect(Collectors.toUnmodifiableSet());
+        this.deadLetterQueues = targets.stream().filter(target -> TargetTemplate.of(target) == null)
+                .collect(Collectors.toUnmodifiableSet());
+        this.templates = targets.stream().flatMap(target -> Stream.ofNullable(TargetTemplate.of(target))).toList();
         this.byPrefix = index(rules);
         this.setsSizes = rules.stream().anyMatch(AddressSettings::setsSize);
         List<Entry> exchange = matching(TOPIC_EXCHANGE, RoutingType.MULTICAST);
@@ -167,9 +172,30 @@ public final class AddressSettings {
      */
     public AddressRule ruleOf(QueueSpec queue) {
         AddressRule merged = merge(matching(queue));
-        return isDeadLetterOrExpiryAddress(queue.name())
+        return isDeadLetterOrExpiryAddress(queue.name()) || matchesTemplate(queue.name())
                 ? merged.with(MAX_DELIVERY_ATTEMPTS, null).with(DEAD_LETTER_ADDRESS, null).with(EXPIRY_ADDRESS, null)
-                : merged;
+                : templates.isEmpty() ? merged : merged.withTargetsFor(queue.address());
+    }
+
+    private boolean matchesTemplate(String queue) {
+        return templates.stream().anyMatch(template -> template.matches(queue));
+    }
+
+    private static boolean isBuiltInTarget(String queue) {
+        return queue.equals(QueueOptions.DEFAULT_DEAD_LETTER_QUEUE) || queue.equals(QueueOptions.POISON_QUEUE);
+    }
+
+    /** Returns whether the name is that of a configured, a per-address or a built-in dead-letter queue. */
+    boolean receivesDeadLetters(String queue) {
+        return isDeadLetterOrExpiryAddress(queue) || matchesTemplate(queue) || isBuiltInTarget(queue);
+    }
+
+    /** Returns whether the first dead letter of {@code source} creates the queue {@code target}. */
+    public boolean isCreatedOnDemand(QueueSpec source, String target) {
+        AddressRule rule = ruleOf(source);
+        boolean configured = Stream.of(DEAD_LETTER_ADDRESS, EXPIRY_ADDRESS)
+                .anyMatch(key -> rule.find(key).filter(target::equals).isPresent());
+        return configured ? !isDeadLetterOrExpiryAddress(target) : isBuiltInTarget(target);
     }
 
     public AddressLimits limitsOf(String queue) {
@@ -187,7 +213,7 @@ public final class AddressSettings {
                 && WildcardPattern.hasWildcardCharacter(topic.toString())
                 && isSpecific(matching(topic.toString(), RoutingType.MULTICAST))
                 && !isSpecific(matching(queue.name(), RoutingType.ANYCAST));
-        return ringOfTopics ? AddressLimits.UNLIMITED : limits;
+        return (ringOfTopics ? AddressLimits.UNLIMITED : limits).withCapacityOf(queue.arguments());
     }
 
     /**
@@ -257,7 +283,7 @@ public final class AddressSettings {
         return deadLetterQueues.contains(address);
     }
 
-    /** The names of all configured dead-letter and expiry queues. */
+    /** The names of all configured dead-letter and expiry queues that have no placeholder. */
     public Set<String> deadLetterQueues() {
         return deadLetterQueues;
     }

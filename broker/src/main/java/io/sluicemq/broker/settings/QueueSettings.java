@@ -3,10 +3,17 @@ package io.sluicemq.broker.settings;
 import static io.sluicemq.broker.settings.AddressConfigKeys.AUTO_DELETE_DELAY;
 import static io.sluicemq.broker.settings.AddressConfigKeys.CONSUMER_TIMEOUT;
 import static io.sluicemq.broker.settings.AddressConfigKeys.DEAD_LETTER_ADDRESS;
+import static io.sluicemq.broker.settings.AddressConfigKeys.DEFAULT_LAST_VALUE_KEY;
+import static io.sluicemq.broker.settings.AddressConfigKeys.DEFAULT_NON_DESTRUCTIVE;
 import static io.sluicemq.broker.settings.AddressConfigKeys.EXPIRY_ADDRESS;
 import static io.sluicemq.broker.settings.AddressConfigKeys.MAX_DELIVERY_ATTEMPTS;
+import static io.sluicemq.broker.settings.AddressConfigKeys.NON_DURABLE_LIMIT;
 
+import io.sluicemq.api.bridge.BridgeQueueSpec;
 import io.sluicemq.api.topology.DeadLetterSettings;
+import io.sluicemq.api.topology.Ownership;
+import io.sluicemq.api.topology.RoutingType;
+import io.sluicemq.api.topology.TopologyOperations;
 import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
 import io.sluicemq.base.option.ConfigEntry;
 import io.sluicemq.base.option.Option;
@@ -43,7 +50,13 @@ public final class QueueSettings {
     private static final String DEAD_LETTER_STRATEGY = "x-dead-letter-strategy";
     private static final String EXPIRY_QUEUE = "x-expiry-address";
     private static final String DELIVERY_LIMIT = "x-delivery-limit";
+    private static final String MAX_LENGTH = "x-max-length";
     private static final String TIMEOUT = "x-consumer-timeout";
+
+    private static final int JMS_DEFAULT_PRIORITY = 4;
+
+    /** Artemis' default, for auto-created queues and subscriptions that have a dead-letter target. */
+    private static final long DEFAULT_DELIVERY_ATTEMPTS = 10;
 
     /** RabbitMQ 4's default. It applies only with a dead-letter target, because a default must not drop messages. */
     private static final long QUORUM_DELIVERY_LIMIT = 20;
@@ -62,19 +75,60 @@ public final class QueueSettings {
         DeadLetterSettings deadLetters = rule.deadLetterSettings();
         settings.policiesOf(virtualHost).of(queue).reversed().forEach(this::addPolicy);
         addDeadLetterTargets(deadLetters);
+        boolean hasDefaults = isCreatedByUse(queue) && !settings.receivesDeadLetters(queue.name());
+        boolean defaultQueue = hasDefaults && !rule.has(DEAD_LETTER_ADDRESS)
+                && arguments.get(DEAD_LETTER_EXCHANGE) == null;
         if (declared.deliveryLimit() == QueueOptions.NONE && arguments.get(DELIVERY_LIMIT) == null) {
             addDeliveryLimit(deadLetters, declared.quorum());
+            if (hasDefaults && !rule.has(MAX_DELIVERY_ATTEMPTS)
+                    && (defaultQueue || arguments.get(DEAD_LETTER_EXCHANGE) != null)) {
+                set(DELIVERY_LIMIT, DEFAULT_DELIVERY_ATTEMPTS - 1, new Source(Origin.QUEUE_TYPE, "auto-created"));
+            }
+        }
+        if (!queue.durable() && queue.routingType() == RoutingType.MULTICAST
+                && declared.maxMessages() == QueueOptions.NONE && arguments.get(MAX_LENGTH) == null) {
+            rule.find(NON_DURABLE_LIMIT).filter(limit -> limit != AddressLimits.NONE)
+                    .ifPresent(limit -> inherit(MAX_LENGTH, limit, NON_DURABLE_LIMIT));
         }
         if (consumerTimeoutMillis() == 0) {
             rule.find(CONSUMER_TIMEOUT).ifPresent(timeout -> inherit(TIMEOUT, timeout.toMillis(), CONSUMER_TIMEOUT));
         }
-        this.options = declared.withArguments(queue, arguments, deadLetters.redelivery());
+        this.options = declared.withArguments(queue, arguments, deadLetters.redelivery(), defaultQueue);
         // The broker would create the target of a dead letter or a divert again at once.
         boolean deletable = Boolean.TRUE.equals(queue.arguments().get(QueueSpec.AUTO_CREATED))
-                && !settings.isDeadLetterOrExpiryAddress(queue.name())
-                && !queue.name().equals(QueueOptions.POISON_QUEUE)
+                && !settings.receivesDeadLetters(queue.name())
                 && settings.routing().targetQueues().noneMatch(queue.name()::equals);
         this.autoDeleteMillis = deletable ? rule.find(AUTO_DELETE_DELAY).map(Duration::toMillis).orElse(0L) : 0;
+    }
+
+    /** Whether nobody chose the queue's settings. Replies stay private, and links keep their messages. */
+    private static boolean isCreatedByUse(QueueSpec queue) {
+        return (Boolean.TRUE.equals(queue.arguments().get(QueueSpec.AUTO_CREATED))
+                || queue.routingType() == RoutingType.MULTICAST)
+                && !queue.address().startsWith(TopologyOperations.TEMPORARY_TOPIC_PREFIX)
+                && BridgeQueueSpec.linkOf(queue) == null;
+    }
+
+    /** Returns a new queue's declaration with the arguments that the broker fixes at its creation. */
+    public static QueueSpec withCreationDefaults(
+            AddressSettings settings, QueueSpec queue, QueueOptions declared, Ownership ownership) {
+        QueueSpec result = queue;
+        if (queue.arguments().get("qpid.priorities") != null || queue.arguments().get("x-qpid-priorities") != null) {
+            // Broker-J centers its levels on the default priority.
+            int offset = JMS_DEFAULT_PRIORITY - declared.maxPriority() / 2;
+            result = offset > 0 ? result.with(QueueOptions.PRIORITY_OFFSET, offset) : result;
+        }
+        if (ownership.is(Ownership.Kind.INTERNAL) || ownership.is(Ownership.Kind.TEMPORARY)
+                || settings.receivesDeadLetters(queue.name())) {
+            return result;
+        }
+        AddressRule rule = settings.ruleOf(queue);
+        if (rule.queueName(DEFAULT_LAST_VALUE_KEY).orElse(null) instanceof String key) {
+            result = result.with(QueueOptions.DEFAULT_LAST_VALUE_KEY, key);
+        }
+        return rule.find(DEFAULT_NON_DESTRUCTIVE).orElse(false) && !declared.autoDelete()
+                ? result.with(QueueOptions.DEFAULT_NON_DESTRUCTIVE, true)
+                : result;
     }
 
     private void addPolicy(AddressPolicy policy) {

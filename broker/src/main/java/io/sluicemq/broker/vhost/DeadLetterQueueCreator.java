@@ -9,6 +9,7 @@ import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.eventloop.CrossLoopCallback;
 import io.sluicemq.broker.queue.options.QueueOptions;
+import java.util.Arrays;
 import java.util.Map;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
@@ -30,10 +31,13 @@ final class DeadLetterQueueCreator {
         this.host = host;
     }
 
-    /** Creates the missing queues. Call on the topology's loop. */
+    /** Creates the missing queues, except those that are created on demand. Call on the topology's loop. */
     void createFor(DeadLetterSettings settings) {
-        create(settings.deadLetterAddress());
-        create(settings.expiryAddress());
+        for (String name : Arrays.asList(settings.deadLetterAddress(), settings.expiryAddress())) {
+            if (name != null && host.isDeadLetterAddress(name)) {
+                create(name);
+            }
+        }
     }
 
     static QueueSpec spec(String name) {

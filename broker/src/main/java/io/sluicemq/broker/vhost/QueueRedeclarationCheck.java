@@ -6,6 +6,7 @@ import io.sluicemq.api.bridge.BridgeQueueSpec;
 import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
 import io.sluicemq.broker.queue.options.QueueOptions;
 import io.sluicemq.broker.routing.RoutingArguments;
+import io.sluicemq.broker.settings.AddressLimits;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -26,7 +27,10 @@ public final class QueueRedeclarationCheck {
     /** Arguments whose effect cannot be compared through {@link QueueOptions}. */
     private static final Set<String> COMPARED_BY_VALUE = Set.of(
             "x-filter", "x-shared", "x-consumer-timeout", QueueSpec.SUBSCRIPTION_TOPIC, QueueSpec.SUBSCRIPTION_KEY,
-            BridgeQueueSpec.ARGUMENT);
+            BridgeQueueSpec.ARGUMENT, AddressLimits.CAPACITY, AddressLimits.RESUME_CAPACITY);
+
+    private static final Set<String> ADDED_AT_CREATION = Set.of(
+            QueueOptions.DEFAULT_LAST_VALUE_KEY, QueueOptions.DEFAULT_NON_DESTRUCTIVE, QueueOptions.PRIORITY_OFFSET);
 
     private QueueRedeclarationCheck() {}
 
@@ -46,6 +50,7 @@ public final class QueueRedeclarationCheck {
         }
         Map<String, @Nullable Object> wanted = new HashMap<>(isAutoCreated(current) ? current.arguments() : Map.of());
         wanted.putAll(received.arguments());
+        ADDED_AT_CREATION.forEach(name -> wanted.compute(name, (_, _) -> current.arguments().get(name)));
         Set<String> names = new TreeSet<>(COMPARED_BY_VALUE);
         QueueOptions effect = effect(current, current.arguments());
         if (!Objects.equals(effect, effect(current, wanted))) {

@@ -33,6 +33,7 @@ import io.sluicemq.broker.routing.HeapSizeEstimator;
 import io.sluicemq.broker.routing.RoutingArguments;
 import io.sluicemq.broker.routing.RoutingTable;
 import io.sluicemq.broker.routing.RoutingTableUpdateResult;
+import io.sluicemq.broker.settings.QueueSettings;
 import io.sluicemq.store.disk.RecordVersion;
 import java.util.ArrayList;
 import java.util.List;
@@ -376,7 +377,9 @@ public final class TopologyWriter {
                 return;
             }
             host.createDeadLetterQueues(named);
-            create(session, named, ownership, options, bound, response);
+            QueueSpec stored = QueueSettings.withCreationDefaults(host.settings(), named, options, ownership);
+            create(session, stored, ownership,
+                    options.withArguments(named, stored.arguments(), options.redelivery(), false), bound, response);
             return;
         }
         Queue queue = existing.queue();

@@ -23,7 +23,6 @@ import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.memory.Budget;
 import io.sluicemq.broker.memory.HostShares;
 import io.sluicemq.broker.queue.Queue;
-import io.sluicemq.broker.queue.options.QueueOptions;
 import io.sluicemq.broker.routing.Binding;
 import io.sluicemq.broker.routing.Exchange;
 import io.sluicemq.broker.routing.MessageHeaderSupplier;
@@ -410,9 +409,13 @@ public final class VirtualHost implements RoutingView {
         deadLetterQueues.createFor(deadLetterSettings(queue));
     }
 
-    /** Creates {@link QueueOptions#POISON_QUEUE} in a later task, unless it exists. Call on any loop. */
-    void createPoisonQueue() {
-        home.loop.execute(() -> change(home.loop, _ -> deadLetterQueues.create(QueueOptions.POISON_QUEUE)));
+    /** Creates a queue in a later task, if it is one that the first dead letter creates. Call on any loop. */
+    boolean createOnDemand(QueueSpec source, String target) {
+        if (isDeleted() || !settings.get().isCreatedOnDemand(source, target)) {
+            return false;
+        }
+        home.loop.execute(() -> change(home.loop, _ -> deadLetterQueues.create(target)));
+        return true;
     }
 
     private boolean lacksDeadLetterQueues() {

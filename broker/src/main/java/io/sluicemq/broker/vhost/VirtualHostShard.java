@@ -43,7 +43,7 @@ public final class VirtualHostShard implements QueueHost {
                 context.loop, context.memory, context.counters, context.metrics.history, context.metrics::limitExceeded,
                 new LogRateLimiter(TimeUnit.SECONDS.toNanos(10)), context.matching, host.shares().of(Budget.TOPOLOGY),
                 host.shares().of(Budget.UNACKNOWLEDGED));
-        this.deadLetters = new DeadLetterPublisher(host, context, host::addRouteWatchers, host::createPoisonQueue);
+        this.deadLetters = new DeadLetterPublisher(host, context, host::addRouteWatchers, host::createOnDemand);
     }
 
     /** Registers with the loop. Call on that loop or on the start-up thread, before the host is used. */

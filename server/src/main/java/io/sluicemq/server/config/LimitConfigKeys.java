@@ -95,6 +95,13 @@ public final class LimitConfigKeys {
                     + " rolled back.")
             .defaultsTo(Duration.ofMinutes(30));
 
+    public static final Option<Duration> ABSENT_PEER_TIMEOUT = Option.of(
+            "absent-peer-timeout",
+            OptionType.OPTIONAL_TIMEOUT,
+            "Maximum time that the broker collects topic messages for another broker's federation or duplex bridge"
+                    + " while that is disconnected.")
+            .defaultsTo(Duration.ofDays(7));
+
     public static final Option<Long> MESSAGE_MEMORY = Option.of(
             "message-memory",
             OptionType.sizeOrPercentOf(LimitConfigKeys::maxHeap, "the heap"),
@@ -140,6 +147,7 @@ public final class LimitConfigKeys {
             MAX_MESSAGE_SIZE,
             MAX_TRANSACTION_SIZE,
             TRANSACTION_TIMEOUT,
+            ABSENT_PEER_TIMEOUT,
             BLOCKED_PUBLISH_DISK,
             MESSAGE_MEMORY,
             TOPOLOGY_MEMORY,

@@ -18,6 +18,7 @@ import org.jspecify.annotations.Nullable;
  * @param maxLoginFailures per minute and client address
  * @param heartbeat whole seconds; zero disables heartbeats
  * @param transactionTimeout zero disables the timeout
+ * @param absentPeerTimeout zero disables the timeout
  */
 public record LimitsConfig(
         int maxConnections,
@@ -33,7 +34,8 @@ public record LimitsConfig(
         long blockedPublishDisk,
         long messageMemory,
         long topologyMemory,
-        long connectionMemory) {
+        long connectionMemory,
+        Duration absentPeerTimeout) {
 
     /** Completes the memory limits, and reports those that fit into the heap one by one, but not together. */
     private static HeapPlan planHeap(ConfigValues limits, List<ConfigProblem> problems) {
@@ -91,6 +93,7 @@ public record LimitsConfig(
                 limits.get(LimitConfigKeys.BLOCKED_PUBLISH_DISK),
                 plan.messageBytes(),
                 plan.topologyBytes(),
-                plan.connectionBytes());
+                plan.connectionBytes(),
+                limits.get(LimitConfigKeys.ABSENT_PEER_TIMEOUT));
     }
 }

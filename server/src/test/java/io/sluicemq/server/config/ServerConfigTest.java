@@ -142,7 +142,8 @@ class ServerConfigTest {
         assertThat(config.limits())
                 .isEqualTo(new LimitsConfig(
                         10, 5, Duration.ofMillis(500), 7, 65535, 1 << 20, Duration.ofMinutes(2), 10_000_000, 2 << 20,
-                        Duration.ZERO, 3 << 20, memory, topologyMemory, connectionMemory));
+                        Duration.ZERO, 3 << 20, memory, topologyMemory, connectionMemory,
+                        Duration.ofDays(7)));
     }
 
     @Test
@@ -522,8 +523,8 @@ class ServerConfigTest {
                         "1:54: address-settings[0].max-delivery-attempts is '0': expected a whole number, or none, at"
                                 + " least 1"),
                 wrong("address-settings: [{match: a, dead-letter-address: amq.x}]",
-                        "1:52: address-settings[0].dead-letter-address is 'amq.x': expected a queue name that does not"
-                                + " begin with amq., or none"),
+                        "1:52: address-settings[0].dead-letter-address is 'amq.x': expected a queue name, or a prefix or"
+                                + " suffix with one {name}, that does not begin with amq., or none"),
                 wrong("amqp10: {producer-window-size: 1}",
                         "1:32: amqp10.producer-window-size is '1': expected a size such as 64KiB, 10MiB or a plain number of bytes, from"
                                 + " 1KiB to 64MiB"),

@@ -18,12 +18,14 @@ final class ActiveMqPolicies {
     private static final String DEAD_LETTERS = "dead-letter-address";
     private static final String DEFAULT_DEAD_LETTER_QUEUE = "ActiveMQ.DLQ";
     private static final String FULL_POLICY = "address-full-policy";
+    private static final String PENDING_LIMIT = "non-durable-subscription-limit";
     private static final String SLOW_CONSUMER = "slow-consumer";
     private static final long DEFAULT_SLOW_MILLIS = 30_000;
 
     /** ActiveMQ applies one entry to a destination, but SluiceMQ inherits keys. These values cancel inherited ones. */
     private static final Map<String, Object> NEUTRAL = Map.of("max-size-bytes", NONE, FULL_POLICY, "page",
-            "block-timeout", NONE, "auto-delete-delay", NONE, DEAD_LETTERS, DEFAULT_DEAD_LETTER_QUEUE, SLOW_CONSUMER,
+            "block-timeout", NONE, "auto-delete-delay", NONE, PENDING_LIMIT, NONE,
+            DEAD_LETTERS, DEFAULT_DEAD_LETTER_QUEUE, SLOW_CONSUMER,
             new OutputNode(null).put("message-age", "365d").put("policy", Map.of("name", "notify")).content());
 
     private final ImportedConfig config;
@@ -97,10 +99,7 @@ final class ActiveMqPolicies {
         entry.each("pendingMessageLimitStrategy/constantPendingMessageLimitStrategy", strategy -> {
             long limit = strategy.find("limit").map(SourceNode::number).orElse(-1L);
             if (limit > 0 && !pattern.startsWith(QUEUES)) {
-                settings.add(SLOW_CONSUMER, new OutputNode(strategy).put("message-count", limit)
-                        .put("policy", Map.of("name", "notify")));
-                strategy.approximated("slow subscribers are logged and keep their messages. The policy 'cycle' would"
-                        + " drop the oldest, but unlike ActiveMQ also from durable subscriptions");
+                settings.option(PENDING_LIMIT, limit, strategy);
             } else {
                 strategy.skip(Kind.UNSUPPORTED, "only a positive limit for topics is imported");
             }
@@ -140,12 +139,9 @@ final class ActiveMqPolicies {
                 strategy.all("deadLetterQueue/queue").stream().map(queue -> queue.get("physicalName", "name").text())
                         .findFirst().orElse(DEFAULT_DEAD_LETTER_QUEUE)));
         strategies.each("individualDeadLetterStrategy", strategy -> {
-            String name = ImportedConfig.withoutPrefix(pattern);
-            if (name.matches(".*[*#].*")) {
-                strategy.approximated("all matching destinations share " + DEFAULT_DEAD_LETTER_QUEUE
-                        + "; 'sluicemq retry' returns each message to its queue");
-                target(strategy, settings, DEFAULT_DEAD_LETTER_QUEUE);
-                return;
+            String name = pattern.matches(".*[*#].*") ? "{name}" : ImportedConfig.withoutPrefix(pattern);
+            if (!pattern.startsWith(QUEUES) && strategy.flag("destinationPerDurableSubscriber", false)) {
+                strategy.approximated("the subscriptions of a topic share one dead-letter queue");
             }
             String kind = pattern.startsWith(QUEUES) ? "Queue" : "Topic";
             String attribute = pattern.startsWith(QUEUES) ? "queue" : "topic";
@@ -159,7 +155,7 @@ final class ActiveMqPolicies {
 
     private static void target(SourceNode strategy, OutputNode settings, String queue) {
         // An invalid target would be commented out, and max-delivery-attempts would then discard messages.
-        if (queue.isEmpty() || queue.equals(NONE) || queue.startsWith("amq.")) {
+        if (queue.isEmpty() || queue.equals(NONE) || queue.equals("{name}") || queue.startsWith("amq.")) {
             throw strategy.unsupported("the name of the dead-letter queue is reserved");
         }
         settings.option(DEAD_LETTERS, queue, strategy);

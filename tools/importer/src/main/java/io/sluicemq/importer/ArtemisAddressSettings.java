@@ -17,6 +17,7 @@ final class ArtemisAddressSettings {
     private static final String ATTEMPTS = "max-delivery-attempts";
     private static final String DEAD_LETTERS = "dead-letter-address";
     private static final String EXPIRED = "expiry-address";
+    private static final String LAST_VALUE_KEY = "default-last-value-key";
     private static final String THRESHOLD = "slow-consumer-threshold";
     private static final int DEFAULT_ATTEMPTS = 10;
 
@@ -33,8 +34,8 @@ final class ArtemisAddressSettings {
                     node -> node.oneOf("PAGE", "BLOCK", "FAIL", "DROP").toLowerCase(Locale.ROOT)),
             SettingMapping.same("page-limit-bytes", SettingMapping::sizeOrNone)
                     .but("producers are blocked at the limit, whatever the page-full-policy"),
-            SettingMapping.same(DEAD_LETTERS, this::queueOf),
-            SettingMapping.same(EXPIRED, this::queueOf),
+            SettingMapping.same(LAST_VALUE_KEY, SourceNode::text),
+            SettingMapping.same("default-non-destructive", SourceNode::flag),
             SettingMapping.same(ATTEMPTS, SettingMapping::countOrNone),
             SettingMapping.same("redelivery-delay", SettingMapping::millis),
             SettingMapping.same("redelivery-delay-multiplier", SourceNode::decimal),
@@ -74,6 +75,15 @@ final class ArtemisAddressSettings {
     private void translate(SourceNode node, String pattern) {
         OutputNode entry = config.addressSettings(pattern);
         SettingMapping.apply(table, node, entry);
+        target(node, pattern, "dead-letter", "DLQ.");
+        target(node, pattern, "expiry", "EXP.");
+        for (String key : List.of("default-last-value-queue", "last-value-queue")) {
+            node.each(key, enabled -> {
+                if (enabled.flag() ? effective(pattern, LAST_VALUE_KEY).isEmpty() : !entry.has(LAST_VALUE_KEY)) {
+                    entry.option(LAST_VALUE_KEY, enabled.flag() ? "_AMQ_LVQ_NAME" : SettingMapping.NONE, enabled);
+                }
+            });
+        }
         node.find(DEAD_LETTERS).filter(target -> entry.has(DEAD_LETTERS)
                 && !entry.at(DEAD_LETTERS).content().equals(SettingMapping.NONE)).ifPresent(target -> {
                     if (settings.stream().noneMatch(other -> other.node.has(ATTEMPTS)
@@ -105,6 +115,26 @@ final class ArtemisAddressSettings {
         }
         node.peek().stream().filter(child -> child.name().startsWith("slow-consumer-")).findFirst()
                 .ifPresent(first -> first.translate(source -> slowConsumer(source, pattern, entry)));
+    }
+
+    /** Translates the dead-letter or expiry address, which may inherit the keys for a queue per address. */
+    private void target(SourceNode node, String pattern, String kind, String defaultPrefix) {
+        String key = kind + "-address";
+        String perAddress = "auto-create-" + kind + "-resources";
+        String prefix = kind + "-queue-prefix";
+        String suffix = kind + "-queue-suffix";
+        node.find(key, perAddress, prefix, suffix).flatMap(_ -> effective(pattern, key)).ifPresent(address -> {
+            Object queue = queueOf(address);
+            String template = effective(pattern, prefix).map(SourceNode::text).orElse(defaultPrefix) + "{name}"
+                    + effective(pattern, suffix).map(SourceNode::text).orElse("");
+            if (effective(pattern, perAddress).filter(SourceNode::flag).isPresent()
+                    && !queue.equals(SettingMapping.NONE)) {
+                // A queue with the name of its source would receive its own dead letters.
+                queue = template.equals("{name}") || template.startsWith("amq.") ? defaultPrefix + template : template;
+                address.approximated("consumers must name the queue " + queue + " without this address");
+            }
+            config.addressSettings(pattern).option(key, queue, address);
+        });
     }
 
     /** Returns the queue behind an address. Never fails: without a target, dead letters would be discarded. */

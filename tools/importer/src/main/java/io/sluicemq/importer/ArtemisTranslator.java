@@ -44,6 +44,7 @@ final class ArtemisTranslator {
             SettingMapping.of("last-value-key", "x-last-value-key", SourceNode::text),
             SettingMapping.of("last-value", "x-last-value-key",
                     node -> node.flag() && !node.parent().has("last-value-key") ? "_AMQ_LVQ_NAME" : null),
+            SettingMapping.of("non-destructive", "x-non-destructive", SourceNode::flag),
             SettingMapping.of("exclusive", "x-single-active-consumer", node -> node.flag() ? true : null),
             SettingMapping.of("ring-size", "x-max-length", SettingMapping::count),
             SettingMapping.of("max-consumers", "x-single-active-consumer", node -> {

@@ -34,11 +34,11 @@ class ActiveMqTranslatorTest extends ImportFixture {
                 limits: {max-connections: 1000, message-memory: 55%}
                 storage: {max-size: 100GiB}
                 address-settings:
-                  - {match: jms.topic.#, slow-consumer: {message-count: 1000, policy: {name: notify}}}
+                  - {match: jms.topic.#, non-durable-subscription-limit: 1000}
                   - {match: jms.queue.#, dead-letter-address: ActiveMQ.DLQ}
                 declarations: [{virtual-host: /, queues: [{name: a, max-priority: 9}, {name: b, max-priority: 9}]}]
                 """);
-        assertReported("activemq.xml:2: unsupported", "activemq.xml:5: approximated", "activemq.xml:14: unsupported",
+        assertReported("activemq.xml:2: unsupported", "activemq.xml:14: unsupported",
                 "activemq.xml:15: unsupported: transportConnector[tls]: commented out", "activemq.xml:18: unsupported");
     }
 
@@ -80,6 +80,26 @@ class ActiveMqTranslatorTest extends ImportFixture {
         convert("activemq.xml", "<policyEntry queue='orders' producerFlowControl='true' memoryLimit='1mb'/>");
 
         assertOutput("address-settings: [{match: jms.queue.orders, max-size-bytes: 1MiB, address-full-policy: page}]");
+    }
+
+    @Test
+    void shouldGiveEachDestinationOfAWildcardItsOwnDeadLetterQueue() throws IOException {
+        convert("activemq.xml", """
+                <policyEntries>
+                  <policyEntry queue="&gt;">
+                    <deadLetterStrategy><individualDeadLetterStrategy queuePrefix="DLQ."/></deadLetterStrategy>
+                  </policyEntry>
+                  <policyEntry topic="news.*">
+                    <deadLetterStrategy><individualDeadLetterStrategy/></deadLetterStrategy>
+                  </policyEntry>
+                </policyEntries>
+                """);
+
+        assertOutput("""
+                address-settings:
+                  - {match: jms.queue.#, dead-letter-address: "DLQ.{name}"}
+                  - {match: jms.topic.news.*, dead-letter-address: "ActiveMQ.DLQ.Topic.{name}"}
+                """);
     }
 
     @Test

@@ -214,4 +214,26 @@ class ArtemisTranslatorTest extends ImportFixture {
                 """.formatted("urls: ['amqps://b.example:61617'], user: u, password: p"));
         assertReported("broker.xml:5: unsupported: bridge[some]: not imported because of filter on line 5");
     }
+
+    @Test
+    void shouldTranslateQueuesPerAddressAndQueueDefaults() throws IOException {
+        convert("broker.xml", """
+                <configuration><core><address-settings>
+                  <address-setting match="#"><dead-letter-address>DLA</dead-letter-address></address-setting>
+                  <address-setting match="prices.#">
+                    <auto-create-dead-letter-resources>true</auto-create-dead-letter-resources>
+                    <dead-letter-queue-suffix>.failed</dead-letter-queue-suffix>
+                    <default-last-value-queue>true</default-last-value-queue>
+                    <default-non-destructive>true</default-non-destructive>
+                  </address-setting>
+                </address-settings></core></configuration>
+                """);
+
+        assertOutput("""
+                address-settings:
+                  - {match: "#", dead-letter-address: DLA, max-delivery-attempts: 10}
+                  - {match: prices.#, dead-letter-address: "DLQ.{name}.failed", default-non-destructive: true,
+                     default-last-value-key: _AMQ_LVQ_NAME}
+                """);
+    }
 }

@@ -251,7 +251,7 @@ public final class BridgeConsumer {
     private Outcome refused(QueueEntry entry, List<DeadLetterEvent> deaths, @Nullable String refusal) {
         DeadLetterEvent.Reason reason = DeadLetterEvent.Reason.REJECTED;
         boolean cycle = deaths.stream().anyMatch(each -> each.reason() == reason && each.queue().equals(spec.queue()));
-        if (cycle || !links.queue.options().deadLetters(reason)) {
+        if (cycle || links.queue.options().deadLetterExchange() == null) {
             return skip(entry);
         }
         entry.refusal = refusal;

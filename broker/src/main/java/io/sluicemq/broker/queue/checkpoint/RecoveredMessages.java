@@ -60,7 +60,7 @@ public final class RecoveredMessages {
             long position, int share, int headerBytes, int bodyBytes, int priority, long publishedMillis,
             long ttlMillis, long notBeforeMillis) {
         long expiresAt = QueueEntry.expiresAt(publishedMillis, notBeforeMillis, ttlMillis, options.messageTtlMillis());
-        int level = Math.min(priority, levels.length - 1);
+        int level = options.levelOf(priority);
         if (notBeforeMillis > publishedMillis) {
             scheduled.add(new ScheduledMessage(
                     level, position, share, headerBytes, bodyBytes, expiresAt, notBeforeMillis, null, null));

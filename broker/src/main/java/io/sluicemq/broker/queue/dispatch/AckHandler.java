@@ -46,7 +46,7 @@ public final class AckHandler {
     /** Applies an outcome and returns whether the message was requeued. The caller must dispatch afterwards. */
     public boolean settle(QueueEntry entry, Outcome requested, @Nullable Completion completion, boolean committed) {
         Outcome outcome = requested == Outcome.POISONED ? poisonOutcome(entry) : requested;
-        RemovalReason removal = RemovalReason.FILTERED;
+        RemovalReason removal = requested == Outcome.POISONED ? RemovalReason.REJECTED : RemovalReason.FILTERED;
         QueueConsumer consumer = entry.assignedConsumer();
         consumer.onSettled(entry.message.sizeBytes());
         dispatcher.onSettled(entry);
@@ -152,8 +152,13 @@ public final class AckHandler {
     }
 
     private Outcome poisonOutcome(QueueEntry entry) {
-        if (!entry.message.durable() || queue.options().deadLetters(DeadLetterEvent.Reason.REJECTED)) {
+        if (queue.options().deadLetterExchange() != null) {
             return Outcome.REJECTED;
+        }
+        if (!entry.message.durable()) {
+            // As in ActiveMQ, also in a queue whose other failures go to the default dead-letter queue.
+            queue.counters().addDropped(DeadLetterEvent.Reason.REJECTED);
+            return Outcome.FILTERED;
         }
         // Moving the message to its own queue would deliver it to the same consumer forever.
         return queue.name().equals(QueueOptions.POISON_QUEUE) ? Outcome.RETURNED_ELSEWHERE : Outcome.POISONED;

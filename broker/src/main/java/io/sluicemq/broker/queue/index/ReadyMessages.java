@@ -20,6 +20,7 @@ public final class ReadyMessages {
     private final ResidentMessageList[] levels;
     private final @Nullable PagedIndex[] indexes;
     private final long[] nextSequence;
+    private final int priorityOffset;
     private int size;
     private int paged;
     private long residentBytes;
@@ -30,6 +31,12 @@ public final class ReadyMessages {
 
     /** @param maxPriority 0 for a queue without priorities */
     public ReadyMessages(int maxPriority) {
+        this(maxPriority, 0);
+    }
+
+    /** @param priorityOffset the highest priority of the lowest level */
+    public ReadyMessages(int maxPriority, int priorityOffset) {
+        this.priorityOffset = priorityOffset;
         levels = new ResidentMessageList[maxPriority + 1];
         levels[0] = new ResidentMessageList();
         indexes = new @Nullable PagedIndex[levels.length];
@@ -72,7 +79,7 @@ public final class ReadyMessages {
     }
 
     public int level(int priority) {
-        return Math.min(priority, levels.length - 1);
+        return Math.min(Math.max(priority - priorityOffset, 0), levels.length - 1);
     }
 
     public int level(QueueEntry entry) {
@@ -263,7 +270,7 @@ public final class ReadyMessages {
             long[] sequence = {paged(level).firstSequence()}; // a recovered index has no gaps
             paged(level).forEach((position, _, headerBytes, bodyBytes, _, _) -> {
                 if (positions.test(position)) {
-                    found.put(sequence[0], Message.placeholder(level, headerBytes, bodyBytes));
+                    found.put(sequence[0], Message.placeholder(level + priorityOffset, headerBytes, bodyBytes));
                 }
                 sequence[0]++;
             });

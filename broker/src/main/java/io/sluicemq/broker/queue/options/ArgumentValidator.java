@@ -3,51 +3,27 @@ package io.sluicemq.broker.queue.options;
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.BrokerError.Kind;
 import java.util.Map;
-import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Refuses the RabbitMQ and Qpid arguments that would change delivery but are not implemented. Other unknown arguments
- * are accepted, because applications use them as labels. Only requests are checked, so stored definitions always load.
+ * Refuses the arguments that {@link Conventions} lists as refused. Unknown arguments are accepted, because
+ * applications use them as labels. Only requests are checked, so stored definitions always load.
  */
 public enum ArgumentValidator {
-    /** {@link QpidArguments} checks the names with a Qpid prefix. The camel-case names are Broker-J attributes. */
-    QUEUE(
-            "x-max-age",
-            "x-stream-*",
-            "x-initial-cluster-size",
-            "x-delayed-retry-*",
-            "x-message-deduplication",
-            "x-filter-jms-selector",
-            "alternateBinding",
-            "alternateExchange",
-            "defaultFilters",
-            "ensureNondestructiveConsumers",
-            "expiryPolicy",
-            "holdOnPublishEnabled",
-            "lifetimePolicy",
-            "maximumDeliveryAttempts",
-            "maximumMessageTtl",
-            "maximumQueueDepth*",
-            "messageDurability",
-            "messageGroup*",
-            "minimumMessageTtl",
-            "overflowPolicy",
-            "sortKey"),
-    EXCHANGE("qpid.*", "x-qpid-*", "alternateBinding", "alternateExchange", "unroutableMessageBehaviour"),
-    BINDING("x-replacement-routing-key", "qpid.exclusive-binding", "qpid.fed.*"),
-    CONSUMER("x-stream-*", "x-credit", "x-filter", "x-qpid-replay-period");
+    QUEUE(Conventions.Kind.QUEUE),
+    EXCHANGE(Conventions.Kind.EXCHANGE),
+    BINDING(Conventions.Kind.BINDING),
+    CONSUMER(Conventions.Kind.CONSUMER);
 
     private static final String CONSUMER_TIMEOUT = "x-consumer-timeout";
 
     /** About 100 years, which timers can still represent. */
     private static final long MAX_TIMEOUT_MILLIS = 3_155_760_000_000L;
 
-    private final Pattern unsupported;
+    private final Conventions.Kind names;
 
-    /** A trailing {@code *} in a name matches any suffix. */
-    ArgumentValidator(String... names) {
-        unsupported = Pattern.compile(String.join("|", names).replace(".", "\\.").replace("*", ".*"));
+    ArgumentValidator(Conventions.Kind names) {
+        this.names = names;
     }
 
     /**
@@ -58,7 +34,7 @@ public enum ArgumentValidator {
     public @Nullable BrokerError check(String resource, String virtualHost, Map<String, @Nullable Object> arguments) {
         Kind kind = this == QUEUE || this == CONSUMER ? Kind.QUEUE : Kind.EXCHANGE;
         for (Map.Entry<String, Object> each : arguments.entrySet()) {
-            if (unsupported.matcher(each.getKey()).matches() && isEnabled(each.getValue())) {
+            if (Conventions.refusal(names, each.getKey()) != null && isEnabled(each.getValue())) {
                 return new BrokerError.InvalidArgument(
                         kind, resource, virtualHost, each.getKey(), "this argument is not supported");
             }

@@ -5,7 +5,6 @@ import io.sluicemq.broker.queue.options.QueueOptions.InvalidQueueArgumentExcepti
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -42,11 +41,12 @@ record QpidArguments(
             new Alias("x-qpid-maximum-delivery-count", "x-delivery-limit", true, QpidArguments::deliveryLimit),
             new Alias("qpid.last_value_queue_key", "x-last-value-key", false, (in, alias) -> in.text(alias.name)),
             new Alias("lvqKey", "x-last-value-key", false, (in, alias) -> in.text(alias.name)),
+            new Alias("qpid.ensure_nondestructive_consumers", "x-non-destructive", false,
+                    (in, alias) -> flag(in, alias.name) ? true : null),
+            new Alias("ensureNondestructiveConsumers", "x-non-destructive", false,
+                    (in, alias) -> flag(in, alias.name) ? true : null),
             new Alias("qpid.last_value_queue", "x-last-value-key", false,
                     (in, alias) -> flag(in, alias.name) ? "qpid.LVQ_key" : null));
-
-    private static final Set<String> OTHER_NAMES = Set.of("qpid.lifetime_policy", "qpid.exclusivity_policy",
-            "qpid.group_header_key", "qpid.shared_msg_group", "qpid.description", "x-qpid-description");
 
     static QpidArguments parse(QueueSpec spec, ArgumentReader in) throws InvalidQueueArgumentException {
         Map<String, @Nullable Object> standard = new HashMap<>(in.values());
@@ -60,11 +60,13 @@ record QpidArguments(
                 "DELETE_ON_NO_OUTBOUND_LINKS", "DELETE_ON_NO_LINKS");
         String exclusivity = in.oneOf("qpid.exclusivity_policy", "NONE", "NONE", "CONNECTION");
         for (String name : in.values().keySet()) {
-            if ((name.startsWith("qpid.") || name.startsWith("x-qpid-")) && !OTHER_NAMES.contains(name)
-                    && ALIASES.stream().noneMatch(alias -> alias.name.equals(name))) {
+            if ((name.startsWith("qpid.") || name.startsWith("x-qpid-"))
+                    && Conventions.refusal(Conventions.Kind.QUEUE, name) != null) {
                 throw in.invalid(name, "this argument is not supported");
             }
         }
+        long capacity = in.number("x-qpid-capacity", 0, 0, Long.MAX_VALUE);
+        in.number("x-qpid-flow-resume-capacity", 0, 0, capacity);
         // Qpid JMS also sets auto-delete on a temporary queue, for brokers without lifetime policies.
         boolean autoDelete = in.has("qpid.lifetime_policy") ? lifetime.startsWith("DELETE_ON_NO_") : spec.autoDelete();
         return new QpidArguments(

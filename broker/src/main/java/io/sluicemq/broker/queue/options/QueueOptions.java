@@ -28,6 +28,7 @@ import org.jspecify.annotations.Nullable;
  * x-single-active-consumer   boolean                     delivers to one consumer until it ends
  * x-delivery-limit           negative for unlimited      redeliveries before a message is dead-lettered
  * x-last-value-key           header name                 keeps only the newest ready message for each value
+ * x-non-destructive          boolean                     consumers receive copies, and the messages stay
  * x-queue-type               classic, quorum             quorum requires a durable queue
  * x-queue-mode               default, lazy               ignored; paging is automatic
  * x-queue-master-locator, x-queue-leader-locator, x-queue-version, x-ha-policy    ignored
@@ -63,13 +64,24 @@ public record QueueOptions(
         boolean deadLettersAtLeastOnce,
         @Nullable String groupHeader,
         boolean sharedGroups,
-        @Nullable String lastValueKey) {
+        @Nullable String lastValueKey,
+        boolean nonDestructive,
+        int priorityOffset,
+        boolean usesDefaultDeadLetterQueue) {
 
     /** The value of a numeric option that is not set. */
     public static final long NONE = -1;
 
     /** Receives the poison messages of queues that have no dead-letter destination, as in ActiveMQ. */
     public static final String POISON_QUEUE = "ActiveMQ.DLQ";
+
+    /** Receives the failed messages of auto-created queues and subscriptions that have no dead-letter destination. */
+    public static final String DEFAULT_DEAD_LETTER_QUEUE = "DLQ";
+
+    // The broker adds these arguments when it creates a queue, because they cannot change while it holds messages.
+    public static final String DEFAULT_LAST_VALUE_KEY = "x-default-last-value-key";
+    public static final String DEFAULT_NON_DESTRUCTIVE = "x-default-non-destructive";
+    public static final String PRIORITY_OFFSET = "x-priority-offset";
 
     /** A declared limit that is never reached; unlike {@link #NONE}, it overrides the defaults. */
     private static final long UNLIMITED_DELIVERIES = Long.MAX_VALUE;
@@ -88,15 +100,20 @@ public record QueueOptions(
 
     /** Returns the options that the queue has with the valid arguments that policies and address settings add. */
     public QueueOptions withArguments(QueueSpec spec, Map<String, @Nullable Object> arguments,
-            RedeliveryBackoff backoff) {
+            RedeliveryBackoff backoff, boolean defaultQueue) {
         try {
-            return arguments.equals(spec.arguments()) && backoff.equals(redelivery)
+            return arguments.equals(spec.arguments()) && backoff.equals(redelivery) && !defaultQueue
                     ? this
                     : parse(new QueueSpec(spec.name(), spec.durable(), spec.exclusive(), spec.autoDelete(), arguments),
-                            "", _ -> filter, filter, backoff);
+                            "", _ -> filter, filter, backoff, defaultQueue);
         } catch (InvalidQueueArgumentException e) {
             throw new IllegalStateException("a validated policy is invalid: " + e.error(), e);
         }
+    }
+
+    /** Returns the index of the queue's priority level that holds messages of a priority. */
+    public int levelOf(int priority) {
+        return Math.clamp(priority - priorityOffset, 0, maxPriority);
     }
 
     /** Returns whether the queue filters messages in addition to its bindings. */
@@ -147,7 +164,7 @@ public record QueueOptions(
 
     /** Returns whether dead letters with this reason wait for a target that is missing or full. */
     public boolean deadLettersAtLeastOnce(DeadLetterEvent.Reason reason) {
-        return deadLettersAtLeastOnce || reason == DeadLetterEvent.Reason.POISONED;
+        return deadLettersAtLeastOnce || reason != DeadLetterEvent.Reason.EXPIRED && targetQueue(reason) != null;
     }
 
     /** Returns the queue that replaces the dead-letter exchange for this reason, or null. */
@@ -155,7 +172,8 @@ public record QueueOptions(
         return switch (reason) {
             case EXPIRED -> expiryAddress;
             case POISONED -> POISON_QUEUE;
-            case REJECTED, MAX_LENGTH, DELIVERY_LIMIT -> null;
+            case REJECTED, DELIVERY_LIMIT -> usesDefaultDeadLetterQueue ? DEFAULT_DEAD_LETTER_QUEUE : null;
+            case MAX_LENGTH -> null;
         };
     }
 
@@ -194,14 +212,14 @@ public record QueueOptions(
             throws InvalidQueueArgumentException {
         MessageFilter bridgeFilter =
                 BridgeQueueSpec.linkOf(spec) instanceof String link ? new BridgeQueueFilter(link) : null;
-        return parse(spec, virtualHost, filters, bridgeFilter, RedeliveryBackoff.UNSET);
+        return parse(spec, virtualHost, filters, bridgeFilter, RedeliveryBackoff.UNSET, false);
     }
 
     /** @param filter replaces {@code x-filter}, unless it is null */
     private static QueueOptions parse(
             QueueSpec spec, String virtualHost, @Nullable Function<String, @Nullable MessageFilter> filters,
             @Nullable MessageFilter filter,
-            RedeliveryBackoff redelivery) throws InvalidQueueArgumentException {
+            RedeliveryBackoff redelivery, boolean defaultQueue) throws InvalidQueueArgumentException {
         ArgumentReader declared = new ArgumentReader(spec.name(), virtualHost, spec.arguments());
         // These arguments must be valid even if an alias overrides them.
         overflow(declared);
@@ -226,6 +244,10 @@ public record QueueOptions(
         String deadLetterRoutingKey = in.text("x-dead-letter-routing-key");
         if (deadLetterRoutingKey != null && deadLetterExchange == null) {
             throw in.invalid("x-dead-letter-routing-key", "routing_key_but_no_dlx_defined");
+        }
+        // Its consumers count as browsers, whose departure does not delete a queue.
+        if (in.flag("x-non-destructive") && qpid.autoDelete()) {
+            throw in.invalid("x-non-destructive", "a non-destructive queue cannot be auto-delete");
         }
 
         return new QueueOptions(
@@ -252,7 +274,10 @@ public record QueueOptions(
                 "at-least-once".equals(String.valueOf(spec.arguments().get("x-dead-letter-strategy"))),
                 qpid.groupHeader(),
                 qpid.sharedGroups(),
-                in.text("x-last-value-key"));
+                in.text(in.has("x-last-value-key") ? "x-last-value-key" : DEFAULT_LAST_VALUE_KEY),
+                in.flag(in.has("x-non-destructive") ? "x-non-destructive" : DEFAULT_NON_DESTRUCTIVE),
+                (int) in.number(PRIORITY_OFFSET, 0, 0, 255),
+                defaultQueue);
     }
 
     private static OverflowPolicy overflow(ArgumentReader in) throws InvalidQueueArgumentException {

@@ -79,7 +79,7 @@ public abstract class QueueState implements QueueEntryOwner, TopicRing.Member {
         this.services = services;
         this.journal = journal;
         this.deadLetters = deadLetters;
-        this.ready = new ReadyMessages(definition.options().maxPriority());
+        this.ready = new ReadyMessages(definition.options().maxPriority(), definition.options().priorityOffset());
         this.expiryIndex = new ExpiryIndex(ready);
         this.journaled = new JournaledMessages(ready, unacked);
         this.consumers = new QueueConsumers(definition.options().singleActiveConsumer());

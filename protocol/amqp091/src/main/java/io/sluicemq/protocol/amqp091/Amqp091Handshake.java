@@ -171,12 +171,23 @@ final class Amqp091Handshake {
 
     private void open(ConnectionMethod.Open method) {
         step = Step.CONNECTING;
+        connect(method.virtualHost(), peer.qpidJms());
+    }
+
+    /** @param urlPath whether the name may have the leading slash of a Qpid connection URL */
+    private void connect(String virtualHost, boolean urlPath) {
         TransportConnection transport = connection.transport();
         String name =
                 peer.connectionName().isEmpty() ? transport.name() : transport.name() + " " + peer.connectionName();
         Broker.SessionSpec spec = new Broker.SessionSpec(
-                method.virtualHost(), login.user(), name, connection.version().label(), peer.product(), connection);
-        login.connect(spec, connection::onOpened, error -> connection.fail(openFault(error)));
+                virtualHost, login.user(), name, connection.version().label(), peer.product(), connection);
+        login.connect(spec, connection::onOpened, error -> {
+            if (urlPath && error instanceof BrokerError.NotFound && virtualHost.matches("/.+")) {
+                connect(virtualHost.substring(1), false);
+            } else {
+                connection.fail(openFault(error));
+            }
+        });
     }
 
     /** Reports channel-level errors from connection.open as 530 (not-allowed). */

@@ -57,6 +57,8 @@ final class ChannelConsumeHandler {
     private long lastConsumerNumber;
     /** Tags up to this one may be browsed or revoked from a slow consumer; the client may acknowledge them. */
     private long maxRevokedTag;
+    /** Whether a Qpid JMS client has shown that it distinguishes failed from prefetched messages. */
+    private boolean reportsFailures;
 
     ChannelConsumeHandler(Amqp091Channel channel, Amqp091Connection connection) {
         this.channel = channel;
@@ -139,7 +141,7 @@ final class ChannelConsumeHandler {
         boolean settled = method.noAck() || arguments.browse();
         boolean shared = !settled && (limiter.limited() || connection.peer().qpidJms());
         CreditMode credit = arguments.autoClose() ? CreditMode.LIMIT : shared ? CreditMode.SHARED : CreditMode.NONE;
-        ChannelConsumer consumer = new ChannelConsumer(this, tag, credit, arguments.browse());
+        ChannelConsumer consumer = new ChannelConsumer(this, tag, credit, arguments.browse(), method.noAck());
         ConsumerSpec spec = new ConsumerSpec(
                 queue,
                 tag.value(),
@@ -402,7 +404,7 @@ final class ChannelConsumeHandler {
             if (consumer != null) {
                 limiter.onSent();
             }
-        } else if (consumer != null && consumer.browses()) {
+        } else if (consumer != null && !consumer.isNoAck()) {
             maxRevokedTag = deliveryTag;
         }
         FrameEncoder.basicDeliver(
@@ -515,7 +517,10 @@ final class ChannelConsumeHandler {
 
     // ---- settlements
 
-    void settle(int method, long deliveryTag, boolean multiple, Outcome outcome) {
+    void settle(int method, long deliveryTag, boolean multiple, Outcome requested) {
+        Outcome outcome = method == MethodId.BASIC_REJECT && connection.peer().qpidJms()
+                ? qpidRejectOutcome(requested == Outcome.REQUEUED)
+                : requested;
         boolean all = multiple && deliveryTag == 0;
         if (!all && !unacked.contains(deliveryTag)) {
             if (deliveryTag <= 0 || deliveryTag > maxRevokedTag) {
@@ -541,6 +546,15 @@ final class ChannelConsumeHandler {
         }
     }
 
+    /**
+     * With {@code rejectbehaviour='server'}, Qpid JMS clears the flag for a failed delivery and leaves the decision to
+     * the broker. It then sets the flag only for messages that the application has not seen.
+     */
+    private Outcome qpidRejectOutcome(boolean requeue) {
+        reportsFailures |= !requeue;
+        return requeue && reportsFailures ? Outcome.RELEASED : Outcome.REQUEUED;
+    }
+
     /** Qpid JMS rejects prefetched messages before a rollback and expects that to bypass the transaction. */
     private @Nullable SessionTransaction<@Nullable ChannelConsumer> transactionFor(Outcome outcome) {
         return outcome != Outcome.ACCEPTED && connection.peer().qpidJms() ? null : channel.transaction();
@@ -551,7 +565,8 @@ final class ChannelConsumeHandler {
             case ACCEPTED -> accept;
             case REJECTED, POISONED -> reject;
             case REQUEUED -> requeue;
-            case RELEASED, RETURNED, FILTERED, REQUEUED_ELSEWHERE, RELEASED_ELSEWHERE, RETURNED_ELSEWHERE ->
+            case RELEASED -> (_, delivery, consumer) -> settle(delivery, consumer, Outcome.RELEASED);
+            case RETURNED, FILTERED, REQUEUED_ELSEWHERE, RELEASED_ELSEWHERE, RETURNED_ELSEWHERE ->
                 throw new IllegalArgumentException("outcome is not available in AMQP 0-9-1: " + outcome);
         };
     }

@@ -23,6 +23,7 @@ final class ChannelConsumer implements ConsumerTarget {
     private final ShortString tag;
     private final CreditMode credit;
     private final boolean browses;
+    private final boolean noAck;
     private boolean draining;
     private @Nullable ConsumerHandle handle;
     private boolean ended;
@@ -31,13 +32,15 @@ final class ChannelConsumer implements ConsumerTarget {
     private final OutputScheduler.Window window;
 
     /** @param credit {@code SHARED} under the channel-wide prefetch limit; {@code LIMIT} for an auto-close browser */
-    ChannelConsumer(ChannelConsumeHandler consumeHandler, ShortString tag, CreditMode credit, boolean browses) {
+    ChannelConsumer(ChannelConsumeHandler consumeHandler, ShortString tag, CreditMode credit, boolean browses,
+            boolean noAck) {
         this.consumeHandler = consumeHandler;
         this.tag = tag;
         this.window = consumeHandler.output().newWindow(this::onWritten);
         this.converter = consumeHandler.newConverter(delivery -> consumeHandler.deliver(this, delivery));
         this.credit = credit;
         this.browses = browses;
+        this.noAck = noAck && !browses;
     }
 
     ShortString tag() {
@@ -50,6 +53,11 @@ final class ChannelConsumer implements ConsumerTarget {
 
     boolean browses() {
         return browses;
+    }
+
+    /** Whether an acknowledgement is an error. A client may acknowledge the copies from a queue that keeps them. */
+    boolean isNoAck() {
+        return noAck;
     }
 
     void onSubscribed(ConsumerHandle accepted) {

@@ -66,6 +66,15 @@ class DeliveryOutcomeTest {
         return lab.counters().unsettledMessages();
     }
 
+    private void assertOneDeadLetter(int otherMessages) {
+        assertThat(unsettled()).isZero();
+        assertThat(ready()).isEqualTo(otherMessages + 1);
+        Amqp10TestPeer reader = Amqp10TestPeer.connected(lab, 1);
+        reader.attachReceiver(0, "DLQ");
+        reader.send(Amqp10TestPeer.credit(0, 0, 10));
+        assertThat(reader.frames()).hasSize(1);
+    }
+
     // ---- ranges
 
     @Test
@@ -198,12 +207,12 @@ class DeliveryOutcomeTest {
     }
 
     @Test
-    void shouldDropRejectedMessage() {
+    void shouldDeadLetterRejectedMessage() {
         publish("q", 1);
         receiver(0, "q", 1);
         peer.send(Amqp10TestPeer.settle(Role.RECEIVER, 0, 0, new Rejected()));
         peer.expectNothing();
-        assertThat(ready() + unsettled()).isZero();
+        assertOneDeadLetter(0);
     }
 
     /** C051. */
@@ -276,7 +285,7 @@ class DeliveryOutcomeTest {
         settled = peer.expect(Disposition.class);
         assertThat(settled.getFirst()).isEqualTo(3);
         assertThat(settled.getState()).isInstanceOf(Rejected.class);
-        assertThat(ready() + unsettled()).isZero();
+        assertOneDeadLetter(0);
     }
 
     // ---- unsettled deliveries at link end
@@ -339,7 +348,8 @@ class DeliveryOutcomeTest {
             peer.send(1, new org.apache.qpid.protonj2.types.transport.End());
             peer.frames();
             assertThat(unsettled()).isZero();
-            assertThat(ready()).isEqualTo(settled ? 1 : 0);
+            assertThat(ready()).isEqualTo(1);
+            assertThat(lab.counters().queues()).as("q, and DLQ after the rejection").isEqualTo(settled ? 1 : 2);
         }
     }
 
@@ -371,7 +381,7 @@ class DeliveryOutcomeTest {
         }
         assertThat(ofDeliveries.get(0L)).isInstanceOf(Rejected.class);
         assertThat(ofDeliveries.get(1L)).isInstanceOf(Accepted.class);
-        assertThat(ready() + unsettled()).isZero();
+        assertOneDeadLetter(0);
     }
 
     private static Disposition unsettled(long id, DeliveryState state) {
@@ -400,8 +410,7 @@ class DeliveryOutcomeTest {
             default -> throw new IllegalArgumentException(how);
         }
         peer.frames();
-        assertThat(unsettled()).isZero();
-        assertThat(ready()).isEqualTo(1);
+        assertOneDeadLetter(1);
     }
 
     /** Qpid JMS always requests this default, but closing a consumer must not fail its prefetched messages. */

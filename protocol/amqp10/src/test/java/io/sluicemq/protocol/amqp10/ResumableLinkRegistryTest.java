@@ -304,8 +304,8 @@ class ResumableLinkRegistryTest {
         assertThat(reported).containsOnlyKeys(0L, 1L, 2L, 3L);
         assertThat(reported.get(1L)).isEqualTo(Accepted.getInstance());
         assertThat(reported.get(0L)).isNull();
-        // Unlisted deliveries are requeued; those with an outcome are removed.
-        assertThat(lab.counters().readyMessages()).isEqualTo(1);
+        // Unlisted deliveries are requeued; the accepted one is removed, and the rejected one is in DLQ.
+        assertThat(lab.counters().readyMessages()).isEqualTo(2);
         assertThat(lab.counters().unsettledMessages()).isEqualTo(2);
 
         again.send(Amqp10TestPeer.credit(0, 0, 4));
@@ -332,7 +332,7 @@ class ResumableLinkRegistryTest {
                 receiversTag(0).asByteArray(), receiversTag(4).asByteArray());
         again.send(Amqp10TestPeer.settle(Role.RECEIVER, 0, 4, Accepted.getInstance()));
         again.expectNothing();
-        assertThat(lab.counters().readyMessages() + lab.counters().unsettledMessages()).isZero();
+        assertThat(lab.counters().readyMessages() + lab.counters().unsettledMessages()).as("only the dead letter").isOne();
     }
 
     /** An attach without an unsettled map resumes nothing. */

@@ -72,7 +72,9 @@ final class CoreQueueRequest {
         if (has(in)) {
             arguments.put("x-last-value-key", in.name());
         }
-        refuseIf(has(in) && in.bool(), "non-destructive");
+        if (has(in) && in.bool()) {
+            arguments.put("x-non-destructive", true);
+        }
         refuseIf(has(in) && in.int32() > 0, "consumers-before-dispatch");
         refuseIf(has(in) && in.int64() > 0, "delay-before-dispatch");
         refuseIf(has(in) && in.bool(), "group-rebalance");

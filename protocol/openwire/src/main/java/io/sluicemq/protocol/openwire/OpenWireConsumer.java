@@ -62,6 +62,10 @@ final class OpenWireConsumer {
     private boolean updateDue;
     private boolean browsed;
     private boolean pulling;
+
+    /** Whether a non-destructive queue has sent messages, which the client acknowledges without effect. */
+    private boolean receivesCopies;
+
     private long pulls;
     private boolean pullDraining;
     private boolean pullExpired;
@@ -208,6 +212,10 @@ final class OpenWireConsumer {
             delivery.releaseMessage();
             unacked.add(deliveryId, new SentDelivery(delivery, fingerprint), source);
         }
+        if (delivery.settled() && !browser) {
+            receivesCopies = true;
+            source.onConsumed(1);
+        }
         if (pulling) {
             endPull();
         }
@@ -219,6 +227,9 @@ final class OpenWireConsumer {
         scheduleUpdate();
         if (browser) {
             sources.forEach(source -> source.onConsumed(Math.max(0, ack.count())));
+            return;
+        }
+        if (receivesCopies && unacked.size() == 0) {
             return;
         }
         long last = deliveryId(ack.last());

@@ -115,8 +115,8 @@ class CoreApiTest extends CoreTestBase {
     @Test
     void shouldNameUnsupportedFeatures() throws Exception {
         ClientSession session = (ClientSession) coreSession(CoreClient.ARTEMIS, false);
-        assertThatThrownBy(() -> session.createQueue(QueueConfiguration.of("q").setNonDestructive(true)))
-                .hasMessageContaining("non-destructive");
+        assertThatThrownBy(() -> session.createQueue(QueueConfiguration.of("q").setGroupRebalance(true)))
+                .hasMessageContaining("group-rebalance");
         assertThatThrownBy(() -> send(session, "activemq.management", "m")).hasMessageContaining("management messages");
     }
 

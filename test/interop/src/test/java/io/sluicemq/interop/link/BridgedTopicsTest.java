@@ -369,6 +369,23 @@ class BridgedTopicsTest extends LinkedBrokers {
     }
 
     @Test
+    void shouldStopCollectingForAFederationThatWasRemovedWhileDisconnected() throws Exception {
+        Node a = start("a", "limits: {absent-peer-timeout: 1s}");
+        String federation = entry("federations", a.port(), "topics: [t]");
+        Node b = start("b", federation).declare("q");
+        b.channel.queueBind("q", TOPICS, "t");
+        awaitRouted(a, TOPICS, "t", true);
+        b.reload(entry("federations", a.port(), "topics: [t], remote-virtual-host: missing"));
+        eventually(() -> assertThat(b.status().state()).isEqualTo(BridgeState.REFUSED));
+
+        b.reload("");
+
+        awaitRouted(a, TOPICS, "t", false);
+        b.reload(federation);
+        awaitRouted(a, TOPICS, "t", true);
+    }
+
+    @Test
     void shouldStopCollectingForARemovedFederationButNotForAChangedOne() throws Exception {
         Node a = start("a", "");
         String federation = entry("federations", a.port(), "topics: [t]");

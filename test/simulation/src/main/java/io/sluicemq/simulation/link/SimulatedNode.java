@@ -92,7 +92,8 @@ final class SimulatedNode {
                 (url, tls, loop, handler) -> connect(simulation.nodes.get(url.port()), loop, handler),
                 (peer, offered, loop) -> login,
                 formats,
-                random.nextLong()));
+                random.nextLong(),
+                Duration.ZERO));
         reloadLinks();
         client = new BridgeWorkload(simulation, this, simulation.pick(loops));
     }

@@ -31,6 +31,11 @@ public abstract class CreditedConsumer implements ConsumerTarget {
 
     private static final int ESTIMATE_WEIGHT = 8;
 
+    /** The most that a queue dispatches to a consumer ahead of its socket, whatever the delivery limit. */
+    private static final int QUEUE_WINDOW_BYTES = 256 * 1024;
+
+    private static final int SMALL_DELIVERY_BYTES = 256;
+
     private final ProtocolConnection connection;
     private final LargeMessageConverter converter;
     private final OutputScheduler.Window window;
@@ -195,7 +200,10 @@ public abstract class CreditedConsumer implements ConsumerTarget {
     private long wantedLimit() {
         long messages = hasCredit() ? messageCredit : 0;
         if (byteCredit < UNLIMITED) {
-            messages = Math.min(messages, estimateBytes == 0 ? 1 : Math.max(1, byteCredit / estimateBytes));
+            // Before the first delivery, only credit that covers the queue's window is safe for messages of any size.
+            long unknownBytes = byteCredit >= QUEUE_WINDOW_BYTES ? SMALL_DELIVERY_BYTES : Long.MAX_VALUE;
+            long bytesEach = estimateBytes == 0 ? unknownBytes : estimateBytes;
+            messages = Math.min(messages, Math.max(1, byteCredit / bytesEach));
         }
         return received - pending.size() + Math.min(messages, Integer.MAX_VALUE);
     }

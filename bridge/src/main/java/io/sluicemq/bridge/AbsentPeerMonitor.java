@@ -1,0 +1,81 @@
+package io.sluicemq.bridge;
+
+import static java.util.Objects.requireNonNull;
+
+import io.sluicemq.api.bridge.BridgeBroker;
+import io.sluicemq.api.bridge.BridgeQueueSpec;
+import io.sluicemq.base.LogEvent;
+import io.sluicemq.base.Loop;
+import java.time.Duration;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.Map;
+import java.util.Set;
+import java.util.concurrent.TimeUnit;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Stops collecting topic messages for the entries of other brokers that stay disconnected, because an entry that is
+ * removed meanwhile cannot say so. Owned by the broker's home loop.
+ */
+final class AbsentPeerMonitor {
+
+    private static final Logger LOG = LoggerFactory.getLogger(AbsentPeerMonitor.class);
+
+    private record Link(String virtualHost, String key) {}
+
+    private final BridgeBroker broker;
+    private final Loop loop;
+    private final Duration timeout;
+    private final Map<Link, Integer> connections = new HashMap<>();
+    private final Map<Link, Loop.Timer> absent = new HashMap<>();
+
+    AbsentPeerMonitor(BridgeBroker broker, Duration timeout) {
+        this.broker = broker;
+        this.loop = broker.homeLoop();
+        this.timeout = timeout;
+        if (timeout.isPositive()) {
+            loop.execute(() -> schedule(this::retireOthers)); // for the recovered queues
+        }
+    }
+
+    private Loop.Timer schedule(Runnable task) {
+        return loop.schedule(TimeUnit.NANOSECONDS.convert(timeout), task);
+    }
+
+    void onOpened(String virtualHost, String key) {
+        Link link = new Link(virtualHost, key);
+        connections.merge(link, 1, Integer::sum);
+        if (absent.remove(link) instanceof Loop.Timer timer) {
+            timer.cancel();
+        }
+    }
+
+    void onClosed(String virtualHost, String key) {
+        Link link = new Link(virtualHost, key);
+        connections.merge(link, -1, Integer::sum);
+        if (connections.remove(link, 0) && timeout.isPositive()) {
+            absent.put(link, schedule(() -> {
+                absent.remove(link);
+                retireOthers();
+            }));
+        }
+    }
+
+    /** Retires the queues of the peers that are neither connected nor within their timeout. */
+    private void retireOthers() {
+        Set<Link> expected = new HashSet<>(connections.keySet());
+        expected.addAll(absent.keySet());
+        broker.retireLinkQueues(loop, (virtualHost, queue) -> {
+            String key = requireNonNull(BridgeQueueSpec.linkOf(queue));
+            boolean retired = !BridgeEntry.nameOf(key).equals(key) && !expected.contains(new Link(virtualHost, key));
+            if (retired) {
+                LogEvent.PEER_ABSENT.log(LOG,
+                        "Queue '{}' in virtual host '{}' no longer collects messages for link '{}'",
+                        queue.name(), virtualHost, key);
+            }
+            return retired;
+        });
+    }
+}

@@ -1,0 +1,91 @@
+package io.sluicemq.broker.queue.options;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static java.util.Objects.requireNonNull;
+
+import io.sluicemq.api.BrokerError;
+import java.io.IOException;
+import java.io.InputStream;
+import java.io.UncheckedIOException;
+import java.util.Arrays;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The names that other brokers give a meaning, from {@code conventions.txt}. The broker refuses arguments and
+ * destinations from this list, and a test generates docs/protocols/conventions.md from it.
+ */
+public final class Conventions {
+
+    /** The first four are arguments. Only the protocols see headers and attributes, so those rows are descriptive. */
+    public enum Kind {
+        QUEUE,
+        EXCHANGE,
+        BINDING,
+        CONSUMER,
+        DESTINATION,
+        HEADER,
+        ATTRIBUTE
+    }
+
+    enum Support {
+        IMPLEMENTED,
+        IGNORED,
+        REFUSED
+    }
+
+    /** @param names a trailing {@code *} matches any suffix */
+    record Row(String peer, Kind kind, List<String> names, Support support, String note) {
+
+        boolean matches(String name) {
+            for (String each : names) {
+                if (each.endsWith("*") ? name.regionMatches(0, each, 0, each.length() - 1) : name.equals(each)) {
+                    return true;
+                }
+            }
+            return false;
+        }
+    }
+
+    static final List<Row> ROWS = load();
+
+    private static final Map<Kind, List<Row>> BY_KIND = ROWS.stream().collect(Collectors.groupingBy(Row::kind));
+
+    private Conventions() {}
+
+    private static List<Row> load() {
+        try (InputStream in = Conventions.class.getResourceAsStream("/io/sluicemq/broker/conventions.txt")) {
+            return new String(requireNonNull(in).readAllBytes(), UTF_8).lines()
+                    .filter(line -> !line.isBlank() && !line.startsWith("#"))
+                    .map(line -> Arrays.stream(line.split("\\|", -1)).map(String::strip).toList())
+                    .map(cells -> new Row(
+                            cells.get(0), Kind.valueOf(cells.get(1).toUpperCase(Locale.ROOT)),
+                            List.of(cells.get(2).split(", *", -1)),
+                            Support.valueOf(cells.get(3).toUpperCase(Locale.ROOT)), cells.get(4)))
+                    .toList();
+        } catch (IOException e) {
+            throw new UncheckedIOException(e);
+        }
+    }
+
+    /** Returns the note of the first row that matches the name if that row refuses it, and otherwise null. */
+    static @Nullable String refusal(Kind kind, String name) {
+        for (Row row : BY_KIND.getOrDefault(kind, List.of())) {
+            if (row.matches(name)) {
+                return row.support == Support.REFUSED ? row.note : null;
+            }
+        }
+        return null;
+    }
+
+    /** Returns the error for a name at which another broker offers a service that this one lacks, or null. */
+    public static @Nullable BrokerError checkDestination(String name, String virtualHost) {
+        return refusal(Kind.DESTINATION, name) instanceof String note
+                ? new BrokerError.InvalidArgument(
+                        BrokerError.Kind.ADDRESS, name, virtualHost, "name", "'" + name + "' is not supported. " + note)
+                : null;
+    }
+}

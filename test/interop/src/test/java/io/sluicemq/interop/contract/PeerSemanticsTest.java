@@ -1,0 +1,325 @@
+package io.sluicemq.interop.contract;
+
+import static io.sluicemq.interop.contract.ContractFixture.eventually;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import com.rabbitmq.client.AMQP;
+import com.rabbitmq.client.Channel;
+import io.sluicemq.clients.JavaxJmsAdapter;
+import io.sluicemq.interop.contract.ContractSession.AckMode;
+import io.sluicemq.interop.contract.ContractSession.Receiver;
+import io.sluicemq.interop.qpid.QpidClient;
+import io.sluicemq.server.SluiceMQ;
+import jakarta.jms.Connection;
+import jakarta.jms.DeliveryMode;
+import jakarta.jms.Destination;
+import jakarta.jms.Message;
+import jakarta.jms.MessageConsumer;
+import jakarta.jms.Session;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.Future;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicIntegerArray;
+import org.apache.qpid.jms.JmsConnectionFactory;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.EnumSource;
+import org.junit.jupiter.params.provider.ValueSource;
+
+/** Behavior that applications rely on because Artemis, Broker-J or RabbitMQ has it. */
+@Tag("full")
+class PeerSemanticsTest {
+
+    private static final String USER = "guest";
+    private static final long TIMEOUT_MILLIS = ContractFixture.TIMEOUT.toMillis();
+    private static final String CONFIGURATION = """
+            storage: {segment-size: 4MiB}
+            virtual-hosts: [/, shop]
+            address-settings:
+              - {match: "own.#", dead-letter-address: "failed.{name}", max-delivery-attempts: 2}
+              - {match: "discarding", dead-letter-address: none}
+              - {match: "prices", default-last-value-key: product, default-non-destructive: true}
+              - {match: "jms.topic.news", non-durable-subscription-limit: 3}
+            """;
+
+    private final List<AutoCloseable> resources = new ArrayList<>();
+
+    @TempDir
+    Path directory;
+
+    private SluiceMQ server;
+    private Channel admin;
+
+    @BeforeEach
+    void start() throws Exception {
+        Path file = Files.writeString(directory.resolve("sluicemq.yaml"), CONFIGURATION);
+        server = SluiceMQ.builder().config(file).port(0).data(directory.resolve("data")).start();
+        admin = RabbitMqContractDriver.open(server.amqpPort(), USER, USER).createChannel();
+        admin.confirmSelect();
+        resources.add(admin.getConnection()::abort);
+    }
+
+    @AfterEach
+    void stop() throws Exception {
+        try (SluiceMQ stopped = server) {
+            while (!resources.isEmpty()) {
+                resources.removeLast().close();
+            }
+            assertThat(stopped.failedTasks()).isZero();
+        }
+    }
+
+    private ContractSession session(ContractClient client, AckMode mode) throws Exception {
+        ContractConnection connection = client.driver.connect(
+                new ContractDriver.Settings(server.amqpPort(), USER, USER, "client" + resources.size(), true));
+        resources.add(connection::close);
+        return connection.session(mode);
+    }
+
+    private Session open(Connection connection, int mode) throws Exception {
+        resources.add(connection);
+        connection.start();
+        return connection.createSession(mode == Session.SESSION_TRANSACTED, mode);
+    }
+
+    private Session amqp10(String options, int mode) throws Exception {
+        return open(new JmsConnectionFactory("amqp://127.0.0.1:" + server.amqpPort() + options)
+                .createConnection(USER, USER), mode);
+    }
+
+    private Session qpid(String version, String path, int mode) throws Exception {
+        String url = "amqp://guest:guest@id/" + path + "?rejectbehaviour='server'&brokerlist='tcp://127.0.0.1:"
+                + server.amqpPort() + "?sasl_mechs='PLAIN''";
+        return open(JavaxJmsAdapter.adapt(QpidClient.openUrl(url, version)), mode);
+    }
+
+    private Session core(int mode) throws Exception {
+        return open(CoreClient.ARTEMIS.connect(server.amqpPort(), USER, USER, Map.of()), mode);
+    }
+
+    private void publish(String queue, int priority, int bytes) throws Exception {
+        admin.basicPublish("", queue, new AMQP.BasicProperties.Builder().priority(priority)
+                .deliveryMode(queue.equals("quorum") ? null : 2).build(), new byte[bytes]);
+    }
+
+    private void awaitStored(long messages) {
+        eventually(() -> assertThat(server.counters().readyMessages() + server.counters().unsettledMessages())
+                .isEqualTo(messages));
+    }
+
+    private static void reject(MessageConsumer consumer) throws Exception {
+        Message message = consumer.receive(TIMEOUT_MILLIS);
+        message.setIntProperty("JMS_AMQP_ACK_TYPE", 2);
+        message.acknowledge();
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"0-8", "0-91"})
+    void shouldLeaveRedeliveryToTheBrokerWithServerRejectBehaviour(String version) throws Exception {
+        admin.queueDeclare("own.q", true, false, false, Map.of("x-qpid-maximum-delivery-count", 3));
+        publish("own.q", 1, 0);
+        publish("own.q", 2, 0);
+        admin.waitForConfirmsOrDie(TIMEOUT_MILLIS);
+        Session session = qpid(version, "", Session.SESSION_TRANSACTED);
+        MessageConsumer consumer =
+                session.createConsumer(session.createQueue("BURL:direct://amq.direct//own.q?durable='true'"));
+
+        for (int i = 0; i < 3; i++) {
+            assertThat(consumer.receive(TIMEOUT_MILLIS).getJMSPriority()).isEqualTo(1);
+            session.rollback();
+        }
+
+        assertThat(consumer.receive(TIMEOUT_MILLIS).getJMSPriority()).isEqualTo(2);
+        session.commit();
+        eventually(() -> assertThat(server.counters().queues()).isEqualTo(2));
+        eventually(() -> assertThat(admin.messageCount("failed.own.q")).isOne());
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"0-8", "0-9", "0-91"})
+    void shouldOpenTheVirtualHostOfAQpidUrl(String version) throws Exception {
+        qpid(version, "shop", Session.AUTO_ACKNOWLEDGE).createTemporaryQueue();
+
+        assertThatThrownBy(() -> qpid(version, "other", Session.AUTO_ACKNOWLEDGE)).hasStackTraceContaining("other");
+    }
+
+    @Test
+    void shouldStoreTransientMessagesAndDeadLettersInAQuorumQueue() throws Exception {
+        admin.queueDeclare("quorum", true, false, false, Map.of("x-queue-type", "quorum"));
+        admin.queueDeclare("source", true, false, false,
+                Map.of("x-message-ttl", 0, "x-dead-letter-exchange", "", "x-dead-letter-routing-key", "quorum"));
+        for (int i = 0; i < 100; i++) {
+            publish("quorum", 0, 1);
+        }
+        admin.basicPublish("", "source", null, new byte[1]);
+        Channel transacted = admin.getConnection().createChannel();
+        transacted.txSelect();
+        transacted.basicPublish("", "quorum", null, new byte[1]);
+        transacted.txCommit();
+        eventually(() -> assertThat(admin.messageCount("quorum")).isEqualTo(102));
+
+        stop();
+        start();
+
+        assertThat(admin.messageCount("quorum")).isEqualTo(102);
+    }
+
+    @Test
+    void shouldDeadLetterRejectedButNotExpiredMessagesByDefault() throws Exception {
+        Session session = amqp10("?jms.localMessageExpiry=false", Session.CLIENT_ACKNOWLEDGE);
+        session.createProducer(session.createQueue("idle"))
+                .send(session.createTextMessage("expired"), DeliveryMode.PERSISTENT, 4, 1);
+        awaitStored(0);
+        for (Destination destination : List.of(session.createQueue("discarding"), session.createTemporaryTopic(),
+                session.createQueue("q"), session.createTopic("t"))) {
+            MessageConsumer consumer = session.createConsumer(destination);
+            session.createProducer(destination).send(session.createTextMessage(destination.toString()));
+            reject(consumer);
+        }
+
+        Receiver deadLetters =
+                session(ContractClient.QPID_JMS, AckMode.CLIENT).consume(ContractDestination.queue("DLQ"));
+        assertThat(List.of(deadLetters.receive().text(), deadLetters.receive().text()))
+                .containsExactlyInAnyOrder("q", "t");
+        awaitStored(2);
+    }
+
+    @ParameterizedTest
+    @EnumSource(names = {"QPID_JMS", "ARTEMIS"})
+    void shouldDeadLetterAfterTenDeliveriesByDefault(ContractClient client) throws Exception {
+        ContractDestination queue = ContractDestination.queue("q");
+        session(client, AckMode.AUTO).send(queue, "poison");
+        ContractSession session = session(client, AckMode.TRANSACTED);
+        Receiver receiver = session.consume(queue);
+        for (int i = 0; i < 10; i++) {
+            receiver.expect("poison");
+            session.rollback();
+        }
+
+        eventually(() -> assertThat(server.counters().queues()).isEqualTo(2));
+        session(client, AckMode.CLIENT).consume(ContractDestination.queue("DLQ")).take("poison");
+        awaitStored(0);
+    }
+
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    void shouldShareACommitAmongNewCoreListeners(boolean withPriority) throws Exception {
+        AtomicIntegerArray counts = new AtomicIntegerArray(4);
+        for (int i = 0; i < 4; i++) {
+            int index = i;
+            Session session = core(Session.AUTO_ACKNOWLEDGE);
+            session.createConsumer(session.createQueue(withPriority && i == 2 ? "q?consumer-priority=5" : "q"))
+                    .setMessageListener(_ -> counts.incrementAndGet(index));
+            session.createTemporaryQueue(); // a round trip behind the consumer's credit
+        }
+        Session sender = core(Session.SESSION_TRANSACTED);
+        var producer = sender.createProducer(sender.createQueue("q"));
+        for (int i = 0; i < 100; i++) {
+            producer.send(sender.createTextMessage("m"));
+        }
+        sender.commit();
+
+        eventually(() -> assertThat(counts).hasToString(withPriority ? "[0, 0, 100, 0]" : "[25, 25, 25, 25]"));
+    }
+
+    @Test
+    void shouldCenterQpidPriorityLevelsOnTheDefaultPriority() throws Exception {
+        admin.queueDeclare("q", true, false, false, Map.of("qpid.priorities", 3));
+        for (int priority : List.of(2, 4, 3, 5, 9)) {
+            publish("q", priority, 0);
+        }
+        admin.waitForConfirmsOrDie(TIMEOUT_MILLIS);
+        stop();
+        start();
+        admin.queueDeclare("q", true, false, false, Map.of("qpid.priorities", 3));
+        publish("q", 4, 0);
+        admin.waitForConfirmsOrDie(TIMEOUT_MILLIS);
+
+        Session session = qpid("0-10", "", Session.AUTO_ACKNOWLEDGE);
+        MessageConsumer consumer = session.createConsumer(session.createQueue("ADDR:q"));
+        for (int priority : List.of(5, 9, 4, 4, 2, 3)) {
+            assertThat(consumer.receive(TIMEOUT_MILLIS).getJMSPriority()).isEqualTo(priority);
+        }
+    }
+
+    @Test
+    void shouldBlockAtTheQpidCapacityAndResumeAtItsResumeCapacity() throws Exception {
+        Session session = qpid("0-10", "", Session.AUTO_ACKNOWLEDGE);
+        var producer = session.createProducer(session.createQueue("ADDR:q; {create: always, node: {x-declare:"
+                + " {arguments: {'x-qpid-capacity': 50000, 'x-qpid-flow-resume-capacity': 25000}}}}"));
+        Future<?> sending = ContractFixture.inBackground(() -> {
+            for (int i = 0; i < 5; i++) {
+                producer.send(session.createTextMessage("x".repeat(10_000)));
+            }
+            return null;
+        });
+        eventually(() -> assertThat(server.counters().parkedMessages()).isOne());
+
+        admin.basicGet("q", true);
+        assertThat(admin.messageCount("q")).isEqualTo(3);
+        assertThat(server.counters().parkedMessages()).isOne();
+        admin.basicGet("q", true);
+
+        sending.get(TIMEOUT_MILLIS, TimeUnit.MILLISECONDS);
+        eventually(() -> assertThat(admin.messageCount("q")).isEqualTo(3));
+    }
+
+    @ParameterizedTest
+    @EnumSource(names = {"RABBITMQ", "QPID_JMS", "ARTEMIS", "QPID_0_9_1", "QPID_0_10", "ACTIVEMQ_6"})
+    void shouldKeepTheLastValuesOfANonDestructiveQueue(ContractClient client) throws Exception {
+        admin.queueDeclare("prices", true, false, false, Map.of());
+        admin.queueDeclare("prices", true, false, false, Map.of());
+        ContractDestination queue = ContractDestination.queue("prices");
+        ContractSession sender = session(client, AckMode.AUTO);
+        for (String text : List.of("a1", "b1", "a2")) {
+            sender.send(queue, ContractMessage.of(text, Map.of("product", text.substring(0, 1))));
+        }
+        Receiver first = session(client, AckMode.CLIENT).consume(queue);
+        first.take("b1", "a2");
+        ContractSession transacted = session(client, AckMode.TRANSACTED);
+        Receiver second = transacted.consume(queue);
+        second.take("b1", "a2");
+        transacted.commit();
+
+        sender.send(queue, ContractMessage.of("b2", Map.of("product", "b")));
+
+        first.take("b2");
+        second.take("b2");
+        assertThat(admin.messageCount("prices")).isEqualTo(2);
+    }
+
+    @Test
+    void shouldBoundOnlyNonDurableSubscriptions() throws Exception {
+        Session session = amqp10("?jms.clientID=id&jms.prefetchPolicy.all=0", Session.AUTO_ACKNOWLEDGE);
+        MessageConsumer bounded = session.createConsumer(session.createTopic("news"));
+        MessageConsumer durable = session.createDurableSubscriber(session.createTopic("news"), "all");
+        for (int i = 0; i < 10; i++) {
+            session.createProducer(session.createTopic("news")).send(session.createTextMessage("" + i));
+        }
+
+        assertThat(bounded.receive(TIMEOUT_MILLIS).getBody(String.class)).isEqualTo("7");
+        assertThat(durable.receive(TIMEOUT_MILLIS).getBody(String.class)).isEqualTo("0");
+    }
+
+    @ParameterizedTest
+    @EnumSource(names = {"QPID_JMS", "ARTEMIS", "ACTIVEMQ_6"})
+    void shouldRefuseManagementAddressesByName(ContractClient client) throws Exception {
+        ContractSession session = session(client, AckMode.AUTO);
+
+        assertThatThrownBy(() -> session.send(ContractDestination.queue("$management"), "request"))
+                .hasStackTraceContaining("'$management' is not supported");
+        assertThatThrownBy(() -> session.consume(
+                new ContractDestination(ContractDestination.Kind.TOPIC, "activemq.notifications", null)))
+                .hasStackTraceContaining("'activemq.notifications' is not supported");
+        assertThat(server.counters().queues()).isZero();
+    }
+}
