@@ -168,7 +168,7 @@ limits:
   # Maximum size of a message body. Without a data directory, a body must also fit in 45% of the heap.
   #max-message-size: 1GiB
   # Maximum total size of the messages published in one transaction. A larger one fails at commit.
-  #max-transaction-size: 1GiB
+  #max-transaction-size: 2GiB
   # Maximum time that a transaction with publishes or acknowledgements may be idle before it is rolled back.
   #transaction-timeout: 30m
   # Maximum time that the broker collects topic messages for another broker's federation or duplex bridge

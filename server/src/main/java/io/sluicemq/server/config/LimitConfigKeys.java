@@ -78,7 +78,7 @@ public final class LimitConfigKeys {
             OptionType.SIZE,
             "Maximum total size of the messages published in one transaction. A larger one fails at commit.")
             .atLeast(1L)
-            .defaultsTo(1L << 30);
+            .defaultsTo(2L << 30);
 
     public static final Option<Long> BLOCKED_PUBLISH_DISK = Option.of(
             "blocked-publish-disk",
