@@ -162,8 +162,11 @@ final class OpenWireProducer extends ParkingProducer {
 
     private void admit(CommandEnvelope request, SendMessage send, List<PublishDestination> targets, long delayMillis) {
         if (dispatcher.backlog().mustWait(targets, send.header().hasTransaction())) {
-            Runnable later = () -> publishAll(request, send, targets, delayMillis);
-            dispatcher.backlog().park(send.header().transaction(), targets, request.sizeBytes(), later);
+            dispatcher.backlog().park(send.header().transaction(), targets, request.sizeBytes(), () -> {
+                dispatcher.backlog().addStoredBytes(-send.stored().length());
+                publishAll(request, send, targets, delayMillis);
+            });
+            dispatcher.backlog().addStoredBytes(send.stored().length());
         } else {
             publishAll(request, send, targets, delayMillis);
         }

@@ -20,9 +20,19 @@ final class PublishBacklog implements CommandQueue.Handler<PublishBacklog.Entry>
     /** The number of waiting entries of each transaction. */
     private final Map<TransactionKey, Integer> waiting = new HashMap<>();
 
+    private long storedBytes;
+
     PublishBacklog(OpenWireConnection connection) {
         this.connection = connection;
         this.queue = new CommandQueue<>(connection, this);
+    }
+
+    /** Limits the waiting bodies in the journal like those in memory, so that an alarm cannot make them fill the disk. */
+    void addStoredBytes(long deltaBytes) {
+        storedBytes += deltaBytes;
+        if (deltaBytes > 0) {
+            connection.inbound().onHeaderParked(storedBytes);
+        }
     }
 
     boolean isEmpty() {

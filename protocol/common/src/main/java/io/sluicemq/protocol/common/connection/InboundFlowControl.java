@@ -218,6 +218,7 @@ public final class InboundFlowControl {
                 onJournalFull(null);
                 connection.resumeChannels();
                 onBatchProcessed();
+                connection.continueClose();
             }
         });
     }

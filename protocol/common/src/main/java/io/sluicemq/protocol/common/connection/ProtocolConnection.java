@@ -430,7 +430,8 @@ public abstract class ProtocolConnection implements ProtocolEngine, SessionListe
 
     /** Continues the peer's close, if there is one. Call when {@link #hasIncompleteCommands} may have changed. */
     public final void continueClose() {
-        if (phase == Phase.CLOSING_BY_PEER && !hasIncompleteCommands() && parkedPublishes.isEmpty()) {
+        if (phase == Phase.CLOSING_BY_PEER && !hasIncompleteCommands() && parkedPublishes.isEmpty()
+                && !pauses.has(WaitReason.JOURNAL_CAPACITY)) {
             release();
         }
     }
