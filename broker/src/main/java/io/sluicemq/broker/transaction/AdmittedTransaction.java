@@ -67,7 +67,7 @@ public final class AdmittedTransaction {
         } else {
             request.release(here.loop, null);
         }
-        task.then(() -> buffer.releaseReplies(commit));
+        task.then(() -> buffer.releaseReplies(commit)).then(buffer::releaseBodies);
     }
 
     private void recordDuplicateId(PendingPublish publish) {

@@ -66,6 +66,7 @@ final class CommitTask implements Runnable {
                     ids.release(true);
                     request.buffer.releaseReplies(true);
                     request.callback.onSuccess(null);
+                    request.buffer.releaseBodies();
                 }).start();
             }
         };

@@ -323,10 +323,10 @@ final class TransactionBuffer {
             here.memory.release(reply.memoryBytes());
         }
         replies.clear();
-        releaseBodies();
     }
 
-    private void releaseBodies() {
+    /** Call after the response to a commit, with which a protocol returns the {@linkplain #retain retained} messages. */
+    void releaseBodies() {
         bodies.forEach(ChunkedBody::release);
         bodies = List.of();
     }
