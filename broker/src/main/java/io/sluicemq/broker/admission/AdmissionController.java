@@ -2,6 +2,7 @@ package io.sluicemq.broker.admission;
 
 import static java.util.Objects.requireNonNull;
 
+import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.admin.Counter;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.base.Histogram;
@@ -255,10 +256,25 @@ public final class AdmissionController {
         }
     }
 
+    /** Rejects a request, or returns false if it is not blocked. */
+    public boolean reject(Object key, AdmissionRequest request, BrokerError error) {
+        for (BlockedRequest blocked : blockedRequests(key)) {
+            if (blocked.request() == request && !blocked.isAdmitting()) {
+                reject(blocked, error);
+                return true;
+            }
+        }
+        return false;
+    }
+
     void reject(BlockedRequest blocked, long nanos) {
+        reject(blocked, blocked.account().timeoutError(nanos));
+    }
+
+    private void reject(BlockedRequest blocked, BrokerError error) {
         ArrayDeque<BlockedRequest> ready = new ArrayDeque<>();
         unblock(blocked, blocked.request().targets(), ready);
-        blocked.request().onRejected(blocked.account().timeoutError(nanos));
+        blocked.request().onRejected(error);
         ready.forEach(next -> retry(next, null));
     }
 

@@ -22,7 +22,7 @@ final class JournalChunkWriter extends ChunkWriter {
     private final ByteBuffer none = ByteBuffer.allocate(0);
     private final BrokerJournal journal;
     /** Null for the broker's own writers. */
-    private final InputBudget.@Nullable Account input;
+    final InputBudget.@Nullable Account input;
     private final int maxChunkBytes;
     private @Nullable ChunkSequence sequence;
     /** The bytes between position and limit are not yet in the journal. */

@@ -163,6 +163,17 @@ public final class LoopBodyStore implements BodyStore {
         onPartialBytes(-writer.length());
     }
 
+    /** Returns the size of each connection's partial bodies in the journal. */
+    public Map<InputBudget.Account, Long> uploadedBytes() {
+        Map<InputBudget.Account, Long> bytes = new HashMap<>();
+        for (ChunkWriter each : writers) {
+            if (each instanceof JournalChunkWriter writer && writer.input != null) {
+                bytes.merge(writer.input, (long) writer.length(), Long::sum);
+            }
+        }
+        return bytes;
+    }
+
     void onPartialBytes(int deltaBytes) {
         counters.add(Counter.PARTIAL_BODY_BYTES, deltaBytes);
         memory.budget().partialBodyBytes().add(deltaBytes);

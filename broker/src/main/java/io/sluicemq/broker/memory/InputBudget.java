@@ -21,7 +21,8 @@ import java.util.concurrent.TimeUnit;
  * turn to continue. It keeps the turn until it is within its share again, so turns cannot accumulate memory.
  *
  * <p>Invariant: a virtual host in which a connection waits has a connection with a turn, which this budget never pauses.
- * Incomplete messages therefore cannot deadlock, and a stalled client delays only its own virtual host.
+ * Incomplete messages therefore cannot deadlock, and a stalled client delays only its own virtual host. While all turns
+ * of a virtual host belong to producers of full addresses, it has an extra turn for its other connections.
  */
 @LoopOwned
 public final class InputBudget {
@@ -40,6 +41,9 @@ public final class InputBudget {
 
         /** Stops reading (true) or continues. The values alternate. */
         void onInputWait(boolean waiting);
+
+        /** Whether it has input that only the consumers of a full address can release. */
+        boolean awaitsConsumers();
     }
 
     private static final class Tenant {
@@ -131,6 +135,7 @@ public final class InputBudget {
         private final Holder holder;
         private long bytes;
         private boolean closed;
+        private boolean hasExtraTurn;
 
         private Account(String virtualHost, Tenant tenant, Holder holder) {
             this.virtualHost = virtualHost;
@@ -174,12 +179,16 @@ public final class InputBudget {
             if (exceedsShare()) {
                 holder.spill();
             }
-            if (!exceedsShare()) {
+            if (!exceedsShare() || (hasExtraTurn && holder.awaitsConsumers())) {
                 endTurn();
-            } else if (!tenant.turns.contains(this)
-                    && !(tenant.waiting.isEmpty() && takeTurn())
-                    && tenant.waiting.add(this)) {
+            }
+            if (tenant.turns.contains(this)) {
+                if (!tenant.waiting.isEmpty() && holder.awaitsConsumers()) {
+                    scheduleDispatch(); // the extra turn may be due
+                }
+            } else if (exceedsShare() && !(tenant.waiting.isEmpty() && takeTurn()) && tenant.waiting.add(this)) {
                 holder.onInputWait(true);
+                scheduleDispatch();
             }
         }
 
@@ -188,9 +197,12 @@ public final class InputBudget {
         }
 
         private boolean takeTurn() {
-            if (!hasFreeTurn(tenant)) {
+            boolean extra = !hasFreeTurn(tenant);
+            if (extra && (holder.awaitsConsumers()
+                    || !tenant.turns.stream().allMatch(each -> each.holder.awaitsConsumers()))) {
                 return false;
             }
+            hasExtraTurn = extra;
             tenant.turns.add(this);
             turns++;
             return true;
@@ -198,6 +210,7 @@ public final class InputBudget {
 
         private void endTurn() {
             if (tenant.turns.remove(this)) {
+                hasExtraTurn = false;
                 turns--;
                 scheduleDispatch();
             }

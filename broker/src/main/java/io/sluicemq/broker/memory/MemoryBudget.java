@@ -52,6 +52,7 @@ public final class MemoryBudget {
     private final ConcurrentCounter transactionBytes = new ConcurrentCounter();
     private final ConcurrentCounter partialBodies = new ConcurrentCounter();
     private final ConcurrentCounter partialBodyBytes = new ConcurrentCounter();
+    private final ConcurrentCounter excessBlockedBytes = new ConcurrentCounter();
     private final LogRateLimiter diskLogLimiter = new LogRateLimiter(TimeUnit.SECONDS.toNanos(LOG_SECONDS));
     private final MessageMemoryLimits limits;
     private final long budgetBytes;
@@ -260,6 +261,11 @@ public final class MemoryBudget {
     /** The bytes that they contain so far. Any loop may update it. */
     public ConcurrentCounter partialBodyBytes() {
         return partialBodyBytes;
+    }
+
+    /** The size of the blocked publishes that exceed their disk allowance, but have their bodies in the journal. */
+    public ConcurrentCounter excessBlockedBytes() {
+        return excessBlockedBytes;
     }
 
     public MessageMemoryLimits limits() {

@@ -5,6 +5,7 @@ import static java.util.Objects.requireNonNull;
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.Completion;
 import io.sluicemq.api.admin.Counter;
+import io.sluicemq.api.message.BodyStore;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.producer.BlockedReason;
 import io.sluicemq.api.producer.Producer;
@@ -22,6 +23,7 @@ import io.sluicemq.broker.eventloop.RoutingResult;
 import io.sluicemq.broker.journal.BrokerJournal;
 import io.sluicemq.broker.journal.MalformedRecordException;
 import io.sluicemq.broker.memory.Budget;
+import io.sluicemq.broker.memory.MemoryBudget;
 import io.sluicemq.store.disk.RecordVersion;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
@@ -65,6 +67,10 @@ final class PublishSpool {
     private final SpoolReader reader;
     private final Map<Producer, List<Lane>> lanes = new LinkedHashMap<>(0);
     private long diskBytes;
+
+    /** The size of the publishes beyond the allowance whose bodies were written to the journal as they arrived. */
+    private long excessBytes;
+
     private long unwrittenBytes;
     private int submitted;
     private boolean submitScheduled;
@@ -99,10 +105,10 @@ final class PublishSpool {
                 && session.alarm().reason(route, false) != null && hasCapacity(0);
     }
 
-    /** Whether a publish must count against the disk allowance if it blocks. */
+    /** Whether a publish must be accounted for here if it blocks. */
     boolean shouldTake(Producer producer, Message message) {
         if (message.memoryBytes() < message.sizeBytes()) {
-            return hasCapacity(message.sizeBytes()); // its body is in the journal already
+            return true; // its body is in the journal already
         }
         long maxBytes = context.memory.input().isTight()
                 ? 0
@@ -147,7 +153,7 @@ final class PublishSpool {
     }
 
     private void park(Lane lane, Entry entry, Message message) {
-        entry.onDisk = hasCapacity(entry.sizeBytes) && allowance().tryAcquire(entry.sizeBytes, 0);
+        entry.onDisk = hasCapacity(entry.sizeBytes) && acquireAllowance(entry.sizeBytes);
         long batchBytes = Math.min(BATCH_BYTES, session.parkingLimitBytes() / 4);
         entry.chargedBytes = entry.overheadBytes;
         if (!entry.onDisk || lane.reason.closesChannel()) { // the operator prefers an error to a long backlog
@@ -162,6 +168,10 @@ final class PublishSpool {
             unwrittenBytes += entry.sizeBytes;
         }
         diskBytes += entry.onDisk ? entry.sizeBytes : 0;
+        entry.isExcess = !entry.onDisk && message.memoryBytes() < entry.sizeBytes;
+        if (entry.isExcess) {
+            addExcess(entry.sizeBytes);
+        }
         adjustMemory(entry.overheadBytes + message.memoryBytes());
         context.counters.increment(Counter.PARKED_MESSAGES);
         context.counters.add(Counter.PARKED_BYTES, entry.sizeBytes);
@@ -169,6 +179,39 @@ final class PublishSpool {
             write();
         }
         lane.producer.onParked(lane.reason, entry.sizeBytes, entry.chargedBytes);
+    }
+
+    private void addExcess(long deltaBytes) {
+        excessBytes += deltaBytes;
+        context.memory.budget().excessBlockedBytes().add(deltaBytes);
+    }
+
+    /** Returns the size of the blocked publishes in the journal. */
+    long journalBytes() {
+        return diskBytes + excessBytes;
+    }
+
+    /**
+     * Rejects the publishes beyond the allowance if such bodies are what fills the journal. They would wait forever,
+     * because even an admitted publish needs space for its record.
+     */
+    private void rejectExcess() {
+        MemoryBudget budget = context.memory.budget();
+        if (excessBytes > 0 && context.alarms.hasDiskAlarm() && context.requireJournal()
+                .isMostlyFilledBy(budget.excessBlockedBytes().sum() + budget.partialBodyBytes().sum())) {
+            BrokerError error = new BrokerError.Unavailable(
+                    "cannot keep the blocked message: " + context.requireJournal().state().reason());
+            allLanes().forEach(lane -> lane.rejectExcess(error));
+        }
+    }
+
+    /** While memory for input is short, a connection's first small publish may exceed what other connections have left. */
+    private boolean acquireAllowance(int bytes) {
+        if (diskBytes == 0 && bytes <= 2 * BodyStore.THRESHOLD_BYTES && context.memory.input().isTight()) {
+            allowance().acquire(bytes);
+            return true;
+        }
+        return allowance().tryAcquire(bytes, 0);
     }
 
     /** Moves the publishes that wait for a full batch to the journal. */
@@ -208,6 +251,9 @@ final class PublishSpool {
 
     void onAlarmChanged() {
         onWriteChanged(0);
+        if (excessBytes > 0 && context.alarms.hasDiskAlarm()) {
+            context.loop.execute(this::rejectExcess);
+        }
         submitLater();
     }
 
@@ -262,6 +308,7 @@ final class PublishSpool {
         /** Its part of the connection's parking limit; 0 until it is parked. */
         int chargedBytes;
         boolean onDisk;
+        boolean isExcess;
 
         Entry(Destination destination, Message message, @Nullable Completion completion, long sinceNanos,
                 int overheadBytes) {
@@ -370,6 +417,30 @@ final class PublishSpool {
             batch.write(context.bodies);
         }
 
+        void rejectExcess(BrokerError error) {
+            for (Entry entry : waiting.stream().filter(each -> each.isExcess).toList()) {
+                if (waiting.remove(entry)) { // an earlier rejection may have closed the connection
+                    waitingBytes -= entry.sizeBytes;
+                    context.counters.increment(Counter.REFUSED_BY_POLICY);
+                    reject(entry, error);
+                }
+            }
+            for (Request request : List.copyOf(requests)) {
+                if (request.entry.isExcess && session.admission().reject(producer, request, error)) {
+                    context.counters.increment(Counter.REFUSED_BY_POLICY);
+                }
+            }
+        }
+
+        void reject(Entry entry, BrokerError error) {
+            end(entry);
+            if (entry.completion == null) {
+                producer.onRejected(error);
+            } else {
+                entry.completion.fail(context.loop, error);
+            }
+        }
+
         void cancel(Entry entry) {
             end(entry);
             publisher.onDropped(entry.completion);
@@ -393,6 +464,8 @@ final class PublishSpool {
             if (entry.onDisk) {
                 diskBytes -= entry.sizeBytes;
                 allowance().release(entry.sizeBytes);
+            } else if (entry.isExcess) {
+                addExcess(-entry.sizeBytes);
             }
             if (entry.chargedBytes > 0) {
                 adjustMemory(-entry.overheadBytes - (resident == null ? 0 : resident.memoryBytes()));
@@ -510,12 +583,7 @@ final class PublishSpool {
         @Override
         protected void onRejected(BrokerError error) {
             withdraw();
-            lane.end(entry);
-            if (entry.completion == null) {
-                lane.producer.onRejected(error);
-            } else {
-                entry.completion.fail(context.loop, error);
-            }
+            lane.reject(entry, error);
         }
 
         @Override

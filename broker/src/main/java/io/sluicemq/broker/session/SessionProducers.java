@@ -366,6 +366,10 @@ public final class SessionProducers
         return publisher.spool.congested(resume) || context.crossLoop.congested(resume);
     }
 
+    long blockedJournalBytes() {
+        return publisher.spool.journalBytes();
+    }
+
     boolean awaitsJournal() {
         return publisher.spool.awaitsJournal();
     }
@@ -403,6 +407,11 @@ public final class SessionProducers
     @Override
     public void onInputWait(boolean waiting) {
         listener.onInputWait(waiting);
+    }
+
+    @Override
+    public boolean awaitsConsumers() {
+        return !admission.isIdle();
     }
 
     @Override

@@ -17,6 +17,7 @@ import io.sluicemq.broker.eventloop.CrossLoopCallback;
 import io.sluicemq.broker.eventloop.LoopContext;
 import io.sluicemq.broker.memory.Budget;
 import io.sluicemq.broker.eventloop.QueueProxy;
+import io.sluicemq.broker.memory.InputBudget;
 import io.sluicemq.broker.memory.LargestHolders;
 import io.sluicemq.broker.routing.MessageRouter;
 import io.sluicemq.broker.vhost.VirtualHost;
@@ -68,8 +69,15 @@ public final class SessionRegistry {
     }
 
     private void addDiskHolders(LargestHolders largest) {
-        sessions.forEach(
-                session -> addTransactions(largest, session, session.producers().transactions().journalBytes()));
+        Map<InputBudget.Account, Long> uploads = context.bodies.uploadedBytes();
+        for (ServerSession session : sessions) {
+            SessionProducers producers = session.producers();
+            addTransactions(largest, session, producers.transactions().journalBytes());
+            largest.add(session.virtualHost(), uploads.getOrDefault(producers.input(), 0L),
+                    () -> "connection " + session, () -> "incomplete messages");
+            largest.add(session.virtualHost(), producers.blockedJournalBytes(), () -> "connection " + session,
+                    () -> "blocked publishes");
+        }
     }
 
     private static void addTransactions(LargestHolders largest, ServerSession session, long bytes) {

@@ -2,14 +2,18 @@ package io.sluicemq.broker.engine;
 
 import static io.sluicemq.broker.settings.AddressConfigKeys.ADDRESS_FULL_POLICY;
 import static io.sluicemq.broker.settings.AddressConfigKeys.MAX_SIZE_BYTES;
+import static io.sluicemq.broker.settings.AddressConfigKeys.MAX_SIZE_MESSAGES;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.sluicemq.api.BrokerError;
+import io.sluicemq.api.Callback;
+import io.sluicemq.api.Completion;
 import io.sluicemq.api.admin.AdminCaller;
 import io.sluicemq.api.admin.BrokerAdmin;
 import io.sluicemq.api.admin.Counter;
 import io.sluicemq.api.admin.MessageView;
 import io.sluicemq.api.admin.MoveTarget;
+import io.sluicemq.api.admin.ResourceHolderView;
 import io.sluicemq.api.auth.UserAccess;
 import io.sluicemq.api.auth.UserPrincipal;
 import io.sluicemq.api.consumer.ConsumerSpec;
@@ -27,6 +31,7 @@ import io.sluicemq.broker.engine.TestBroker.RecordingCallback;
 import io.sluicemq.broker.engine.TestBroker.TestClient;
 import io.sluicemq.broker.engine.TestBroker.TestConsumer;
 import io.sluicemq.broker.journal.JournalBody;
+import io.sluicemq.broker.session.ServerSession;
 import io.sluicemq.broker.settings.AddressFullPolicy;
 import io.sluicemq.broker.settings.AddressRule;
 import io.sluicemq.broker.settings.AddressSettings;
@@ -224,6 +229,51 @@ class ChunkedBodyTest {
     }
 
     @Test
+    void shouldRejectBlockedPublishesThatFillTheDisk() {
+        start(new Setup(2, JournaledTestBroker.SMALL.withMaxBytes(704 << 10)).withAddressSettings(
+                new AddressSettings(List.of(AddressRule.of("q")
+                        .with(MAX_SIZE_MESSAGES, 1L).with(ADDRESS_FULL_POLICY, AddressFullPolicy.BLOCK)))));
+        broker.engine.blockedPublishDisk().limit(88 << 10);
+        client.publishes(JournaledTestBroker.persistent("q", "first"));
+        List<Boolean> outcomes = new ArrayList<>();
+        for (int i = 0; i < 20; i++) {
+            TestProducer producer = new TestProducer(client.loop);
+            upload(to("q", true), new byte[40_000], message -> {
+                Completion confirm = Completion.of(client.loop, error -> outcomes.add(error == null));
+                client.client.producers().publish(message, confirm, producer);
+                confirm.seal();
+            });
+        }
+
+        for (int i = 0; i < 40; i++) {
+            broker.advanceMillis(1000);
+            if (client.depth("q") > 0) {
+                client.settles(client.gets("q"), Outcome.ACCEPTED).result();
+            }
+        }
+
+        assertThat(outcomes).hasSize(20).contains(true, false);
+        assertNothingLeft();
+    }
+
+    @Test
+    void shouldNameAPartialUploadAndABlockedPublishAsHoldersOfTheDisk() {
+        start(SETUP.withAddressSettings(new AddressSettings(List.of(AddressRule.of("q")
+                .with(MAX_SIZE_MESSAGES, 1L).with(ADDRESS_FULL_POLICY, AddressFullPolicy.BLOCK)))));
+        client.publishes(JournaledTestBroker.persistent("q", "first"));
+        upload(to("q", true), CONTENT,
+                message -> client.client.producers().publish(message, null, new TestProducer(client.loop)));
+        uploadPart(100_000);
+
+        List<ResourceHolderView> holders = client.<List<ResourceHolderView>>asks(reply -> reply.onSuccess(
+                ((ServerSession) client.client).context().memory.holders().largestOnDisk())).result();
+
+        assertThat(holders.get(0).description()).contains("blocked publishes");
+        assertThat(holders.get(1).description()).contains("incomplete messages");
+        assertThat(holders.get(1).bytes()).isEqualTo(100_000);
+    }
+
+    @Test
     void shouldFailAnUploadThatFillsTheDiskItself() {
         start(new Setup(2, JournaledTestBroker.SMALL.withMaxBytes(320 << 10)));
         Upload small = uploadPart(10_000);
@@ -363,6 +413,22 @@ class ChunkedBodyTest {
             client.does(transaction::rollback);
         }
 
+        assertNothingLeft();
+    }
+
+    @Test
+    void shouldKeepTheBodyOfAnUnroutableMessageUntilItsCommitHasResponded() {
+        start(SETUP);
+        Transaction transaction = client.<Transaction>asks(reply -> reply.onSuccess(client.client.beginTransaction())).result();
+        List<Message> returned = new ArrayList<>();
+        upload(to("missing", true), CONTENT, message -> transaction.retain(message, returned::add));
+
+        Download download = client.<Download>asks(reply -> transaction.commit(
+                Callback.then(() -> reply.onSuccess(new Download(client, returned.getFirst())), reply::onFailure))).result();
+        client.does(download::onReadable);
+
+        assertThat(download.error).isNull();
+        assertThat(download.bytes()).isEqualTo(CONTENT);
         assertNothingLeft();
     }
 

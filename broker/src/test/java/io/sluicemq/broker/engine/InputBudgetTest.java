@@ -1,11 +1,16 @@
 package io.sluicemq.broker.engine;
 
 import static io.sluicemq.broker.engine.TestBroker.message;
+import static io.sluicemq.broker.settings.AddressConfigKeys.ADDRESS_FULL_POLICY;
+import static io.sluicemq.broker.settings.AddressConfigKeys.MAX_SIZE_MESSAGES;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.sluicemq.api.session.BrokerSession;
 import io.sluicemq.broker.engine.JournaledTestBroker.Setup;
 import io.sluicemq.broker.engine.TestBroker.TestClient;
+import io.sluicemq.broker.settings.AddressFullPolicy;
+import io.sluicemq.broker.settings.AddressRule;
+import io.sluicemq.broker.settings.AddressSettings;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -98,6 +103,31 @@ class InputBudgetTest {
             small.client.client.producers().checkInput();
         });
         assertThat(small.client.awaitsInputMemory).isFalse();
+    }
+
+    @Test
+    void shouldNotLetTheProducersOfAFullAddressKeepEveryTurn() {
+        broker.connect(0).declares("full", Map.of());
+        broker.engine.addressSettings(new AddressSettings(List.of(AddressRule.of("full")
+                .with(MAX_SIZE_MESSAGES, 1L).with(ADDRESS_FULL_POLICY, AddressFullPolicy.BLOCK))));
+        broker.connect(0).publishes(message("", "full", "first"));
+        List<Upload> blocked = uploads(100);
+        blocked.forEach(each -> each.client.publishes(message("", "full", "blocked")));
+        stall(blocked);
+        assertThat(blocked.getLast().client.awaitsInputMemory).isTrue();
+
+        for (Upload bystander : uploads(2)) {
+            while (bystander.frames == 0) {
+                assertThat(bystander.client.awaitsInputMemory).isFalse();
+                bystander.read();
+            }
+        }
+
+        Upload late = new Upload("/");
+        stall(List.of(late));
+        late.client.publishes(message("", "full", "blocked"));
+        late.read();
+        assertThat(late.client.awaitsInputMemory).as("a blocked producer returns the extra turn").isTrue();
     }
 
     @Test
