@@ -21,6 +21,7 @@ import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.queue.options.Conventions;
 import io.sluicemq.broker.routing.Address;
+import io.sluicemq.broker.routing.Divert.Side;
 import io.sluicemq.broker.routing.Exchange;
 import io.sluicemq.broker.routing.RoutingTable;
 import io.sluicemq.broker.vhost.VirtualHost;
@@ -106,22 +107,48 @@ final class AddressResolver {
                     && !table.subscriptionsOf(name).isEmpty();
             return new PublishDestination(name, null, UnroutableOutcome.ACCEPTED, AddressScope.of(anycast, subscribed));
         }
-        RoutingType assumed = destination.lookup() == Lookup.DEFAULT_MULTICAST && !isReplyAddress(name)
-                ? RoutingType.MULTICAST
-                : RoutingType.ANYCAST;
         boolean multicast = type != null
                 ? type == RoutingType.MULTICAST
-                : address != null ? address.supports(RoutingType.MULTICAST) : assumed == RoutingType.MULTICAST;
+                : address != null ? address.supports(RoutingType.MULTICAST) : isAssumedTopic(destination);
         if (multicast) {
             return new PublishDestination(
                     AddressOperations.TOPIC_EXCHANGE, name, UnroutableOutcome.ACCEPTED,
                     AddressScope.of(anycast, false));
-        } else if (address != null && table.hasAnycastMembers(name)) {
+        }
+        boolean subscribed = type == null && anycast && reachesSubscribers(destination);
+        if (address != null && (subscribed || table.hasAnycastMembers(name))) {
             // The default exchange reaches the members by itself unless a queue has the address's name.
             return new PublishDestination("", name, outcomeOf(address.anycastQueues()),
-                    AddressScope.of(table.queue(name) != null, false));
+                    AddressScope.of(table.queue(name) != null && table.hasAnycastMembers(name), subscribed));
         }
         return toQueue(name);
+    }
+
+    /** Decides what an unknown name without a routing type means: what has receivers, or else the default. */
+    private boolean isAssumedTopic(Destination destination) {
+        String name = destination.name();
+        if (isReplyAddress(name) || host.rules().replacesQueue(name) && host.rules().divertsOnly(name, Side.QUEUE)) {
+            return false;
+        }
+        return destination.lookup() == Lookup.DEFAULT_MULTICAST
+                || !name.startsWith(SessionAddressOperations.RESERVED_PREFIX) && !operations.queueExists(name)
+                        && hasSubscribers(name);
+    }
+
+    /**
+     * Returns whether a message without a routing type also goes to the wildcard subscribers and virtual topic queues
+     * of an anycast address. They would receive it without the address's queue, which must not take it from them.
+     */
+    private boolean reachesSubscribers(Destination destination) {
+        QueueProxy queue = host.table().queue(destination.name());
+        boolean applies = destination.lookup() == Lookup.DEFAULT_MULTICAST
+                ? queue == null || !queue.ownership().is(Ownership.Kind.TEMPORARY)
+                : queue != null && queue.spec().arguments().containsKey(QueueSpec.AUTO_CREATED);
+        return applies && hasSubscribers(destination.name());
+    }
+
+    private boolean hasSubscribers(String topic) {
+        return host.rules().divertsOnly(topic, Side.TOPIC) || !host.table().subscriptionsOf(topic).isEmpty();
     }
 
     private @Nullable PublishDestination toQueue(String name) {
@@ -285,7 +312,8 @@ final class AddressResolver {
         }
         String queue = qualified != null ? qualified.queue() : queueOf(destination);
         Callback<@Nullable Void> created = Callback.then(() -> callback.onSuccess(queue), callback::onFailure);
-        if (qualified != null && !belongs(qualified)) {
+        // Without access to the queue, the error must not depend on whether it exists.
+        if (qualified != null && !belongs(qualified) && session.topology().mayInspectQueue(queue)) {
             create(destination, autoCreate, created);
             return;
         }
@@ -313,7 +341,9 @@ final class AddressResolver {
         List<QueueSpec> queues = destination.lookup() == Lookup.EXACT
                 ? List.of()
                 : operations.anycastQueues(destination.name());
-        return queues.isEmpty() ? destination.name() : queues.getFirst().name();
+        return queues.isEmpty() || !session.topology().mayInspectQueue(queues.getFirst().name())
+                ? destination.name()
+                : queues.getFirst().name();
     }
 
     // ---- auto-creation

@@ -194,6 +194,11 @@ public final class MessageRouter<Q> implements MessageHeaderSupplier {
                 String key = named != null ? requireNonNull(message).routingKey() : address;
                 table.route(exchange, key, this, targets);
                 endStep(exchange.name(), key);
+                if (named != null) {
+                    // As for a producer, an exchange does not take the topic's messages from its subscribers.
+                    table.subscriptionsOf(address).forEach(targets::add);
+                    endStep(TOPIC_EXCHANGE, address);
+                }
             }
         }
         return target.side() != Side.QUEUE || table.hasDefaultRoute(address);

@@ -5,11 +5,15 @@ import io.sluicemq.base.WildcardPattern;
 import io.sluicemq.broker.routing.Divert.Side;
 import java.util.Arrays;
 import java.util.List;
+import java.util.Map;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /** The configured diverts and virtual topics. Immutable. */
 public record RoutingRules(List<Divert> diverts, List<VirtualTopic> virtualTopics) {
+
+    /** The arguments of a virtual topic's bindings, which tell them from those of clients. */
+    public static final RoutingArguments VIRTUAL_TOPIC = RoutingArguments.of(Map.of("x-virtual-topic", true));
 
     /** No diverts, and ActiveMQ's default names for virtual topics. */
     public static final RoutingRules DEFAULT = new RoutingRules(
@@ -67,6 +71,12 @@ public record RoutingRules(List<Divert> diverts, List<VirtualTopic> virtualTopic
     /** Returns whether a divert may send the messages of an address elsewhere. */
     public boolean diverts(String address) {
         return !diverts.isEmpty() && diverts.stream().anyMatch(divert -> divert.match().matches(address));
+    }
+
+    /** Returns whether diverts apply to one side of an address and none to the other. */
+    public boolean divertsOnly(String address, Side side) {
+        return diverts(address)
+                && diverts.stream().allMatch(divert -> divert.side() == side || !divert.match().matches(address));
     }
 
     /** Returns false if no divert applies to the message. */

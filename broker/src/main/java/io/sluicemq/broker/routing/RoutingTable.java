@@ -150,7 +150,7 @@ public final class RoutingTable<Q> {
                         : null;
     }
 
-    /** Returns the queues that subscribe to a topic, also with a wildcard, or are bound to exactly its name. */
+    /** Returns the queues that subscribe to a topic, also as a virtual topic or with a wildcard, or have its key. */
     public List<Q> subscriptionsOf(String topic) {
         TargetQueueSet<Q> found = new TargetQueueSet<>();
         requireNonNull(exchange(AddressOperations.TOPIC_EXCHANGE))
@@ -159,8 +159,11 @@ public final class RoutingTable<Q> {
                 .mapToObj(found::get)
                 .filter(queue -> AddressIndex.isSubscription(queue)
                         || AddressIndex.specOf(queue) instanceof QueueSpec spec
-                        && BridgeQueueSpec.linkOf(spec) == null
-                        && hasBinding(AddressOperations.TOPIC_EXCHANGE, spec.name(), topic))
+                                && BridgeQueueSpec.linkOf(spec) == null
+                                && toQueues.getOrElse(spec.name(), HashSet.empty())
+                                        .exists(binding -> binding.source().equals(AddressOperations.TOPIC_EXCHANGE)
+                                                && (binding.routingKey().equals(topic)
+                                                        || binding.arguments().equals(RoutingRules.VIRTUAL_TOPIC))))
                 .toList();
     }
 

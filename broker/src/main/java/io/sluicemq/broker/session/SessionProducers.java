@@ -262,7 +262,9 @@ public final class SessionProducers
             // The requester is not on this broker, which is no fault of the replier.
             result = message.exchange().isEmpty() ? RoutingResult.EMPTY : PublishRefusal.NO_EXCHANGE;
         }
-        if ((result.isUnroutable() || result == PublishRefusal.NO_EXCHANGE)
+        // A divert's copy must not keep a reply from crossing its link.
+        if ((result.isUnroutable() || result == PublishRefusal.NO_EXCHANGE
+                || !host.rules().diverts().isEmpty() && isReply(message))
                 && host.replyRoutes().find(BridgeQueueSpec.replyAddressOf(message)) instanceof RoutingResult remote) {
             result = remote;
         }

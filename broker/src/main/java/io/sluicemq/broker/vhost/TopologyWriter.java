@@ -320,6 +320,13 @@ public final class TopologyWriter {
         }
         if (!applied.deletedExchanges().isEmpty()) {
             host.pruneExchangeAccounts(applied.deletedExchanges());
+            for (Binding binding : applied.removedBindings()) {
+                if (published.get().queue(binding.destination()) instanceof QueueProxy queue
+                        && requireNonNull(before.exchange(binding.source())).spec().ownership()
+                                .is(Ownership.Kind.ORDINARY)) {
+                    host.ruleApplier().keepSubscribed(queue);
+                }
+            }
         }
         return durable;
     }

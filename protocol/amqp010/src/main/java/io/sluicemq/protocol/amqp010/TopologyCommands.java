@@ -126,7 +126,7 @@ final class TopologyCommands {
         BindingSpec wanted = binding(command, command.map("arguments").decodeAsFields());
         String queue = wanted.destination().isEmpty() ? null : wanted.destination();
         String key = command.has("binding-key") ? wanted.routingKey() : null;
-        boolean noQueue = queue != null
+        boolean noQueue = queue != null && !isAnycastAddress(queue)
                 && !(broker.addresses().queueExists(queue) && broker.topology().mayInspectQueue(queue));
         StructBuilder result = StructType.EXCHANGE_BOUND_RESULT.builder().set("queue-not-found", noQueue);
         if (!exchangeExists(wanted.source())) {
@@ -231,6 +231,10 @@ final class TopologyCommands {
     void queryQueue(long id, EncodedStruct command) {
         String name = command.text("queue");
         StructBuilder result = StructType.QUEUE_QUERY_RESULT.builder();
+        if (isAnycastAddress(name)) {
+            session.respond(id, result.set("queue", name).set("durable", true));
+            return;
+        }
         Consumer<BrokerError> unavailable = _ -> session.respond(id, result);
         Consumer<QueueStatus> counted = status -> session.respond(
                 id, result.set("message-count", status.readyMessages()).set("subscriber-count", status.consumers()));
@@ -244,6 +248,12 @@ final class TopologyCommands {
             broker.topology().findQueue(name, session.commands().request(counted, unavailable));
         };
         broker.topology().describeQueue(name, session.commands().request(found, unavailable));
+    }
+
+    /** Qpid JMS sends to the default exchange only after queries have confirmed that the routing key is a queue. */
+    private boolean isAnycastAddress(String name) {
+        return !broker.addresses().queueExists(name) && !broker.addresses().anycastQueues(name).isEmpty()
+                && broker.topology().mayInspectQueue(name);
     }
 
     // ---- common

@@ -88,13 +88,13 @@ final class CoreTopology {
     /** Finds a consumer's queue and continues, or fails the call. */
     void openQueue(String name, long call, Consumer<QueueSpec> next) {
         Runnable find = () -> {
-            if (names.findSource(name) instanceof QueueSpec queue) {
+            if (visibleSource(name) instanceof QueueSpec queue) {
                 next.accept(queue);
             } else {
-                session.fail(call, CoreError.of(names.notFound(name)));
+                session.fail(call, missing(name));
             }
         };
-        if (isCreatedOnUse(name) && names.findSource(name) == null) {
+        if (isCreatedOnUse(name) && visibleSource(name) == null) {
             if (isWildcard(name)) {
                 session.fail(call, WILDCARD_QUEUE);
                 return;
@@ -106,6 +106,13 @@ final class CoreTopology {
         } else {
             find.run();
         }
+    }
+
+    /** Returns the same error for a queue that does not exist and for one that the user may not inspect. */
+    private CoreError missing(String name) {
+        String queue = CoreNames.queuePart(CoreNames.withoutPrefix(name));
+        BrokerError refusal = CoreNames.isGenerated(queue) ? null : broker.topology().checkAddressAccess(queue);
+        return CoreError.of(refusal == null ? names.notFound(name) : refusal);
     }
 
     /** Like {@link CoreNames#findQueue}, but a queue that the user may not inspect is missing. */
@@ -321,12 +328,12 @@ final class CoreTopology {
 
     void deleteQueue(String name) {
         String bare = CoreNames.withoutPrefix(name);
-        if (names.findQueue(name) instanceof QueueSpec queue) {
+        if (visibleQueue(name) instanceof QueueSpec queue) {
             broker.topology().deleteQueue(queue.name(), true, false, respond(CALL));
         } else if (!names.topicName(bare).equals(bare)) {
             broker.addresses().deleteTemporary(names.topicName(bare), this.<@Nullable Void>respond(CALL));
         } else {
-            session.fail(CALL, CoreError.of(names.notFound(name)));
+            session.fail(CALL, missing(name));
         }
     }
 

@@ -139,7 +139,8 @@ final class OpenWireDestinations {
     void unsubscribe(String name, CommandSteps steps) {
         String queue = subscription(name).queueName();
         if (addresses.queueSpec(queue) instanceof TopologyOperations.QueueSpec spec
-                && SubscriptionInfo.of(spec.arguments()).topic() != null) {
+                && SubscriptionInfo.of(spec.arguments()).topic() != null
+                && session.topology().mayInspectQueue(queue)) {
             session.topology().deleteQueue(queue, true, false, steps.then(_ -> {}));
         } else {
             steps.fail(OpenWireError.invalidDestination("no durable subscription '" + name + "'"));

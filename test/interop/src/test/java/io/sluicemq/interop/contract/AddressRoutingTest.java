@@ -168,6 +168,77 @@ class AddressRoutingTest {
     }
 
     @Test
+    void shouldSendWithoutATypeToWildcardSubscribersAndVirtualTopicsWhicheverCameFirst() throws Exception {
+        start("");
+        ContractSession session = clients.session(QPID_JMS);
+        Sender early = clients.proton().openSender("prices.us");
+        send(early, Message.create("unheard"));
+        ContractSession.Receiver wildcard = session.consume(topic("prices.#"));
+        ContractSession.Receiver virtual = session.consume(queue("Consumer.a.VirtualTopic.>"));
+        clients.channel().queueDeclare("prices.uk", true, false, false, null);
+        clients.channel().exchangeDeclare("VirtualTopic.Y", "fanout");
+
+        clients.sendWithoutType("prices.eu", "topic");
+        send(early, Message.create("both"));
+        clients.sendWithoutType("prices.uk", "declared queue");
+        send(clients.core(), "prices.uk", null, "core", Map.of());
+        clients.sendWithoutType("VirtualTopic.X", "x");
+        session.send(topic("VirtualTopic.Y"), "y");
+
+        wildcard.take("topic", "both", "core");
+        virtual.take("x", "y");
+        assertThat(clients.counts("prices.us", "prices.uk")).containsExactly(2L, 2L);
+        assertThatThrownBy(() -> clients.counts("prices.eu")).hasStackTraceContaining("NOT_FOUND");
+    }
+
+    @Test
+    void shouldSendWithoutATypeToTheSideThatHasADivert() throws Exception {
+        start("""
+                diverts:
+                  - {name: t, match: t, type: topic, targets: [{name: out}, {name: copy.t, type: topic}]}
+                  - {name: q, match: q, type: queue, exclusive: true, targets: [{name: out}]}
+                """);
+        ContractSession.Receiver wildcard = clients.session(QPID_JMS).consume(topic("copy.#"));
+        clients.channel().exchangeDeclare("copy.t", "fanout");
+
+        clients.sendWithoutType("t", "amqp");
+        send(clients.core(), "q", null, "core", Map.of());
+
+        assertThat(clients.counts("out")).containsExactly(2L);
+        wildcard.take("amqp");
+    }
+
+    @Test
+    void shouldKeepASubscriptionWhoseExchangeIsGone() throws Exception {
+        start("");
+        for (String name : List.of("deleted", "transient")) {
+            clients.channel().exchangeDeclare(name, "fanout");
+            clients.session(QPID_JMS).subscribeDurably(topic(name), name).close();
+        }
+        clients.channel().exchangeDelete("deleted");
+        clients.session(ARTEMIS).send(topic("deleted"), "1");
+        stop();
+        start("");
+
+        clients.session(ARTEMIS).send(topic("transient"), "2");
+        clients.channel().exchangeDeclare("transient", "fanout");
+        clients.session(ARTEMIS).send(topic("transient"), "3");
+
+        clients.session(QPID_JMS).subscribeDurably(topic("deleted"), "deleted").take("1");
+        clients.session(QPID_JMS).subscribeDurably(topic("transient"), "transient").take("2", "3");
+    }
+
+    @Test
+    void shouldLetAnAmqp010ClientSendToAnAnycastAddress() throws Exception {
+        start("");
+        clients.createQueue("jobs", "jobs.in", ANYCAST, null);
+
+        clients.session(ContractClient.QPID_0_10).send(queue("jobs"), "1");
+
+        clients.session(QPID_JMS).consume(queue("jobs.in")).take("1");
+    }
+
+    @Test
     void shouldNotLetAQueueTakeTheMessagesOfAnExchange() throws Exception {
         start("");
         clients.channel().exchangeDeclare("events", "fanout");

@@ -116,8 +116,6 @@ class RoutingMatrixTest {
             all.add(new Producer(Api.HTTP, null, type));
             clients.stream().filter(_ -> type != null).forEach(each -> all.add(new Producer(Api.CLIENT, each, type)));
         }
-        // This client looks up a queue with the name before it sends, and reports that there is none.
-        all.remove(new Producer(Api.CLIENT, ContractClient.QPID_0_10, ANYCAST));
         return all;
     }
 

@@ -271,6 +271,30 @@ class OwnershipTest {
         }
     }
 
+    @Test
+    void shouldFailAlikeForAQueueThatIsMissingAndOneThatIsHidden() throws Exception {
+        broker.grant("", "", "news");
+        channel(BOSS).queueDeclare("hidden", false, false, false, Map.of());
+        core(BOSS).createQueue(QueueConfiguration.of("hidden.in").setAddress("work")
+                .setRoutingType(RoutingType.ANYCAST));
+        Session owner = jms("AMQP", BOSS, "shop");
+        owner.createDurableSubscriber(owner.createTopic("news"), "hidden").close();
+        disconnect();
+        ClientSession core = core(ANN);
+        Session amqp = jms("AMQP", ANN, null);
+        Session openWire = jms("OpenWire", ANN, "shop");
+
+        for (String name : List.of("hidden", "missing")) {
+            assertThatThrownBy(() -> core.createConsumer(name)).isInstanceOf(ActiveMQSecurityException.class);
+            assertThatThrownBy(() -> core.deleteQueue(name)).isInstanceOf(ActiveMQSecurityException.class);
+            assertThatThrownBy(() -> amqp.createConsumer(amqp.createQueue("news::" + name)))
+                    .hasMessageContaining("read access to queue '" + name + "'");
+            assertThatThrownBy(() -> openWire.unsubscribe(name)).hasMessageContaining("no durable subscription");
+        }
+        assertThatThrownBy(() -> amqp.createConsumer(amqp.createQueue("work")))
+                .hasMessageContaining("read access to queue 'work'");
+    }
+
     @ParameterizedTest
     @ValueSource(strings = {"AMQP", "Core", "OpenWire"})
     void shouldNotLetAProducerSetTheValidatedUser(String protocol) throws Exception {
