@@ -475,6 +475,8 @@
           <artifactId>maven-failsafe-plugin</artifactId>
           <version>3.6.1</version>
           <configuration>
+            <!-- Failsafe no longer reads the property by itself. -->
+            <skipTests>${skipTests}</skipTests>
             <forkCount>${integration.forks}</forkCount>
             <classesDirectory>${project.build.outputDirectory}</classesDirectory>
             <argLine>${test.jit} ${test.jvm.flags} @{coverage.agent}</argLine>

@@ -27,7 +27,7 @@ class SimulationTest {
     @ValueSource(longs = 1001)
     void shouldRespectLimitsAndLoseNoWakeUp(long first) {
         SimulationStatistics statistics = new SimulationStatistics();
-        for (long seed = first; seed < first + SimulationSeeds.scaled(30); seed++) {
+        for (long seed = first; seed < first + SimulationSeeds.scaled(42); seed++) {
             statistics.add(run(seed, true));
         }
         assertThat(statistics.changesOfLimits()).isGreaterThan(25);
