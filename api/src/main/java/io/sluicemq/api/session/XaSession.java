@@ -47,6 +47,9 @@ public interface XaSession {
     @Nullable
     XaId current();
 
+    /** Returns whether this session has started the branch and not ended it. */
+    boolean isAssociated(XaId xid);
+
     /**
      * Like {@link BrokerSession.Transaction#publish(Message)}. If the session is not associated with the
      * branch, the message is dropped, the result is unroutable, and an unprepared branch becomes rollback-only.
@@ -57,10 +60,11 @@ public interface XaSession {
      * Acknowledges deliveries in a branch. The broker then settles them. Without an association they are
      * rolled back at once, and an unprepared branch becomes rollback-only.
      *
-     * @param onRollback runs on a rollback, before its result, unless this session is closed. It returns true to take
-     *     the deliveries back, for a client that redelivers locally. Otherwise the broker requeues them.
+     * @param onRollback runs on a rollback, before its result, unless this session is closed. It receives whether the
+     *     branch was prepared, and returns true to take the deliveries back, for a client that redelivers locally.
+     *     Otherwise the broker requeues them.
      */
-    void acknowledge(XaId xid, List<Delivery> deliveries, Predicate<List<Delivery>> onRollback);
+    void acknowledge(XaId xid, List<Delivery> deliveries, Predicate<Boolean> onRollback);
 
     /** Marks an unprepared branch as rollback-only, for example because an asynchronous send was refused. */
     void fail(XaId xid, String reason);

@@ -16,8 +16,8 @@ import java.util.List;
 import java.util.Map;
 import java.util.function.BiConsumer;
 import java.util.function.Consumer;
+import java.util.function.Function;
 import java.util.function.Predicate;
-import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /** Buffers a session's work on its own loop, and forwards its requests to the resource manager's loop. */
@@ -107,7 +107,8 @@ public final class ServerXaSession implements XaSession {
         return current;
     }
 
-    private boolean isAssociated(@Nullable XaId xid) {
+    @Override
+    public boolean isAssociated(@Nullable XaId xid) {
         return participants.get(xid) instanceof XaParticipant participant && participant.associations > 0;
     }
 
@@ -124,11 +125,11 @@ public final class ServerXaSession implements XaSession {
     }
 
     @Override
-    public void acknowledge(XaId xid, List<Delivery> deliveries, Predicate<List<Delivery>> onRollback) {
+    public void acknowledge(XaId xid, List<Delivery> deliveries, Predicate<Boolean> onRollback) {
         List<Delivery> copy = List.copyOf(deliveries);
-        Supplier<List<Delivery>> undo = () -> closed || !onRollback.test(copy) ? copy : List.of();
+        Function<Boolean, List<Delivery>> undo = prepared -> closed || !onRollback.test(prepared) ? copy : List.of();
         if (!(openParticipant(xid) instanceof XaParticipant participant)) {
-            undo.get().forEach(delivery -> delivery.settle(Delivery.Outcome.REQUEUED));
+            undo.apply(false).forEach(delivery -> delivery.settle(Delivery.Outcome.REQUEUED));
         } else if (!copy.isEmpty()) {
             participant.acknowledge(copy, undo);
         }

@@ -22,7 +22,6 @@ import java.util.Map;
 import java.util.Set;
 import java.util.function.Consumer;
 import java.util.function.Function;
-import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /** One session's work in one branch. Owned by the session's loop, and may outlive the session. */
@@ -42,9 +41,10 @@ final class XaParticipant {
     private final ServerXaSession session;
     private final LocalTransaction transaction;
     private final List<Delivery> deliveries = new ArrayList<>(0);
-    private final List<Supplier<List<Delivery>>> undoAcknowledgements = new ArrayList<>(0);
+    private final List<Function<Boolean, List<Delivery>>> undoAcknowledgements = new ArrayList<>(0);
     private @Nullable AdmittedTransaction admitted;
     private boolean open = true;
+    private boolean prepared;
     private boolean completed;
 
     /** The charges to the user for work that is ended but not prepared, and for a closed session. */
@@ -73,8 +73,8 @@ final class XaParticipant {
         return transaction.publish(message);
     }
 
-    /** @param undo runs on a rollback, and returns the deliveries to requeue */
-    void acknowledge(List<Delivery> acknowledged, Supplier<List<Delivery>> undo) {
+    /** @param undo runs on a rollback with whether the work was prepared, and returns the deliveries to requeue */
+    void acknowledge(List<Delivery> acknowledged, Function<Boolean, List<Delivery>> undo) {
         transaction.settle(acknowledged, Delivery.Outcome.ACCEPTED);
         deliveries.addAll(acknowledged);
         undoAcknowledgements.add(undo);
@@ -170,6 +170,7 @@ final class XaParticipant {
 
     private void hold(long branch, AdmittedTransaction result, Consumer<Holdings> held) {
         admitted = result;
+        prepared = true;
         adjustMemory(-workBytes); // the branch charges the holdings instead
         workBytes = 0;
         setJournalBytes(result.journalBytes());
@@ -228,7 +229,7 @@ final class XaParticipant {
     SlicedTask returnDeliveries() {
         List<Delivery> requeued = new ArrayList<>();
         SlicedTask task = new SlicedTask(session.here);
-        task.forEach(List.copyOf(undoAcknowledgements), undo -> requeued.addAll(undo.get()));
+        task.forEach(List.copyOf(undoAcknowledgements), undo -> requeued.addAll(undo.apply(prepared)));
         undoAcknowledgements.clear();
         int[] next = {0};
         return task.repeat(() -> {

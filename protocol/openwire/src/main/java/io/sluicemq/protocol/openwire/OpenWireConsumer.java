@@ -6,12 +6,14 @@ import io.sluicemq.api.consumer.Delivery.Outcome;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.protocol.common.consumer.UnackedDeliveries;
+import io.sluicemq.protocol.openwire.OpenWireTransactions.Rollback;
 import io.sluicemq.protocol.openwire.codec.OpenWireCommand.AckType;
 import io.sluicemq.protocol.openwire.codec.OpenWireCommand.AcknowledgeMessages;
 import io.sluicemq.protocol.openwire.codec.OpenWireCommand.AddConsumer;
 import io.sluicemq.protocol.openwire.codec.OpenWireCommand.MessageRef;
 import io.sluicemq.protocol.openwire.codec.OpenWireCommand.SessionMemberId;
 import io.sluicemq.protocol.openwire.codec.OpenWireCommand.TransactionKey;
+import io.sluicemq.protocol.openwire.codec.OpenWireCommand.XaKey;
 import io.sluicemq.protocol.openwire.codec.OpenWireFrames;
 import io.sluicemq.protocol.openwire.codec.OpenWireHeader;
 import io.sluicemq.protocol.openwire.codec.OpenWireWriter;
@@ -33,18 +35,11 @@ final class OpenWireConsumer {
 
     private static final long NONE_DELIVERED = -1;
 
-    private static final class SentDelivery {
-        final Delivery delivery;
-        final long fingerprint;
+    /** How long the client has to report the rollback of a prepared branch, before the broker redelivers. */
+    private static final long ROLLBACK_REPORT_NANOS = TimeUnit.SECONDS.toNanos(3);
 
-        /** Whether the client has passed the message to the application. */
-        boolean consumed;
-
-        SentDelivery(Delivery delivery, long fingerprint) {
-            this.delivery = delivery;
-            this.fingerprint = fingerprint;
-        }
-    }
+    /** A range that was acknowledged in an XA branch. The client repeats it until it sees a branch complete. */
+    private record XaRange(long first, long last, int count) {}
 
     private final OpenWireConnection connection;
     private final SessionMemberId id;
@@ -52,6 +47,9 @@ final class OpenWireConsumer {
     private final boolean browser;
     private final Set<ConsumerSource> sources = new LinkedHashSet<>(2);
     private final UnackedDeliveries<SentDelivery, ConsumerSource> unacked = new UnackedDeliveries<>();
+    private final AckRangeResolver ranges = new AckRangeResolver(unacked);
+    private @Nullable XaRange xaRange;
+    private Loop.@Nullable Timer abandonedTimer;
     private Runnable onClose = () -> {};
     private int prefetch;
 
@@ -210,7 +208,8 @@ final class OpenWireConsumer {
         if (!delivery.settled()) {
             long fingerprint = connection.handshake().isFaultTolerant() ? header.fingerprint() : 0;
             delivery.releaseMessage();
-            unacked.add(deliveryId, new SentDelivery(delivery, fingerprint), source);
+            ranges.onSent(header.priority());
+            unacked.add(deliveryId, new SentDelivery(delivery, fingerprint, header.priority()), source);
         }
         if (delivery.settled() && !browser) {
             receivesCopies = true;
@@ -234,31 +233,49 @@ final class OpenWireConsumer {
         }
         long last = deliveryId(ack.last());
         if (ack.type() == AckType.DELIVERED || ack.type() == AckType.REDELIVERED) {
-            if (last > consumedId) {
-                unacked.forEach(consumedId + 1, last, (_, sent, source) -> markConsumed(sent, source));
-                consumedId = last;
-            }
+            onConsumed(ack, last);
             return;
         }
-        boolean single = ack.type() == AckType.INDIVIDUAL || ack.count() <= 1;
-        long first = single ? last : ack.first() == null ? 0 : deliveryId(ack.first());
-        long from = Math.min(first, last);
-        long to = Math.max(first, last);
-        boolean valid = from >= 0 && (single || isCurrent(ack) || count(from, to) == ack.count());
+        boolean named = ack.type() == AckType.INDIVIDUAL || (ack.type() == AckType.EXPIRED && ack.count() <= 1);
+        int count = named ? 1 : Math.max(1, ack.count());
+        long first = count == 1 ? last : ack.first() == null ? 0 : deliveryId(ack.first());
         Outcome outcome = switch (ack.type()) {
             case POISON -> Outcome.POISONED;
             case EXPIRED -> Outcome.RELEASED_ELSEWHERE; // the queue expires it by its own clock
             default -> Outcome.ACCEPTED;
         };
-        if (outcome == Outcome.ACCEPTED && ack.transaction() instanceof TransactionKey key) {
-            if (valid && !closed && count(from, to) >= Math.max(1, ack.count())) {
-                enlist(key, from, to);
-            } else {
-                connection.dispatcher().transactions().fail(key, lossReason);
-            }
-        } else if (valid) {
-            settle(from, to, outcome, completion);
+        if (outcome == Outcome.POISONED) {
+            onRollbackReported(first);
         }
+        if (outcome == Outcome.ACCEPTED && ack.transaction() instanceof TransactionKey key) {
+            acknowledgeIn(key, ack, first, last, count);
+        } else if (named || isExact(ack, first, last, count)) {
+            settle(Math.min(first, last), Math.max(first, last), outcome, completion);
+        } else if (isCurrent(ack)) {
+            Outcome otherwise = outcome == Outcome.POISONED ? Outcome.ACCEPTED : outcome;
+            for (AckRangeResolver.Entry each : ranges.resolve(first, last, count, ack.type()).entries()) {
+                settle(each.id(), each.id(), each.sent().poisoned ? Outcome.POISONED : otherwise, completion);
+            }
+        }
+    }
+
+    private void onConsumed(AcknowledgeMessages ack, long last) {
+        if (last > consumedId) {
+            unacked.forEach(consumedId + 1, last, (_, sent, source) -> sent.markConsumed(source));
+            consumedId = last;
+        }
+        if (ack.type() == AckType.REDELIVERED) {
+            long first = ack.count() <= 1 ? last : deliveryId(ack.first());
+            onRollbackReported(first);
+            ranges.resolve(first, last, Math.max(1, ack.count()), ack.type());
+        }
+    }
+
+    private boolean isExact(AcknowledgeMessages ack, long first, long last, int count) {
+        long from = Math.min(first, last);
+        return isCurrent(ack)
+                ? ranges.isExact(first, last, count)
+                : from >= 0 && ranges.count(from, Math.max(first, last)) == count;
     }
 
     /** A range from before a failover can have a different order now, and so include other messages. */
@@ -283,22 +300,9 @@ final class OpenWireConsumer {
         return found[0];
     }
 
-    private int count(long from, long to) {
-        int[] count = {0};
-        unacked.forEach(from, to, (_, _, _) -> count[0]++);
-        return count[0];
-    }
-
-    private static void markConsumed(SentDelivery sent, ConsumerSource source) {
-        if (!sent.consumed) {
-            sent.consumed = true;
-            source.onConsumed(1);
-        }
-    }
-
     private void settle(long from, long to, Outcome outcome, @Nullable Completion completion) {
         unacked.removeRange(from, to, (_, sent, source) -> {
-            markConsumed(sent, source);
+            sent.markConsumed(source);
             if (completion != null) {
                 completion.addPending();
             }
@@ -306,20 +310,93 @@ final class OpenWireConsumer {
         });
     }
 
-    private void enlist(TransactionKey key, long from, long to) {
+    // ---- transactions
+
+    private void acknowledgeIn(TransactionKey key, AcknowledgeMessages ack, long first, long last, int count) {
+        ranges.onTransactedAck(ack.type(), connection.handshake().isCurrentClient());
+        long from = first;
+        int added = count;
+        if (key instanceof XaKey && ack.type() == AckType.STANDARD) {
+            if (xaRange instanceof XaRange repeated && repeated.first == first && repeated.count < count) {
+                from = repeated.last + 1;
+                added = count - repeated.count;
+                requeueAbandoned(first, repeated.last);
+            }
+            xaRange = new XaRange(first, last, count);
+        }
         UnackedDeliveries<SentDelivery, ConsumerSource> taken = new UnackedDeliveries<>();
         List<Delivery> deliveries = new ArrayList<>();
-        unacked.removeRange(from, to, (deliveryId, sent, source) -> {
-            markConsumed(sent, source);
+        UnackedDeliveries.Visitor<SentDelivery, ConsumerSource> take = (deliveryId, sent, source) -> {
+            sent.markConsumed(source);
+            sent.abandoned = false;
             taken.add(deliveryId, sent, source);
             deliveries.add(sent.delivery);
+        };
+        int unidentified = ranges.unidentified();
+        if (!closed && (ack.type() == AckType.INDIVIDUAL || isExact(ack, from, last, added))) {
+            unacked.removeRange(Math.min(from, last), Math.max(from, last), take);
+        } else if (!closed && isCurrent(ack)) {
+            AckRangeResolver.Coverage coverage = ranges.resolve(from == first ? first : -1, last, added, ack.type());
+            for (AckRangeResolver.Entry each : coverage.entries()) {
+                if (each.sent().poisoned) {
+                    settle(each.id(), each.id(), Outcome.POISONED, null);
+                } else if (coverage.consistent()) {
+                    unacked.remove(each.id(), take);
+                }
+            }
+        }
+        if (deliveries.isEmpty()) {
+            connection.dispatcher().transactions().fail(key, lossReason);
+            return;
+        }
+        int change = ranges.unidentified() - unidentified;
+        connection.dispatcher().transactions().acknowledge(key, deliveries, rollback -> {
+            ranges.onRestored(change);
+            restore(taken, rollback);
         });
-        connection.dispatcher().transactions().acknowledge(key, deliveries, () -> {
-            if (closed) {
-                taken.removeUpTo(Long.MAX_VALUE,
-                        (_, sent, _) -> connection.settleLater(sent.delivery, Outcome.REQUEUED));
+    }
+
+    private void restore(UnackedDeliveries<SentDelivery, ConsumerSource> taken, Rollback rollback) {
+        if (closed) {
+            taken.removeUpTo(Long.MAX_VALUE, (_, sent, _) -> connection.settleLater(sent.delivery, Outcome.REQUEUED));
+            return;
+        }
+        if (rollback == Rollback.KNOWN) {
+            xaRange = null;
+        } else {
+            taken.forEach(0, Long.MAX_VALUE, (_, sent, _) -> sent.abandoned = true);
+        }
+        unacked.restore(taken);
+        if (rollback == Rollback.PREPARED) {
+            awaitRollbackReport();
+        }
+    }
+
+    private void awaitRollbackReport() {
+        if (abandonedTimer != null) {
+            abandonedTimer.cancel();
+        }
+        abandonedTimer = connection.loop().schedule(ROLLBACK_REPORT_NANOS, () -> {
+            if (connection.readingPaused()) {
+                awaitRollbackReport();
             } else {
-                unacked.restore(taken);
+                requeueAbandoned(0, Long.MAX_VALUE);
+            }
+        });
+    }
+
+    /** The client has rolled back all that it consumed since the message {@code first}, and redelivers it itself. */
+    private void onRollbackReported(long first) {
+        if (xaRange != null && xaRange.first == first) {
+            xaRange = null;
+        }
+        unacked.forEach(xaRange == null ? 0 : first, Long.MAX_VALUE, (_, sent, _) -> sent.abandoned = false);
+    }
+
+    private void requeueAbandoned(long from, long to) {
+        unacked.forEach(from, to, (deliveryId, sent, _) -> {
+            if (sent.abandoned) {
+                settle(deliveryId, deliveryId, Outcome.REQUEUED, null);
             }
         });
     }
@@ -344,6 +421,9 @@ final class OpenWireConsumer {
         }
         closed = true;
         endPull();
+        if (abandonedTimer != null) {
+            abandonedTimer.cancel();
+        }
         onClose.run();
         boolean known = lastDeliveredId == NONE_DELIVERED || connection.hasIssued(lastDeliveredId);
         connection.beginCleanup();

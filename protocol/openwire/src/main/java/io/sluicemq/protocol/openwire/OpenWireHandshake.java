@@ -19,6 +19,7 @@ import io.sluicemq.protocol.openwire.codec.OpenWireFrames;
 import java.util.Map;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
+import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
 /** Negotiates the wire format, authenticates the client and opens its virtual host. */
@@ -27,6 +28,7 @@ final class OpenWireHandshake {
     /** The structures that clients use have not changed since this version. */
     private static final int MIN_VERSION = 10;
 
+    private static final Pattern CURRENT_VERSIONS = Pattern.compile("5\\.(19|[2-9]\\d)\\.|([6-9]|\\d\\d)\\.");
     private static final int MAX_ID_CHARACTERS = 255;
     private static final long MAX_INACTIVITY_MILLIS = TimeUnit.DAYS.toMillis(1);
     private static final long MIN_HEARTBEAT_MILLIS = 100;
@@ -37,6 +39,7 @@ final class OpenWireHandshake {
     private final LoginSequence login;
     private final Broker broker;
     private boolean negotiated;
+    private boolean currentClient;
     private String virtualHost = "/";
     private String product = "";
     private String connectionId = "";
@@ -67,6 +70,14 @@ final class OpenWireHandshake {
     /** Returns whether the client uses {@code failover:}, and so repeats its commands after it reconnects. */
     boolean isFaultTolerant() {
         return claim != null;
+    }
+
+    /**
+     * Returns whether the client is the Java client 5.19 or later. That reports every rollback, and in a transaction
+     * acknowledges a range only if it consumes in order.
+     */
+    boolean isCurrentClient() {
+        return currentClient;
     }
 
     /** Identifies the client across reconnections. No other user can produce it. */
@@ -104,6 +115,9 @@ final class OpenWireHandshake {
                     "OpenWire version " + offer.version() + " is not supported; the minimum is " + MIN_VERSION);
         }
         product = options.get("ProviderName") instanceof String name ? name : "";
+        currentClient = product.equals("ActiveMQ")
+                && options.get("ProviderVersion") instanceof String version
+                && CURRENT_VERSIONS.matcher(version).lookingAt();
         connection.report().setTuning(0, 0, (int) TimeUnit.MILLISECONDS.toSeconds(inactivityMillis));
         if (inactivityMillis > 0) {
             connection.idle().start(2 * inactivityMillis, Math.max(MIN_HEARTBEAT_MILLIS, inactivityMillis / 3));

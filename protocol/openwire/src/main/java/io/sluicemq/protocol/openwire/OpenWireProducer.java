@@ -178,8 +178,9 @@ final class OpenWireProducer extends ParkingProducer {
         OpenWireHeader header = send.header().withoutOtherUsers(connection.handshake().user());
         TransactionKey transaction = header.transaction();
         transacted = transaction != null;
-        if (overflow != null) {
-            refuse(request, send, overflow);
+        OpenWireError refusal = overflow != null ? overflow : dispatcher.transactions().checkBegun(transaction);
+        if (refusal != null) {
+            refuse(request, send, refusal);
             return;
         }
         if (header.replyTo() instanceof JmsDestination replyTo && replyTo.temporary()) {

@@ -22,9 +22,11 @@ import io.sluicemq.protocol.openwire.codec.OpenWireCommand.XaKey;
 import io.sluicemq.protocol.openwire.codec.OpenWireFrames;
 import java.util.ArrayList;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Set;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
@@ -33,7 +35,17 @@ import org.jspecify.annotations.Nullable;
 final class OpenWireTransactions {
     private static final int TRANSACTION_BYTES = 1024;
 
+    /** What the client knows of a rollback. It redelivers the messages only if it has seen the rollback. */
+    enum Rollback {
+        KNOWN,
+        /** An unprepared branch. The client may learn of it much later, for example after a timeout. */
+        UNPREPARED,
+        /** A prepared branch. The client learns of it at once, or never if another process has recovered it. */
+        PREPARED
+    }
+
     private final OpenWireConnection connection;
+    private final Set<XaId> rollingBack = new HashSet<>(0);
     private final Map<Long, LocalWork> locals = new HashMap<>();
     private @Nullable XaSession xa;
     private @Nullable XaPublisher latestBranch;
@@ -55,6 +67,18 @@ final class OpenWireTransactions {
         return local == null || local.failure != null ? null : local;
     }
 
+    /** Returns why a message cannot be sent in a transaction, or null if the transaction has begun. */
+    @Nullable
+    OpenWireError checkBegun(@Nullable TransactionKey key) {
+        return switch (key) {
+            case LocalKey(long id) when !locals.containsKey(id) ->
+                OpenWireError.general("transaction " + id + " has not been started");
+            case XaKey(XaId xid) when !xa().isAssociated(xid) ->
+                OpenWireError.of(new XaResult(XaResult.Code.XAER_NOTA, "branch " + xid + " has not been started"));
+            case null, default -> null;
+        };
+    }
+
     /** Returns null for no transaction. A transaction whose commit is going to fail discards its messages. */
     @Nullable
     TransactionalPublisher publisher(@Nullable TransactionKey key) {
@@ -74,17 +98,19 @@ final class OpenWireTransactions {
     }
 
     /** @param restore takes the deliveries back if the transaction does not commit */
-    void acknowledge(TransactionKey key, List<Delivery> deliveries, Runnable restore) {
+    void acknowledge(TransactionKey key, List<Delivery> deliveries, Consumer<Rollback> restore) {
         if (key instanceof XaKey(XaId xid)) {
-            xa().acknowledge(xid, deliveries, _ -> {
-                restore.run();
+            xa().acknowledge(xid, deliveries, prepared -> {
+                // An old client does not report its first rollback.
+                boolean known = !connection.handshake().isCurrentClient() && (!prepared || rollingBack.contains(xid));
+                restore.accept(known ? Rollback.KNOWN : prepared ? Rollback.PREPARED : Rollback.UNPREPARED);
                 return true;
             });
         } else if (active(key) instanceof LocalWork local) {
-            local.restores.add(restore);
+            local.restores.add(() -> restore.accept(Rollback.KNOWN));
             local.work.settle(deliveries, Outcome.ACCEPTED);
         } else {
-            restore.run();
+            restore.accept(Rollback.KNOWN);
         }
     }
 
@@ -126,7 +152,10 @@ final class OpenWireTransactions {
             case BEGIN -> xa().start(xid, XaSession.StartMode.NEW_OR_JOIN, 0, respond);
             case END -> xa().end(xid, XaSession.EndMode.SUCCESS, respond);
             case PREPARE -> xa().prepare(xid, respond);
-            case ROLLBACK -> xa().rollback(xid, respond);
+            case ROLLBACK -> {
+                rollingBack.add(xid);
+                xa().rollback(xid, respond.andThen(_ -> rollingBack.remove(xid)));
+            }
             case FORGET -> xa().forget(xid, respond);
             default -> xa().commit(xid, step == TransactionStep.COMMIT_ONE_PHASE, respond);
         }
