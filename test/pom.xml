@@ -104,6 +104,30 @@
                     <artifactId>jakarta.jms-api</artifactId>
                     <version>2.0.3</version>
                   </artifactItem>
+                  <artifactItem>
+                    <groupId>org.apache.activemq</groupId>
+                    <artifactId>activemq-client</artifactId>
+                    <version>5.8.0</version>
+                    <outputDirectory>${project.build.directory}/clients/activemq58</outputDirectory>
+                  </artifactItem>
+                  <artifactItem>
+                    <groupId>org.fusesource.hawtbuf</groupId>
+                    <artifactId>hawtbuf</artifactId>
+                    <version>1.9</version>
+                    <outputDirectory>${project.build.directory}/clients/activemq58</outputDirectory>
+                  </artifactItem>
+                  <artifactItem>
+                    <groupId>org.apache.geronimo.specs</groupId>
+                    <artifactId>geronimo-jms_1.1_spec</artifactId>
+                    <version>1.1.1</version>
+                    <outputDirectory>${project.build.directory}/clients/activemq58</outputDirectory>
+                  </artifactItem>
+                  <artifactItem>
+                    <groupId>org.apache.geronimo.specs</groupId>
+                    <artifactId>geronimo-j2ee-management_1.1_spec</artifactId>
+                    <version>1.0.1</version>
+                    <outputDirectory>${project.build.directory}/clients/activemq58</outputDirectory>
+                  </artifactItem>
                 </artifactItems>
               </configuration>
             </execution>

@@ -152,7 +152,8 @@ limits:
   #max-connections: 65536
   # Maximum connections per listener that have not logged in. Further connections are closed immediately.
   #max-unauthenticated-connections: 4096
-  # Maximum time for a new connection to log in and open a virtual host.
+  # Maximum time for a new connection to log in and open a virtual host. OpenWire and Core connections may
+  # wait longer, up to half of `max-unauthenticated-connections`.
   #handshake-timeout: 10s
   # Failed logins allowed per client address (IPv6: per /64), as a burst and then per minute. Beyond that,
   # only users who have logged in from that address before are accepted. After ten times as many failures for

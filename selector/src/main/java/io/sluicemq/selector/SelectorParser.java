@@ -9,6 +9,7 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -37,6 +38,8 @@ final class SelectorParser {
     private static final Set<String> HEADER_FIELDS = Set.of(
             "JMSDeliveryMode", "JMSPriority", "JMSMessageID", "JMSTimestamp", "JMSCorrelationID", "JMSType",
             "JMSExpiration");
+
+    private static final Pattern XML_OPERATORS = Pattern.compile("(?i)XPATH|XQUERY");
 
     private final SelectorLexer lexer;
     private SelectorToken token;
@@ -121,6 +124,10 @@ final class SelectorParser {
             if (operator.isOrdering()) {
                 ordered(left, begin);
                 ordered(right, position);
+            }
+            if (left instanceof LiteralExpression && right instanceof LiteralExpression
+                    && (left.type() == Type.BOOLEAN || right.type() == Type.BOOLEAN)) {
+                expect(left.type(), right, position);
             }
             if (left instanceof IdentifierExpression && right instanceof IdentifierExpression) {
                 passes++; // the selector's length bounds every other comparison
@@ -317,6 +324,11 @@ final class SelectorParser {
     /** Allows the header fields of §3.8.1.1 and JMSExpiration. The prefixes JMSX and JMS_ denote properties. */
     private IdentifierExpression identifier(SelectorToken token) throws InvalidSelectorException {
         String name = token.text();
+        // These are ActiveMQ's extensions, such as XPATH '/a' and REGEX('a', name).
+        if (this.token.is(Kind.SYMBOL, "(")
+                || (this.token.kind() == Kind.STRING && XML_OPERATORS.matcher(name).matches())) {
+            throw new InvalidSelectorException(name + " is not supported", token.position());
+        }
         if (name.startsWith("JMS") && !name.startsWith("JMSX") && !name.startsWith("JMS_")
                 && !HEADER_FIELDS.contains(name)) {
             throw new InvalidSelectorException(

@@ -43,6 +43,7 @@ final class ListenerConnectionRegistry {
     private final List<Set<NettyConnection>> byLoop = new ArrayList<>();
     private final AtomicInteger open = new AtomicInteger();
     private final AtomicInteger unauthenticated = new AtomicInteger();
+    private final AtomicInteger deferredLogins = new AtomicInteger();
     private final LongAdder accepted = new LongAdder();
     private final LongAdder refused = new LongAdder();
     private final LongAdder unknownProtocol = new LongAdder();
@@ -140,6 +141,15 @@ final class ListenerConnectionRegistry {
                 "{}: Connection closed, out of memory: {}", connection, cause.getMessage());
     }
 
+    boolean tryDeferLogin() {
+        int limit = options.maxUnauthenticated() / 2;
+        return deferredLogins.getAndUpdate(count -> count < limit ? count + 1 : count) < limit;
+    }
+
+    void onDeferredLoginEnded() {
+        deferredLogins.decrementAndGet();
+    }
+
     void authenticated() {
         unauthenticated.decrementAndGet();
     }
@@ -152,6 +162,7 @@ final class ListenerConnectionRegistry {
 
     void unregister(NettyConnection connection) {
         byLoop.get(connection.loop().index()).remove(connection);
+        connection.endDeferredLogin();
         if (!connection.isAuthenticated()) {
             authenticated();
         }

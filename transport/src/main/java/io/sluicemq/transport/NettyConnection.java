@@ -105,6 +105,7 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Tran
     private long sentBytes;
     private @Nullable String failure;
     private boolean authenticated;
+    private boolean loginDeferred;
     private boolean closing;
     private boolean finishing;
     private boolean lastBytesSent;
@@ -517,6 +518,20 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Tran
         if (!authenticated && !closed) {
             authenticated = true;
             connections.authenticated();
+        }
+        endDeferredLogin();
+    }
+
+    @Override
+    public boolean deferLogin() {
+        loginDeferred = loginDeferred || (!closed && connections.tryDeferLogin());
+        return loginDeferred;
+    }
+
+    void endDeferredLogin() {
+        if (loginDeferred) {
+            loginDeferred = false;
+            connections.onDeferredLoginEnded();
         }
     }
 

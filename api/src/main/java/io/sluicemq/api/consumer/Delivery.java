@@ -112,6 +112,9 @@ public interface Delivery {
         return null;
     }
 
+    /** Gives the dead-letter history the client's reason. Call on the {@link #origin}, just before rejecting it. */
+    default void explainRejection(String reason) {}
+
     default void settle(Outcome outcome) {
         settle(outcome, null);
     }

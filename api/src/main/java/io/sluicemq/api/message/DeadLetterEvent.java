@@ -13,7 +13,7 @@ import org.jspecify.annotations.Nullable;
  * @param originalExpiration the removed time-to-live in milliseconds, as the sender wrote it; null if none
  * @param senderSupplied whether the entry came from a client that republished the message; such entries are counted and shown,
  *     but ignored by cycle detection
- * @param description a linked broker's reason for refusing the message; null if none
+ * @param description a client's or linked broker's reason for refusing the message; null if none
  */
 public record DeadLetterEvent(
         String queue,

@@ -39,8 +39,16 @@ public interface TransportConnection {
     /** Resumes reading. Retained input is passed to the protocol in a later iteration. */
     void resumeReading();
 
-    /** Stops counting this connection against the limit on unauthenticated connections. Call once. */
+    /** Stops counting this connection against the limit on unauthenticated connections. */
     default void authenticated() {}
+
+    /**
+     * Asks to stay open beyond the handshake timeout, until {@link #authenticated}. Such connections may use only half
+     * of the limit on unauthenticated connections, so that they cannot keep other clients out.
+     */
+    default boolean deferLogin() {
+        return false;
+    }
 
     /** Stops input, and closes once pending output is flushed or a timeout expires. */
     void close();

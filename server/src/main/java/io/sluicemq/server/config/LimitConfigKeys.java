@@ -28,7 +28,8 @@ public final class LimitConfigKeys {
     public static final Option<Duration> HANDSHAKE_TIMEOUT = Option.of(
             "handshake-timeout",
             OptionType.DURATION,
-            "Maximum time for a new connection to log in and open a virtual host.")
+            "Maximum time for a new connection to log in and open a virtual host. OpenWire and Core connections may"
+                    + " wait longer, up to half of `max-unauthenticated-connections`.")
             .between(Duration.ofMillis(100), Duration.ofMinutes(10))
             .defaultsTo(Duration.ofSeconds(10));
 

@@ -66,7 +66,7 @@ public final class QueueEntry implements Delivery, Runnable {
     public boolean capacityTransferred;
     /** Consumers it must not be redelivered to, possibly including ended ones; null if none. */
     public QueueConsumer @Nullable [] refusedBy;
-    /** Why this or a linked broker refused it, for the dead-letter history; otherwise null. */
+    /** Why a client, this broker or a linked one refused it, for the dead-letter history; otherwise null. */
     public @Nullable String refusal;
 
     /** Null while the message is ready or its redelivery is delayed. */
@@ -295,6 +295,11 @@ public final class QueueEntry implements Delivery, Runnable {
         this.completion = completion;
         state = SETTLING;
         assignedConsumer().clientLoop().send(queue.loop(), this);
+    }
+
+    @Override
+    public void explainRejection(String reason) {
+        refusal = reason;
     }
 
     /** Returns whether it has a durable or transient record, so that paging it out needs no write. */

@@ -4,6 +4,7 @@ import io.sluicemq.api.consumer.ConsumerSpec;
 import io.sluicemq.api.session.ConnectionDetails;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.protocol.amqp010.codec.EncodedStruct;
+import io.sluicemq.protocol.common.jms.MessageIdAliases;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -69,7 +70,10 @@ final class SubscriptionCommands {
                 ConsumerSpec.CreditMode.LIMIT,
                 priority.intValue(),
                 browses,
-                selector == null ? null : session.connection().settings().selectors().apply(selector.toString()),
+                selector == null
+                        ? null
+                        : session.connection().settings().selectors()
+                                .apply(MessageIdAliases.restoreIn(selector.toString())),
                 arguments);
     }
 

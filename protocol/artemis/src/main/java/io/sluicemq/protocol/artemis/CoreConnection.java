@@ -67,6 +67,7 @@ final class CoreConnection extends ProtocolConnection {
     private @Nullable LargePacket largePacket;
     private @Nullable CoreClusterAnnouncer announcer;
     private int failedLogins;
+    private boolean greeted;
     private long lastMessageId;
 
     /** Whether the next session replaces one from the client's previous connection. */
@@ -194,7 +195,14 @@ final class CoreConnection extends ProtocolConnection {
         }
     }
 
+    /** A session factory connects when it is created, and logs in with its first session. */
+    @Override
+    protected boolean mayLogInLater() {
+        return greeted && failedLogins == 0;
+    }
+
     private void onControlPacket(byte type, PacketReader in) {
+        greeted = true;
         switch (type) {
             case PacketType.PING -> {
                 long ttlMillis = in.int64();

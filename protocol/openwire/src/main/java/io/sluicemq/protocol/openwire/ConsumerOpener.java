@@ -16,11 +16,16 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.function.Predicate;
+import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
 /** Subscribes a consumer to every queue that its destination stands for, including those that match a wildcard later. */
 @LoopOwned
 final class ConsumerOpener {
+    /** A string literal, or else a name that only ActiveMQ's selectors give a value or a meaning. */
+    private static final Pattern SELECTOR_EXTENSION = Pattern.compile("'[^']*+'|\\b(JMSXDeliveryCount|JMSXProducerTXID"
+            + "|JMSXGroupFirstForConsumer|convert_string_expressions(?=:))\\b");
+
     private final OpenWireConnection connection;
     private final BrokerSession session;
     private final OpenWireDestinations destinations;
@@ -40,6 +45,10 @@ final class ConsumerOpener {
     }
 
     void open(CommandSteps steps) {
+        if (unsupportedFeature() instanceof String feature) {
+            steps.fail(OpenWireError.unsupported(feature));
+            return;
+        }
         try {
             selector =
                     command.selector().isBlank() ? null : connection.settings().selectors().apply(command.selector());
@@ -67,6 +76,17 @@ final class ConsumerOpener {
         }
     }
 
+    private @Nullable String unsupportedFeature() {
+        if (command.network()) {
+            return "consumer.networkSubscription or consumer.additionalPredicate";
+        }
+        return SELECTOR_EXTENSION.matcher(command.selector()).results()
+                .filter(token -> token.group(1) != null)
+                .map(token -> token.group(1) + " in a selector")
+                .findFirst()
+                .orElse(null);
+    }
+
     private void openPart(JmsDestination part, CommandSteps steps) {
         JmsDestination target = part.topic() && !part.temporary()
                 ? new JmsDestination(DestinationSyntax.toBindingKey(part.name()), true, false)
@@ -78,6 +98,7 @@ final class ConsumerOpener {
                 selector,
                 command.noLocal() ? connection.handshake().clientId() : null);
         new JmsSourceResolver(session, destinations.resolver())
+                .maxPending(command.maxPending())
                 .open(request, steps.then(source -> subscribe(part, source, false, steps.then(_ -> {}))));
     }
 

@@ -10,6 +10,7 @@ import io.sluicemq.api.message.ChunkedBody;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.message.PortableMessage.Body;
 import io.sluicemq.api.session.ConnectionDetails;
+import io.sluicemq.api.session.ConnectionMemory;
 import io.sluicemq.api.topology.AddressOperations;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.protocol.common.address.JmsDestination;
@@ -23,11 +24,18 @@ import io.sluicemq.protocol.openwire.codec.OpenWireType;
 import io.sluicemq.protocol.openwire.codec.OpenWireWriter;
 import io.sluicemq.protocol.openwire.message.OpenWireConverter;
 import io.sluicemq.protocol.openwire.message.OpenWireMessageFormat;
+import java.util.LinkedHashSet;
+import java.util.SequencedSet;
 import org.jspecify.annotations.Nullable;
 
 /** One of the queues from which an {@link OpenWireConsumer} receives. Each has its own prefetch window. */
 @LoopOwned
 final class ConsumerSource extends CreditedConsumer {
+    /** As in ActiveMQ, a group that has been forgotten starts again. */
+    private static final int MAX_GROUPS = 1024;
+
+    private static final long GROUP_BYTES = 160;
+
     private final OpenWireConnection connection;
     private final OpenWireConsumer consumer;
     private final JmsSourceResolver.Source source;
@@ -40,6 +48,9 @@ final class ConsumerSource extends CreditedConsumer {
 
     /** The deliveries in the client's prefetch buffer. */
     private int prefetched;
+
+    /** The groups that this consumer has received, least recently used first; null unless it consumes a queue. */
+    private @Nullable SequencedSet<String> groups;
 
     private boolean draining;
     private boolean exhausted;
@@ -55,6 +66,7 @@ final class ConsumerSource extends CreditedConsumer {
         this.consumer = consumer;
         this.source = source;
         this.optional = optional;
+        this.groups = part.topic() || consumer.isBrowser() ? null : new LinkedHashSet<>(0);
         this.destination = part.topic() && DestinationSyntax.isWildcard(part.name())
                 ? null
                 : new OpenWireWriter().destination(part).toBytes();
@@ -75,6 +87,7 @@ final class ConsumerSource extends CreditedConsumer {
 
     /** Cancels the consumer and deletes a subscription that ends with it. */
     void close(Runnable done) {
+        forgetGroups();
         cancel(() -> {
             if (source.deleteOnClose()) {
                 connection.session().addresses().deleteTemporary(source.queue(), Callback.always(done));
@@ -148,25 +161,59 @@ final class ConsumerSource extends CreditedConsumer {
 
     private void write(Delivery delivery, long id, OpenWireHeader header, Body.Data body) {
         byte[] target = destination == null ? topicOf(delivery.message()) : destination;
-        int redeliveries = Math.max(delivery.deliveryCount(), delivery.redelivered() ? 1 : 0);
         ByteBuf buffer = connection.out();
         int start = buffer.writerIndex();
         OpenWireWriter out = new OpenWireWriter(buffer).int32(0).command(OpenWireType.MESSAGE_DISPATCH);
         header.writeHead(out.raw(consumer.encodedId()).raw(target).bool(true), target, id,
-                expiration(delivery, header));
+                expiration(delivery, header), connection.handshake().isLegacy());
         ChunkedBody chunks = delivery.message().chunks();
         int length = header.hasContent() ? OutgoingBody.length(chunks, body) : 0;
         if (header.hasContent()) {
             out.int32(length);
         }
         if (length == 0 || !FramedBody.isLarge(chunks, body)) {
-            header.writeTail(out.raw(body.bytes(), body.from(), body.from() + length), redeliveries)
-                    .int32(redeliveries);
+            writeTail(out.raw(body.bytes(), body.from(), body.from() + length), delivery, header);
             buffer.setInt(start, buffer.writerIndex() - start - Integer.BYTES);
         } else {
-            byte[] tail = header.writeTail(new OpenWireWriter(), redeliveries).int32(redeliveries).toBytes();
+            byte[] tail = writeTail(new OpenWireWriter(), delivery, header).toBytes();
             buffer.setInt(start, buffer.writerIndex() - start - Integer.BYTES + length + tail.length);
             connection.write(new LargeContent(tail), chunks, body);
+        }
+    }
+
+    private OpenWireWriter writeTail(OpenWireWriter out, Delivery delivery, OpenWireHeader header) {
+        int redeliveries = Math.max(delivery.deliveryCount(), delivery.redelivered() ? 1 : 0);
+        Message message = delivery.message();
+        long now = connection.loop().currentTimeMillis();
+        header.writeTail(out, redeliveries).int64(message.publishedMillis() == 0 ? now : message.publishedMillis());
+        out.int64(now);
+        if (!connection.handshake().isLegacy()) {
+            out.bool(message.group() instanceof String group && startsGroup(group, header.groupSequence() < 0));
+        }
+        return out.int32(redeliveries);
+    }
+
+    /** A group stays with its consumer, so its first message here follows its assignment. A negative sequence ends it. */
+    private boolean startsGroup(String group, boolean ends) {
+        if (groups == null) {
+            return false;
+        }
+        ConnectionMemory memory = connection.session().connectionMemory();
+        boolean known = groups.remove(group);
+        if (ends) {
+            memory.adjust(known ? -GROUP_BYTES : 0);
+        } else if (known
+                || (groups.size() < MAX_GROUPS && memory.reserve(GROUP_BYTES) == null)
+                || (!groups.isEmpty() && groups.remove(groups.getFirst()))) {
+            groups.add(group);
+        }
+        return !known;
+    }
+
+    void forgetGroups() {
+        if (groups != null) {
+            connection.session().connectionMemory().adjust(-GROUP_BYTES * groups.size());
+            groups = null;
         }
     }
 

@@ -149,7 +149,7 @@ final class DestinationAdvisories {
                 announced = exists ? destination : null;
                 connection.send(OpenWireFrames.advisory(
                         id, topic, connection.firstDeliveryId(), ++sequence, destinations.toClient(destination),
-                        exists));
+                        exists, connection.handshake().isLegacy()));
             }
         }
     }

@@ -10,6 +10,8 @@ import io.sluicemq.protocol.common.ProtocolContext;
 import io.sluicemq.protocol.common.ProtocolSettings;
 import io.sluicemq.protocol.common.connection.ProtocolConnection;
 import io.sluicemq.protocol.openwire.codec.OpenWireCommand.CommandEnvelope;
+import io.sluicemq.protocol.openwire.codec.OpenWireCommand.NegotiateWireFormat;
+import io.sluicemq.protocol.openwire.codec.OpenWireCommand.RemoveResource;
 import io.sluicemq.protocol.openwire.codec.OpenWireCommand.UndecodedCommand;
 import io.sluicemq.protocol.openwire.codec.OpenWireFormatException;
 import io.sluicemq.protocol.openwire.codec.OpenWireFrames;
@@ -17,6 +19,7 @@ import io.sluicemq.protocol.openwire.codec.OpenWireType;
 import java.util.List;
 import java.util.Objects;
 import java.util.SplittableRandom;
+import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -29,6 +32,7 @@ final class OpenWireConnection extends ProtocolConnection {
     private final ProtocolSettings settings;
     private final OpenWireHandshake handshake;
     private final OpenWireInput input;
+    private final Consumer<NegotiateWireFormat> reopen;
 
     /** Random, so that an acknowledgement from before a reconnection cannot name another message. */
     private final long firstDeliveryId = new SplittableRandom().nextLong(1, Long.MAX_VALUE / 2);
@@ -37,8 +41,12 @@ final class OpenWireConnection extends ProtocolConnection {
     private @Nullable OpenWireDispatcher dispatcher;
     private @Nullable CommandEnvelope closeRequest;
 
-    OpenWireConnection(TransportConnection transport, ProtocolContext context, FailoverRegistry registry) {
+    /** @param reopen replaces this connection after the client has removed it */
+    OpenWireConnection(
+            TransportConnection transport, ProtocolContext context, FailoverRegistry registry,
+            Consumer<NegotiateWireFormat> reopen) {
         super(transport, context, LOG);
+        this.reopen = reopen;
         this.settings = context.settings();
         this.handshake = new OpenWireHandshake(this, context, registry);
         this.input = new OpenWireInput(this);
@@ -174,8 +182,18 @@ final class OpenWireConnection extends ProtocolConnection {
         handshake.release();
         if (phase() == Phase.CLOSING_BY_PEER) {
             sendCloseResponse();
-            awaitCloseResponse(); // the client's close fails unless it can still send ShutdownInfo
+            if (Objects.requireNonNull(closeRequest).command() instanceof RemoveResource) {
+                handOver(() -> reopen.accept(handshake.format())); // ShutdownInfo or another login follows
+            } else {
+                awaitCloseResponse();
+            }
         }
+    }
+
+    /** The client logs in when the application first uses the connection. */
+    @Override
+    protected boolean mayLogInLater() {
+        return handshake.isNegotiated();
     }
 
     @Override

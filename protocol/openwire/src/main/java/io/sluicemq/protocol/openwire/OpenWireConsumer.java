@@ -50,6 +50,7 @@ final class OpenWireConsumer {
     private final AckRangeResolver ranges = new AckRangeResolver(unacked);
     private @Nullable XaRange xaRange;
     private Loop.@Nullable Timer abandonedTimer;
+    private @Nullable String poisonCause;
     private Runnable onClose = () -> {};
     private int prefetch;
 
@@ -87,6 +88,10 @@ final class OpenWireConsumer {
         return encodedId;
     }
 
+    boolean isBrowser() {
+        return browser;
+    }
+
     int unackedCount() {
         return unacked.size();
     }
@@ -103,6 +108,7 @@ final class OpenWireConsumer {
 
     void remove(ConsumerSource source) {
         sources.remove(source);
+        source.forgetGroups();
         scheduleUpdate();
     }
 
@@ -245,6 +251,7 @@ final class OpenWireConsumer {
             default -> Outcome.ACCEPTED;
         };
         if (outcome == Outcome.POISONED) {
+            poisonCause = ack.poisonCause();
             onRollbackReported(first);
         }
         if (outcome == Outcome.ACCEPTED && ack.transaction() instanceof TransactionKey key) {
@@ -305,6 +312,9 @@ final class OpenWireConsumer {
             sent.markConsumed(source);
             if (completion != null) {
                 completion.addPending();
+            }
+            if (outcome == Outcome.POISONED && poisonCause != null) {
+                sent.delivery.origin().explainRejection(poisonCause);
             }
             sent.delivery.settle(outcome, completion);
         });
@@ -377,7 +387,7 @@ final class OpenWireConsumer {
             abandonedTimer.cancel();
         }
         abandonedTimer = connection.loop().schedule(ROLLBACK_REPORT_NANOS, () -> {
-            if (connection.readingPaused()) {
+            if (!connection.transport().isReading()) {
                 awaitRollbackReport();
             } else {
                 requeueAbandoned(0, Long.MAX_VALUE);

@@ -1,9 +1,11 @@
 package io.sluicemq.protocol.openwire;
 
+import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.session.BrokerSession;
 import io.sluicemq.api.topology.AddressOperations;
 import io.sluicemq.api.topology.PublishDestination;
 import io.sluicemq.api.topology.Route;
+import io.sluicemq.api.topology.RoutingType;
 import io.sluicemq.api.topology.SubscriptionInfo;
 import io.sluicemq.api.topology.TopologyOperations;
 import io.sluicemq.base.LoopOwned;
@@ -119,16 +121,36 @@ final class OpenWireDestinations {
     }
 
     void delete(JmsDestination destination, CommandSteps steps) {
+        parts(destination, steps).forEach(part -> deletePart(part, steps));
+    }
+
+    private void deletePart(JmsDestination destination, CommandSteps steps) {
         JmsDestination target = toBroker(destination);
         if (target.temporary()) {
             if (exists(target) && checkOwner(destination, steps)) {
                 addresses.deleteTemporary(target.name(), steps.request());
             }
             owned.remove(target.name());
+        } else if (DestinationSyntax.isWildcard(target.name()) && !addresses.queueExists(target.name())) {
+            steps.fail(OpenWireError.unsupported("destroying a wildcard destination"));
         } else if (target.topic()) {
-            steps.fail(OpenWireError.unsupported("destroying a topic"));
+            deleteTopic(target.name(), steps);
         } else {
             session.topology().deleteQueue(target.name(), true, false, steps.then(_ -> {}));
+        }
+    }
+
+    /** As in ActiveMQ, a topic must have no subscriptions, so only its declaration is left to delete. */
+    private void deleteTopic(String name, CommandSteps steps) {
+        if (session.topology().checkAddressAccess(name) instanceof BrokerError refusal) {
+            steps.fail(refusal);
+        } else if (addresses.topic(name).routingKey() == null) {
+            steps.fail(OpenWireError.unsupported("destroying the exchange '" + name + "' as a topic"));
+        } else if (addresses.subscribers(name).stream()
+                .anyMatch(queue -> SubscriptionInfo.of(queue.arguments()).topic() != null)) {
+            steps.fail(OpenWireError.general("topic '" + name + "' still has an active subscription"));
+        } else if (!addresses.excludes(name, RoutingType.MULTICAST) && addresses.anycastQueues(name).isEmpty()) {
+            session.topology().deleteAddress(name, steps.request());
         }
     }
 

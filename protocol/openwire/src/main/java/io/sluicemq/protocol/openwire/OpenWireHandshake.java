@@ -17,6 +17,7 @@ import io.sluicemq.protocol.openwire.codec.OpenWireCommand.OpenConnection;
 import io.sluicemq.protocol.openwire.codec.OpenWireFormatException;
 import io.sluicemq.protocol.openwire.codec.OpenWireFrames;
 import java.util.Map;
+import java.util.Objects;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import java.util.regex.Pattern;
@@ -25,8 +26,8 @@ import org.jspecify.annotations.Nullable;
 /** Negotiates the wire format, authenticates the client and opens its virtual host. */
 @LoopOwned
 final class OpenWireHandshake {
-    /** The structures that clients use have not changed since this version. */
-    private static final int MIN_VERSION = 10;
+    /** The version of ActiveMQ 5.8. The structures that clients use are the same in all later ones. */
+    private static final int LEGACY_VERSION = 9;
 
     private static final Pattern CURRENT_VERSIONS = Pattern.compile("5\\.(19|[2-9]\\d)\\.|([6-9]|\\d\\d)\\.");
     private static final int MAX_ID_CHARACTERS = 255;
@@ -38,7 +39,9 @@ final class OpenWireHandshake {
     private final FailoverRegistry registry;
     private final LoginSequence login;
     private final Broker broker;
-    private boolean negotiated;
+    private @Nullable NegotiateWireFormat format;
+    private boolean resumed;
+    private boolean legacy;
     private boolean currentClient;
     private String virtualHost = "/";
     private String product = "";
@@ -97,22 +100,49 @@ final class OpenWireHandshake {
 
     void process(CommandEnvelope request) {
         switch (request.command()) {
-            case NegotiateWireFormat offer when !negotiated -> negotiate(offer);
-            case OpenConnection connect when negotiated -> authenticate(request, connect);
-            default -> throw new OpenWireFormatException("unexpected command before login");
+            case NegotiateWireFormat offer when !isNegotiated() -> negotiate(offer);
+            case OpenConnection connect when isNegotiated() -> authenticate(request, connect);
+            default -> {
+                if (!resumed) {
+                    throw new OpenWireFormatException("unexpected command before login");
+                } else if (request.responseRequired()) {
+                    connection.respond(request, OpenWireError.illegalState("the connection is closed"));
+                }
+            }
         }
     }
 
+    boolean isNegotiated() {
+        return format != null;
+    }
+
+    boolean isLegacy() {
+        return legacy;
+    }
+
+    NegotiateWireFormat format() {
+        return Objects.requireNonNull(format);
+    }
+
+    /** Continues with the wire format of the socket's previous connection. */
+    void resume(NegotiateWireFormat previous) {
+        resumed = true;
+        negotiate(previous);
+    }
+
     private void negotiate(NegotiateWireFormat offer) {
-        negotiated = true;
+        legacy = offer.version() == LEGACY_VERSION;
         Map<String, @Nullable Object> options = connection.report().setClientProperties(offer.options());
+        format = new NegotiateWireFormat(offer.version(), options);
         long inactivityMillis = options.get("MaxInactivityDuration") instanceof Long millis
                 ? Math.clamp(millis.longValue(), 0L, MAX_INACTIVITY_MILLIS)
                 : 0;
-        connection.send(OpenWireFrames.wireFormat(settings.version(), inactivityMillis));
-        if (offer.version() < MIN_VERSION) {
+        if (!resumed) {
+            connection.send(OpenWireFrames.wireFormat(settings.version(), inactivityMillis));
+        }
+        if (offer.version() < LEGACY_VERSION) {
             throw new OpenWireFormatException(
-                    "OpenWire version " + offer.version() + " is not supported; the minimum is " + MIN_VERSION);
+                    "OpenWire version " + offer.version() + " is not supported; the minimum is " + LEGACY_VERSION);
         }
         product = options.get("ProviderName") instanceof String name ? name : "";
         currentClient = product.equals("ActiveMQ")

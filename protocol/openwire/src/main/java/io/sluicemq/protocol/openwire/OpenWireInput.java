@@ -71,7 +71,8 @@ final class OpenWireInput implements BodyAssembler.Listener {
         if (message) {
             readMessage(in, frame, length);
         } else {
-            connection.onRequest(OpenWireDecoder.decode(frame, connection.handshake().isFaultTolerant()));
+            OpenWireHandshake handshake = connection.handshake();
+            connection.onRequest(OpenWireDecoder.decode(frame, handshake.isFaultTolerant(), handshake.isLegacy()));
         }
         return true;
     }
@@ -85,7 +86,7 @@ final class OpenWireInput implements BodyAssembler.Listener {
     }
 
     private void readMessage(ByteBuf in, byte[] frame, int length) {
-        OpenWireHeader located = new OpenWireHeader(frame);
+        OpenWireHeader located = new OpenWireHeader(frame, connection.handshake().isLegacy());
         int headBytes = located.contentAt();
         OpenWireReader content = new OpenWireReader(frame, headBytes);
         contentBytes = located.hasContent() ? content.int32() : 0;
@@ -141,7 +142,9 @@ final class OpenWireInput implements BodyAssembler.Listener {
     }
 
     private void submit(byte[] bytes, byte[] content, StoredBody stored) {
-        OpenWireHeader header = new OpenWireHeader(bytes);
+        OpenWireHeader header = connection.handshake().isLegacy()
+                ? new OpenWireHeader(bytes, true).upgraded()
+                : new OpenWireHeader(bytes);
         SendMessage send =
                 new SendMessage(header, content, stored, (long) contentBytes + header.propertiesBytes(), refusal);
         connection.onRequest(

@@ -15,7 +15,7 @@ import io.sluicemq.protocol.common.ClientError;
 import io.sluicemq.protocol.common.address.JmsDestination;
 import io.sluicemq.protocol.common.connection.ParkedPublishLimiter;
 import io.sluicemq.protocol.common.connection.ParkingProducer;
-import io.sluicemq.protocol.common.jms.JmsRules;
+import io.sluicemq.protocol.common.jms.ScheduledSend;
 import io.sluicemq.protocol.openwire.codec.OpenWireCommand.CommandEnvelope;
 import io.sluicemq.protocol.openwire.codec.OpenWireCommand.SendMessage;
 import io.sluicemq.protocol.openwire.codec.OpenWireCommand.SessionMemberId;
@@ -48,8 +48,7 @@ final class OpenWireProducer extends ParkingProducer {
             .thenComparing(PublishDestination::scope)
             .thenComparing(OpenWireProducer::keyOf);
 
-    private static final String DELAY = "AMQ_SCHEDULED_DELAY";
-    private static final List<String> REPETITIONS = List.of("AMQ_SCHEDULED_REPEAT", "AMQ_SCHEDULED_CRON");
+    private static final String RETAIN = "ActiveMQ.Retain";
 
     private final OpenWireConnection connection;
     private final OpenWireDispatcher dispatcher;
@@ -111,18 +110,16 @@ final class OpenWireProducer extends ParkingProducer {
     }
 
     private static long delayMillis(OpenWireHeader header) {
-        if (header.propertiesBytes() == 0) {
+        if (!header.hasBrokerProperties()) {
             return 0;
         }
-        for (String name : REPETITIONS) {
-            if (header.property(name) instanceof Object value && !value.toString().matches("0?")) {
-                throw new OpenWireFormatException(name + " is not supported");
-            }
+        if (header.property(RETAIN) instanceof Object value && value.toString().equals("true")) {
+            throw new OpenWireFormatException(RETAIN + " is not supported");
         }
         try {
-            return header.property(DELAY) instanceof Object value ? Long.parseLong(value.toString()) : 0;
-        } catch (NumberFormatException e) {
-            throw new OpenWireFormatException(DELAY + " must be a number of milliseconds");
+            return ScheduledSend.delayMillis(header::property);
+        } catch (IllegalArgumentException e) {
+            throw new OpenWireFormatException(String.valueOf(e.getMessage()));
         }
     }
 
@@ -186,6 +183,9 @@ final class OpenWireProducer extends ParkingProducer {
         if (header.replyTo() instanceof JmsDestination replyTo && replyTo.temporary()) {
             header = header.withReplyTo(dispatcher.destinations().toBroker(replyTo));
         }
+        if (delayMillis > 0) {
+            header = header.scheduled(loop().currentTimeMillis(), delayMillis);
+        }
         Completion completion = connection.completionOf(request);
         int next = 0;
         while (next < targets.size()) {
@@ -228,9 +228,9 @@ final class OpenWireProducer extends ParkingProducer {
                 body,
                 header.isPersistent(),
                 header.priority(),
-                header.ttlMillis(now),
+                header.ttlMillis(now + delayMillis),
                 connection.session());
-        return message.scope(target.scope()).group(header.group()).notBefore(JmsRules.deliverAfter(delayMillis, now));
+        return message.scope(target.scope()).group(header.group()).delay(now, delayMillis);
     }
 
     private void publishOne(Message message, @Nullable TransactionKey transaction, @Nullable Completion completion) {

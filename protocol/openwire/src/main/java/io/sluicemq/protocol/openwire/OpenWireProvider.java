@@ -26,6 +26,6 @@ public final class OpenWireProvider implements ProtocolProvider {
                 NAME,
                 Integer.BYTES,
                 List.of((char) OpenWireType.WIRE_FORMAT_INFO + OpenWireFrames.MAGIC),
-                transport -> new OpenWireConnection(transport, context, registry));
+                transport -> new OpenWireEngine(transport, context, registry));
     }
 }

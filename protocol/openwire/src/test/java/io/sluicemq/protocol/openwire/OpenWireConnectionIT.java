@@ -89,7 +89,7 @@ class OpenWireConnectionIT {
     @Test
     void shouldRefuseAnOldVersion() {
         OpenWireTestClient client = connect();
-        assertDisconnected(client, client.negotiate(9));
+        assertDisconnected(client, client.negotiate(8));
     }
 
     @Test

@@ -196,7 +196,7 @@ final class OpenWireTestClient {
 
     OpenWireTestClient consume(String queue, int prefetch) {
         assertThat(call(command(OpenWireType.CONSUMER_INFO).consumerId("c", ID).bool(false).destination(queue(queue))
-                .int32(prefetch).zeros(12))).containsExactly(OpenWireReply.OK);
+                .int32(prefetch).zeros(15))).containsExactly(OpenWireReply.OK);
         return this;
     }
 

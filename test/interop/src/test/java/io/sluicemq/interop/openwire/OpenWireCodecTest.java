@@ -126,9 +126,9 @@ class OpenWireCodecTest {
         info.setExclusive(true);
         info.setPriority((byte) -5);
 
-        assertThat(OpenWireDecoder.decode(marshal(info), false).command()).isEqualTo(new AddConsumer(
-                new SessionMemberId(2, 3), false, new JmsDestination("q", false, false), 7, "a = 1", "s", false, true,
-                -5));
+        assertThat(OpenWireDecoder.decode(marshal(info), false, false).command()).isEqualTo(new AddConsumer(
+                new SessionMemberId(2, 3), false, new JmsDestination("q", false, false), 7, 0, "a = 1", "s", false,
+                true, -5, false));
     }
 
     @Test
@@ -138,7 +138,7 @@ class OpenWireCodecTest {
         var response = (DataArrayResponse) unmarshal(OpenWireFrames.branchesResponse(1, List.of(xid)));
         var info = new TransactionInfo(null, (XATransactionId) response.getData()[0], TransactionInfo.FORGET);
 
-        assertThat(OpenWireDecoder.decode(marshal(info), false).command())
+        assertThat(OpenWireDecoder.decode(marshal(info), false, false).command())
                 .isEqualTo(new ControlTransaction(new XaKey(xid), TransactionStep.FORGET));
     }
 
@@ -158,7 +158,7 @@ class OpenWireCodecTest {
                         3),
                 OpenWireFrames.closeConsumer(consumer),
                 OpenWireFrames.emptyDispatch(consumer),
-                OpenWireFrames.advisory(consumer, topic, 1, 2, topic, true))) {
+                OpenWireFrames.advisory(consumer, topic, 1, 2, topic, true, false))) {
             OpenWireWriter out = new OpenWireWriter();
             frame.writeFields(out);
             assertThat(marshal(unmarshal(frame))).isEqualTo(out.toBytes());

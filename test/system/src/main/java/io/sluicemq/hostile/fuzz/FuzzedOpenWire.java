@@ -57,7 +57,7 @@ final class FuzzedOpenWire implements FuzzedProtocol {
 
     private static OpenWireFrames.Frame consumer(JmsDestination destination, boolean browser, int prefetch) {
         return out -> out.command(OpenWireType.CONSUMER_INFO).consumerId("c", ID).bool(browser)
-                .destination(destination).int32(prefetch).zeros(5).string(SELECTOR).zeros(6);
+                .destination(destination).int32(prefetch).zeros(5).string(SELECTOR).zeros(9);
     }
 
     @Override

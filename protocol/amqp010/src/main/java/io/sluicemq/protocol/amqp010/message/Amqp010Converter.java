@@ -15,7 +15,9 @@ import io.sluicemq.protocol.common.conversion.DeadLetterHeaders;
 import io.sluicemq.protocol.common.conversion.ForeignMessageCache;
 import io.sluicemq.protocol.common.conversion.QpidAddressConverter;
 import io.sluicemq.protocol.common.conversion.QpidBodyConverter;
+import io.sluicemq.protocol.common.jms.JmsMessageIds;
 import io.sluicemq.protocol.common.jms.JmsRules;
+import io.sluicemq.protocol.common.jms.MessageIdAliases;
 import java.nio.ByteBuffer;
 import java.time.Instant;
 import java.util.EnumMap;
@@ -35,7 +37,6 @@ final class Amqp010Converter {
     /** Marks a body that consists of AMQP 1.0 sections. */
     private static final String SECTIONS = "x-amqp-1.0-body";
 
-    private static final int UUID_CHARACTERS = 36;
     private static final int MAX_VBIN16_BYTES = 0xFFFF;
 
     /** The headers for properties that have no field, or whose value does not fit it. */
@@ -58,6 +59,9 @@ final class Amqp010Converter {
         headers.remove(JmsRules.LONG_USER_ID); // the broker has not validated it
         JmsRules.moveToProperties(HEADERS, headers, properties);
         JmsRules.removeGroupHeaders(headers, properties);
+        if (MessageIdAliases.originalOf(header.correlationId()) instanceof String id) {
+            properties.put(Property.CORRELATION_ID, JmsMessageIds.parse(id));
+        }
         boolean sections = Boolean.TRUE.equals(headers.remove(SECTIONS));
         headers.keySet().removeIf(DeadLetterHeaders::isHistory);
         Map<String, @Nullable Object> annotations = new LinkedHashMap<>(headers);
@@ -130,7 +134,7 @@ final class Amqp010Converter {
     /** Returns whether a field now holds the whole value. */
     private static boolean setField(StructBuilder fields, Property property, Object value, PortableMessage message) {
         return switch (property) {
-            case MESSAGE_ID -> setMessageId(fields, value);
+            case MESSAGE_ID -> setMessageId(fields, value, message.get(Property.REPLY_TO) != null);
             case CORRELATION_ID -> setBinary(fields, "correlation-id", value);
             case USER_ID -> setBinary(fields, "user-id", value);
             case CONTENT_TYPE -> setText(fields, "content-type", value.toString());
@@ -140,23 +144,13 @@ final class Amqp010Converter {
         };
     }
 
-    /** An ID that is not a UUID is replaced by a name-based one, because JMS applications expect an ID. */
-    private static boolean setMessageId(StructBuilder fields, Object id) {
-        UUID exact = parseUuid(id.toString());
-        UUID uuid = exact == null ? UUID.nameUUIDFromBytes(bytesOf(id)) : exact;
+    /** An ID that is not a UUID is replaced by an alias, because JMS applications expect an ID. */
+    private static boolean setMessageId(StructBuilder fields, Object id, boolean request) {
+        UUID uuid = MessageIdAliases.aliasOf(id, request);
         ByteBuffer bytes = ByteBuffer.allocate(2 * Long.BYTES);
         bytes.putLong(uuid.getMostSignificantBits()).putLong(uuid.getLeastSignificantBits());
         fields.set("message-id", bytes.array());
-        return exact != null;
-    }
-
-    private static @Nullable UUID parseUuid(String id) {
-        String digits = id.startsWith("ID:") ? id.substring("ID:".length()) : id;
-        try {
-            return digits.length() == UUID_CHARACTERS ? UUID.fromString(digits) : null;
-        } catch (IllegalArgumentException e) {
-            return null;
-        }
+        return MessageIdAliases.isUuid(id);
     }
 
     private static boolean setReplyTo(StructBuilder fields, String address, PortableMessage message) {

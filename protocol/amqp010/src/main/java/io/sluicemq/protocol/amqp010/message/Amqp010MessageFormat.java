@@ -12,6 +12,7 @@ import io.sluicemq.protocol.common.conversion.DeadLetterHeaders;
 import io.sluicemq.protocol.common.conversion.QpidBodyCodec;
 import io.sluicemq.protocol.common.jms.JmsMessageFormat;
 import io.sluicemq.protocol.common.jms.JmsRules;
+import io.sluicemq.protocol.common.jms.MessageIdAliases;
 import java.util.List;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
@@ -68,7 +69,8 @@ public final class Amqp010MessageFormat extends JmsMessageFormat<TransferHeader>
             case USER_ID -> header.binary("user-id");
             case SUBJECT -> header.headers().get(TransferHeader.JMS_TYPE) instanceof String type ? type : null;
             case REPLY_TO -> header.replyAddress();
-            case CORRELATION_ID -> header.correlationId();
+            case CORRELATION_ID ->
+                MessageIdAliases.originalOf(header.correlationId()) instanceof String id ? id : header.correlationId();
             case CONTENT_TYPE -> header.text("content-type");
             case CONTENT_ENCODING -> header.text("content-encoding");
             case EXPIRY_TIME -> JmsRules.time(header.timeMillis("expiration"));

@@ -5,6 +5,7 @@ import io.sluicemq.api.message.ConnectionIdentity;
 import io.sluicemq.api.message.DuplicateId;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.protocol.common.jms.JmsRules;
+import io.sluicemq.protocol.common.jms.ScheduledSend;
 import io.sluicemq.protocol.common.producer.StoredBody;
 import java.nio.charset.StandardCharsets;
 import java.util.Arrays;
@@ -36,6 +37,10 @@ public final class Amqp10MessageParser {
 
     private static final byte[] DUPLICATE_ID = ascii(DuplicateId.HEADER);
     private static final byte[] JMS_USER_ID = ascii(JmsRules.USER_ID);
+    private static final byte[] SCHEDULER_PREFIX = ascii(ScheduledSend.PREFIX);
+    private static final byte[] DELIVERY_REPEAT = ascii("x-opt-delivery-repeat");
+    private static final byte[] DELIVERY_CRON = ascii("x-opt-delivery-cron");
+    private static final byte[] DELIVERY_PERIOD = ascii("x-opt-delivery-period");
     private static final byte[] NO_BYTES = {};
 
     private final EncodedValueValidator validator = new EncodedValueValidator();
@@ -62,6 +67,7 @@ public final class Amqp10MessageParser {
     private int destinationAt;
     private int jmsUserIdAt;
     private boolean hasDuplicateId;
+    private long scheduledDelayMillis;
 
     static byte[] ascii(String text) {
         return text.getBytes(StandardCharsets.US_ASCII);
@@ -128,6 +134,7 @@ public final class Amqp10MessageParser {
         destinationAt = -1;
         jmsUserIdAt = -1;
         hasDuplicateId = false;
+        scheduledDelayMillis = 0;
         Arrays.fill(properties, -1);
         validator.begin(bytes, to);
     }
@@ -297,6 +304,11 @@ public final class Amqp10MessageParser {
                 throw new MalformedMessageException("the annotation x-cc is not a list of strings");
             }
             ccAt = value;
+        } else if (EncodedValueReader.isText(bytes, key, DELIVERY_REPEAT)
+                || EncodedValueReader.isText(bytes, key, DELIVERY_CRON)
+                || EncodedValueReader.isText(bytes, key, DELIVERY_PERIOD)) {
+            throw new MalformedMessageException(
+                    "the annotation " + EncodedValueReader.text(bytes, key) + " is not supported");
         }
     }
 
@@ -308,6 +320,7 @@ public final class Amqp10MessageParser {
     }
 
     private int applicationProperties(int map) throws MalformedMessageException {
+        boolean scheduled = false;
         int end = validator.outerEnd(map, true);
         int at = EncodedValueReader.firstItem(bytes, map);
         for (int left = EncodedValueReader.items(bytes, map); left > 0; left -= 2) {
@@ -315,6 +328,9 @@ public final class Amqp10MessageParser {
             if (!Amqp10TypeCode.isString(EncodedValueReader.code(bytes, at))) {
                 throw new MalformedMessageException("key in application-properties is not a string");
             }
+            int name = EncodedValueReader.content(bytes, at);
+            scheduled |= value - name > SCHEDULER_PREFIX.length && Arrays.equals(
+                    bytes, name, name + SCHEDULER_PREFIX.length, SCHEDULER_PREFIX, 0, SCHEDULER_PREFIX.length);
             hasDuplicateId |= EncodedValueReader.isText(bytes, at, DUPLICATE_ID);
             if (EncodedValueReader.isText(bytes, at, JMS_USER_ID)) {
                 if (jmsUserIdAt >= 0) {
@@ -325,7 +341,24 @@ public final class Amqp10MessageParser {
             at = validator.itemEnd(value, end);
         }
         EncodedValueValidator.checkEnd(at, end);
+        if (scheduled) {
+            readScheduledDelay(map);
+        }
         return end;
+    }
+
+    private void readScheduledDelay(int map) throws MalformedMessageException {
+        try {
+            scheduledDelayMillis = ScheduledSend.delayMillis(name -> {
+                int at = EncodedValueReader.mapValue(bytes, map, name);
+                if (at >= 0 && EncodedValueReader.isInteger(bytes, at)) {
+                    return EncodedValueReader.integer(bytes, at);
+                }
+                return at < 0 ? null : Amqp10ValueDecoder.decode(bytes, at);
+            });
+        } catch (IllegalArgumentException e) {
+            throw new MalformedMessageException(String.valueOf(e.getMessage()));
+        }
     }
 
     // ---- fields
@@ -426,26 +459,31 @@ public final class Amqp10MessageParser {
      */
     public Message toMessage(String exchange, String routingKey, @Nullable ConnectionIdentity publisher,
             long nowMillis) {
+        long annotated = deliveryTimeAt >= 0 ? 0 : Math.min(deliveryDelayMillis(), ScheduledSend.MAX_DELAY_MILLIS);
+        long delay = deliveryTimeMillis() > nowMillis ? 0 : Math.max(scheduledDelayMillis, annotated);
         Message message = new Message(
                 Amqp10MessageFormat.INSTANCE,
                 exchange,
                 routingKey,
                 extraKeys(),
-                header(),
+                delay > 0 ? DelayedMessageHeader.rewrite(header(), delay, scheduledDelayMillis > 0) : header(),
                 body(),
                 durable,
                 priority,
                 timeToLive(nowMillis),
                 publisher);
-        if (deliveryTimeAt >= 0) {
-            message.notBefore(deliveryTimeMillis());
-        } else {
-            message.notBefore(JmsRules.deliverAfter(deliveryDelayMillis(), nowMillis));
-        }
+        message.notBefore(Math.max(0, deliveryTimeMillis())).delay(nowMillis, delay);
         if (hasDuplicateId) {
             message.duplicateId(DuplicateId.ofHeader(message.headers().get(DuplicateId.HEADER)));
         }
         return stored.attachTo(message.group(groupId()));
+    }
+
+    /** Makes {@link #toMessage} ignore a relative delay, which has already elapsed on a linked broker. */
+    Amqp10MessageParser withoutDelay() {
+        deliveryDelayAt = -1;
+        scheduledDelayMillis = 0;
+        return this;
     }
 
     /** Returns a copy of the binary delivery annotation with this key, or null. */

@@ -57,10 +57,7 @@ public final class ForeignMessageCodec {
     /** Creates the local message. Its path ends with {@code peerNode}, because the peer does not add itself. */
     public static Message decode(
             Amqp10MessageParser parsed, String exchange, String routingKey, String peerNode, long nowMillis) {
-        Message message = parsed.toMessage(exchange, routingKey, null, nowMillis);
-        if (parsed.deliveryTimeMillis() == Amqp10MessageParser.NONE) {
-            message.notBefore(0); // a relative delay has already elapsed on the peer
-        }
+        Message message = parsed.withoutDelay().toMessage(exchange, routingKey, null, nowMillis);
         byte[] header = message.header();
         int map = EncodedValueReader.findSection(header, MessageSectionCode.MESSAGE_ANNOTATIONS);
         int at = map < 0 ? -1 : EncodedValueReader.mapValue(header, map, PATH_BYTES);

@@ -7,6 +7,7 @@ import io.sluicemq.api.message.Message;
 import io.sluicemq.api.value.Array;
 import io.sluicemq.api.value.Symbol;
 import io.sluicemq.api.value.UnsignedInteger;
+import io.sluicemq.protocol.common.jms.ScheduledSend;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
@@ -89,7 +90,7 @@ final class Amqp10MessageParserTest {
                 .isEqualTo(NOW + 30);
         assertThat(message(SectionBuilder.none().annotations(Map.of("x-opt-delivery-delay", Long.MAX_VALUE)).data())
                 .notBeforeMillis())
-                .isEqualTo(Long.MAX_VALUE);
+                .isEqualTo(NOW + ScheduledSend.MAX_DELAY_MILLIS);
     }
 
     @Test

@@ -1,7 +1,5 @@
 package io.sluicemq.protocol.artemis.message;
 
-import static java.nio.charset.StandardCharsets.UTF_8;
-
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.message.PortableMessage;
 import io.sluicemq.api.message.PortableMessage.Property;
@@ -12,27 +10,25 @@ import io.sluicemq.protocol.common.address.JmsDestination;
 import io.sluicemq.protocol.common.conversion.DeadLetterHeaders;
 import io.sluicemq.protocol.common.conversion.ForeignMessageCache;
 import io.sluicemq.protocol.common.conversion.JmsMessageType;
+import io.sluicemq.protocol.common.jms.JmsMessageIds;
 import io.sluicemq.protocol.common.jms.JmsRules;
+import io.sluicemq.protocol.common.jms.MessageIdAliases;
 import java.util.LinkedHashMap;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
 import java.util.UUID;
 import java.util.function.BiConsumer;
-import java.util.regex.Matcher;
-import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
 /** Converts between Core messages and the protocol-neutral form, as docs/protocols/core.md describes. Never fails. */
 final class CoreConverter {
 
     private static final String NATIVE_MESSAGE_ID = "NATIVE_MESSAGE_ID";
+    private static final String NATIVE_CORRELATION_ID = "NATIVE_CORRELATION_ID";
 
     /** More than a Core header can hold, and less than {@link PacketReader} decodes. */
     private static final int MAX_PROPERTIES = 60_000;
-
-    private static final Pattern UUID_ID =
-            Pattern.compile("(?:ID:)?(\\p{XDigit}{8}(?:-\\p{XDigit}{4}){4}\\p{XDigit}{8})");
 
     /** The properties that describe the Core encoding or connection, and so do not cross protocols. */
     private static final Set<String> INTERNAL =
@@ -53,6 +49,10 @@ final class CoreConverter {
         Map<String, @Nullable Object> headers = header.properties();
         headers.keySet().removeIf(name -> INTERNAL.contains(name) || DeadLetterHeaders.isHistory(name));
         NAMES.values().forEach(headers::remove);
+        if (headers.remove(NATIVE_CORRELATION_ID) instanceof String id
+                && id.equals(properties.get(Property.CORRELATION_ID))) {
+            properties.put(Property.CORRELATION_ID, JmsMessageIds.parse(id));
+        }
         headers.remove(CoreHeader.GROUP_SEQUENCE);
         headers.remove(CoreHeader.REPLY_TO);
         JmsRules.removeGroupHeaders(headers, properties);
@@ -86,7 +86,7 @@ final class CoreConverter {
     /** Returns the reply destination under the name that other protocols and linked brokers use. */
     static JmsDestination qualifiedReplyTo(CoreHeader header, String address) {
         JmsDestination to = parseReplyTo(address);
-        boolean generated = to.temporary() || UUID_ID.matcher(to.name()).matches();
+        boolean generated = to.temporary() || MessageIdAliases.isUuid(to.name());
         // A message that a client has forwarded may still have the name of an earlier destination.
         return generated && header.property(CoreHeader.REPLY_NAME) instanceof String name && name.contains(to.name())
                 ? new JmsDestination(name, to.topic(), to.temporary())
@@ -127,7 +127,7 @@ final class CoreConverter {
             properties.put(CoreHeader.REPLY_TO, CoreDialect.ARTEMIS.prefixed(JmsDestination.ofKind(address, kind)));
         }
         properties.put(CoreHeader.ROUTING_TYPE, routingTypeOf(message));
-        UUID id = toUuid(portable.get(Property.MESSAGE_ID), properties);
+        UUID id = toUuid(portable, properties);
         JmsMessageType type = CoreBodyConverter.typeOf(portable);
         CoreHeader header = CoreHeader.of(
                 id,
@@ -144,16 +144,30 @@ final class CoreConverter {
         return message.exchange().isEmpty() ? CoreHeader.ANYCAST : CoreHeader.MULTICAST;
     }
 
-    /** An ID that is not a UUID moves to a property and is replaced by a name-based UUID. */
-    private static @Nullable UUID toUuid(@Nullable Object id, Map<String, @Nullable Object> properties) {
+    /** An ID that is not a UUID moves to a property and is replaced by an alias. */
+    private static @Nullable UUID toUuid(PortableMessage portable, Map<String, @Nullable Object> properties) {
+        Object id = portable.get(Property.MESSAGE_ID);
         if (id == null) {
             return null;
         }
-        Matcher uuid = UUID_ID.matcher(id.toString());
-        if (uuid.matches()) {
-            return UUID.fromString(uuid.group(1));
+        if (!MessageIdAliases.isUuid(id)) {
+            properties.put(NATIVE_MESSAGE_ID, id);
         }
-        properties.put(NATIVE_MESSAGE_ID, id);
-        return UUID.nameUUIDFromBytes(id instanceof Binary binary ? binary.bytes() : id.toString().getBytes(UTF_8));
+        return MessageIdAliases.aliasOf(id, portable.get(Property.REPLY_TO) != null);
+    }
+
+    /** Adds the original ID to a reply that is correlated by an alias, so that a restart or a bridge keeps it. */
+    static CoreHeader withOriginalCorrelation(CoreHeader header) {
+        return MessageIdAliases.any()
+                && MessageIdAliases.originalOf(namedProperty(header, Property.CORRELATION_ID)) instanceof String id
+                        ? header.withProperty(NATIVE_CORRELATION_ID, id)
+                        : header;
+    }
+
+    static @Nullable Object correlationId(CoreHeader header) {
+        Object id = namedProperty(header, Property.CORRELATION_ID);
+        // An application that forwards a reply may have replaced the correlation ID.
+        return id != null && header.property(NATIVE_CORRELATION_ID) instanceof String original
+                && MessageIdAliases.isAlias(id, original) ? original : id;
     }
 }

@@ -61,7 +61,8 @@ public final class CoreMessageFormat extends JmsMessageFormat<CoreHeader> {
             case GROUP_ID -> header.group();
             case GROUP_SEQUENCE ->
                 JmsRules.groupSequence(header.property(CoreHeader.GROUP_SEQUENCE, JmsRules.GROUP_SEQUENCE));
-            case SUBJECT, CORRELATION_ID, CONTENT_TYPE, CONTENT_ENCODING, REPLY_TO_GROUP_ID ->
+            case CORRELATION_ID -> CoreConverter.correlationId(header);
+            case SUBJECT, CONTENT_TYPE, CONTENT_ENCODING, REPLY_TO_GROUP_ID ->
                 CoreConverter.namedProperty(header, property);
             case TO -> null;
         };

@@ -47,8 +47,9 @@ public record IncomingCoreMessage(@Nullable String address, CoreHeader header, b
             long nowMillis) {
         long ttl = header.expiration() <= 0 ? Message.NO_TTL : Math.max(0, header.expiration() - nowMillis);
         Message message = new Message(
-                CoreMessageFormat.INSTANCE, exchange, routingKey, List.of(), header.bytes(), body, header.durable(),
-                header.priority(), ttl, publisher);
+                CoreMessageFormat.INSTANCE, exchange, routingKey, List.of(),
+                CoreConverter.withOriginalCorrelation(header).bytes(), body, header.durable(), header.priority(), ttl,
+                publisher);
         message.notBefore(JmsRules.deliverAt(header.property(CoreHeader.SCHEDULED_DELIVERY), nowMillis));
         return message.group(header.group()).duplicateId(DuplicateId.ofHeader(header.property(DuplicateId.HEADER)));
     }

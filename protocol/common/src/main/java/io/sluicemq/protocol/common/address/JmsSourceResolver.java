@@ -7,7 +7,9 @@ import io.sluicemq.api.session.Broker;
 import io.sluicemq.api.session.BrokerSession;
 import io.sluicemq.api.topology.AddressOperations;
 import io.sluicemq.api.topology.SubscriptionInfo;
+import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
 import io.sluicemq.base.LoopOwned;
+import java.util.HashMap;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
@@ -54,10 +56,17 @@ public final class JmsSourceResolver {
 
     private final BrokerSession session;
     private final JmsDestinations resolver;
+    private int maxPending;
 
     public JmsSourceResolver(BrokerSession session, JmsDestinations resolver) {
         this.session = session;
         this.resolver = resolver;
+    }
+
+    /** Makes an unnamed subscription discard its oldest undelivered messages beyond a number, if that is positive. */
+    public JmsSourceResolver maxPending(int messages) {
+        maxPending = messages;
+        return this;
     }
 
     /** Resolves a request. A named subscription can fail as in {@link AddressOperations#openSubscription}. */
@@ -80,8 +89,14 @@ public final class JmsSourceResolver {
         SubscriptionInfo info = new SubscriptionInfo(topic, null, selector, request.noLocal(), request.shared());
         SubscriptionIdentity identity = request.subscription();
         if (identity == null) {
+            QueueSpec spec = SubscriptionIdentity.privateQueue("", info);
+            if (maxPending > 0) {
+                Map<String, @Nullable Object> arguments = new HashMap<>(spec.arguments());
+                arguments.put("x-max-length", maxPending);
+                spec = new QueueSpec(spec.name(), spec.durable(), spec.exclusive(), spec.autoDelete(), arguments);
+            }
             session.topology().declareBoundQueue(
-                    SubscriptionIdentity.privateQueue("", info),
+                    spec,
                     route.exchange(),
                     route.bindingKey(),
                     Callback.of(

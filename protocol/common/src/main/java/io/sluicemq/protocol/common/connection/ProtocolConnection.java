@@ -61,6 +61,8 @@ public abstract class ProtocolConnection implements ProtocolEngine, SessionListe
     private long sentBodyBytes;
     private int unreleasedChannels;
     private int pendingCleanups;
+    private boolean loginDeferred;
+    private @Nullable Runnable successor;
     private boolean releasing;
     private boolean sessionClosing;
 
@@ -136,7 +138,16 @@ public abstract class ProtocolConnection implements ProtocolEngine, SessionListe
         abort();
     }
 
+    /** Returns whether the client is well-formed so far, and of a kind that logs in only when it is first used. */
+    protected boolean mayLogInLater() {
+        return false;
+    }
+
     protected void onHandshakeTimeout() {
+        if (mayLogInLater() && transport.deferLogin()) {
+            loginDeferred = true;
+            return;
+        }
         log.log(
                 LogEvent.HANDSHAKE_TIMEOUT,
                 "Handshake timeout after {} s in state {}; closing connection",
@@ -222,6 +233,9 @@ public abstract class ProtocolConnection implements ProtocolEngine, SessionListe
         if (phase != Phase.HANDSHAKE) {
             connected.close(Callback.always(() -> {}));
             return false;
+        }
+        if (loginDeferred) {
+            transport.authenticated();
         }
         session = connected;
         timeout.cancel();
@@ -336,7 +350,7 @@ public abstract class ProtocolConnection implements ProtocolEngine, SessionListe
         output.setHeld(false);
         if (phase == Phase.CLOSED) {
             timeout.cancel();
-            transport.close();
+            Objects.requireNonNullElse(successor, (Runnable) transport::close).run();
         }
     }
 
@@ -452,6 +466,18 @@ public abstract class ProtocolConnection implements ProtocolEngine, SessionListe
             transport.close();
         }
         release();
+    }
+
+    /** Ends a connection whose session is closed, and lets {@code next} use the socket once all output is on it. */
+    protected final void handOver(Runnable next) {
+        pauses.end(true);
+        markClosed();
+        if (framed.isHeld()) {
+            successor = next;
+            timeout = loop.schedule(limits.closeTimeout().toNanos(), this::onCloseTimeout);
+        } else {
+            next.run();
+        }
     }
 
     /** Closes the socket immediately. */

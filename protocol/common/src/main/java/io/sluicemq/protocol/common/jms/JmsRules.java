@@ -105,9 +105,4 @@ public final class JmsRules {
     public static long deliverAt(@Nullable Object time, long nowMillis) {
         return time instanceof Number millis && millis.longValue() > nowMillis ? millis.longValue() : 0;
     }
-
-    /** Returns the {@link Message#notBeforeMillis} for a delivery delay, without overflow; 0 unless it is positive. */
-    public static long deliverAfter(long delayMillis, long nowMillis) {
-        return delayMillis > 0 ? nowMillis + Math.min(delayMillis, Long.MAX_VALUE - nowMillis) : 0;
-    }
 }

@@ -4,7 +4,6 @@ import io.sluicemq.api.message.Message;
 import io.sluicemq.api.message.MessageFormat;
 import io.sluicemq.api.message.PortableMessage;
 import io.sluicemq.api.message.PortableMessage.Property;
-import io.sluicemq.api.value.Binary;
 import io.sluicemq.api.value.CodePoint;
 import io.sluicemq.api.value.FieldValueConverter;
 import io.sluicemq.api.value.Symbol;
@@ -14,7 +13,6 @@ import io.sluicemq.api.value.UnsignedLong;
 import io.sluicemq.protocol.common.address.JmsDestination;
 import java.math.BigDecimal;
 import java.time.Instant;
-import java.util.HexFormat;
 import java.util.Objects;
 import java.util.UUID;
 import org.jspecify.annotations.Nullable;
@@ -28,8 +26,8 @@ final class SelectorFields {
     static <H> @Nullable Object get(JmsMessageFormat<H> format, Message message, String identifier) {
         H header = format.view(message.header());
         return switch (identifier) {
-            case "JMSMessageID" -> messageId(format.field(header, Property.MESSAGE_ID));
-            case "JMSCorrelationID" -> id(format.field(header, Property.CORRELATION_ID));
+            case "JMSMessageID" -> JmsMessageIds.messageId(format.field(header, Property.MESSAGE_ID));
+            case "JMSCorrelationID" -> JmsMessageIds.correlationId(format.field(header, Property.CORRELATION_ID));
             case "JMSType" -> format.field(header, Property.SUBJECT);
             case "JMSPriority" ->
                 Objects.requireNonNullElse(format.priority(header), PortableMessage.DEFAULT_JMS_PRIORITY);
@@ -47,21 +45,6 @@ final class SelectorFields {
             case "AMQAddress" -> address(message);
             case "AMQSize", "HQSize" -> message.headerBytes() + message.bodyBytes();
             default -> comparable(format.applicationHeader(header, identifier));
-        };
-    }
-
-    /** A JMSMessageID always starts with {@code ID:} (§3.4.3). */
-    private static @Nullable Object messageId(@Nullable Object id) {
-        return id instanceof String text && !text.startsWith("ID:") ? "ID:AMQP_NO_PREFIX:" + text : id(id);
-    }
-
-    /** Adds the type prefix of the AMQP JMS mapping (§3.2.1.1) to an ID that is not a string. */
-    private static @Nullable Object id(@Nullable Object id) {
-        return switch (id) {
-            case UnsignedLong number -> "ID:AMQP_ULONG:" + number;
-            case UUID uuid -> "ID:AMQP_UUID:" + uuid;
-            case Binary binary -> "ID:AMQP_BINARY:" + HexFormat.of().withUpperCase().formatHex(binary.bytes());
-            case null, default -> id;
         };
     }
 

@@ -56,11 +56,13 @@ public sealed interface OpenWireCommand {
             boolean browser,
             JmsDestination destination,
             int prefetch,
+            int maxPending,
             String selector,
             @Nullable String subscription,
             boolean noLocal,
             boolean exclusive,
-            int priority)
+            int priority,
+            boolean network)
             implements OpenWireCommand {}
 
     /** @param type the {@link OpenWireType} of the ID */
@@ -86,7 +88,8 @@ public sealed interface OpenWireCommand {
             AckType type,
             @Nullable MessageRef first,
             @Nullable MessageRef last,
-            int count)
+            int count,
+            @Nullable String poisonCause)
             implements OpenWireCommand {}
 
     /** @param timeoutMillis 0 to wait indefinitely; negative not to wait */

@@ -28,20 +28,23 @@ public final class OpenWireDecoder {
     private static final List<TransactionStep> STEPS =
             List.of(TransactionStep.values());
 
+    private static final int MAX_CAUSE_CHARACTERS = 1024;
+
     private OpenWireDecoder() {}
 
     /**
      * Decodes a frame without its length prefix.
      *
      * @param fingerprints whether acknowledgements need {@link MessageRef#fingerprint}
+     * @param legacy whether the frame has version 9
      * @throws OpenWireFormatException if the frame is malformed
      */
-    public static CommandEnvelope decode(byte[] frame, boolean fingerprints) {
+    public static CommandEnvelope decode(byte[] frame, boolean fingerprints, boolean legacy) {
         OpenWireReader in = new OpenWireReader(frame, 0);
         int type = in.int8();
         return type == OpenWireType.WIRE_FORMAT_INFO
                 ? new CommandEnvelope(0, false, frame.length, negotiate(in))
-                : new CommandEnvelope(in.int32(), in.bool(), frame.length, command(type, in, fingerprints));
+                : new CommandEnvelope(in.int32(), in.bool(), frame.length, command(type, in, fingerprints, legacy));
     }
 
     private static OpenWireCommand negotiate(OpenWireReader in) {
@@ -51,7 +54,7 @@ public final class OpenWireDecoder {
                 in.bool() ? new PrimitiveCodec(new OpenWireReader(in.bytes(in.int32()), 0)).readMap() : Map.of());
     }
 
-    private static OpenWireCommand command(int type, OpenWireReader in, boolean fingerprints) {
+    private static OpenWireCommand command(int type, OpenWireReader in, boolean fingerprints, boolean legacy) {
         return switch (type) {
             case OpenWireType.MESSAGE_ACK -> {
                 in.skipDestination();
@@ -59,13 +62,14 @@ public final class OpenWireDecoder {
                         in.transaction(),
                         in.id(OpenWireType.CONSUMER_ID),
                         constant(ACK_TYPES, in.int8()),
-                        in.messageRef(fingerprints),
-                        in.messageRef(fingerprints),
-                        in.int32());
+                        in.messageRef(fingerprints, legacy),
+                        in.messageRef(fingerprints, legacy),
+                        in.int32(),
+                        in.hasRemaining() && in.bool() ? cause(in) : null);
             }
             case OpenWireType.CONNECTION_INFO -> connect(in);
             case OpenWireType.SESSION_INFO -> new AddSession(in.id(OpenWireType.SESSION_ID).session());
-            case OpenWireType.CONSUMER_INFO -> addConsumer(in);
+            case OpenWireType.CONSUMER_INFO -> addConsumer(in, legacy);
             case OpenWireType.PRODUCER_INFO -> addProducer(in);
             case OpenWireType.TRANSACTION_INFO -> {
                 in.skipConnectionId();
@@ -97,6 +101,12 @@ public final class OpenWireDecoder {
         };
     }
 
+    /** Reads an exception as text. */
+    private static String cause(OpenWireReader in) {
+        String text = in.text() + ": " + in.text();
+        return text.substring(0, Math.min(text.length(), MAX_CAUSE_CHARACTERS));
+    }
+
     private static <T> T constant(List<T> constants, int code) {
         if (code < 0 || code >= constants.size()) {
             throw new OpenWireFormatException("unknown operation " + code);
@@ -123,19 +133,26 @@ public final class OpenWireDecoder {
         return new AddProducer(id, destination, in.int32());
     }
 
-    private static OpenWireCommand addConsumer(OpenWireReader in) {
+    private static OpenWireCommand addConsumer(OpenWireReader in, boolean legacy) {
         SessionMemberId id = in.id(OpenWireType.CONSUMER_ID);
         boolean browser = in.bool();
         JmsDestination destination = in.requiredDestination();
         int prefetch = in.int32();
-        in.skip(Integer.BYTES + 1); // maximumPendingMessageLimit, dispatchAsync
+        int maxPending = in.int32();
+        in.skip(1); // dispatchAsync
         String selector = in.text();
-        in.skipString(); // clientId
+        if (!legacy) {
+            in.skipString(); // clientId
+        }
         String subscription = in.string();
         boolean noLocal = in.bool();
         boolean exclusive = in.bool();
         in.skip(1); // retroactive: topics retain nothing to replay
+        int priority = in.int8();
+        in.skipBrokerPath();
+        boolean network = in.bool() || in.bool(); // additionalPredicate, networkSubscription
         return new AddConsumer(
-                id, browser, destination, prefetch, selector, subscription, noLocal, exclusive, in.int8());
+                id, browser, destination, prefetch, maxPending, selector, subscription, noLocal, exclusive, priority,
+                network);
     }
 }

@@ -110,17 +110,17 @@ public final class OpenWireFrames {
     /** Dispatches a message that contains a DestinationInfo. {@code source} and {@code sequence} form its ID. */
     public static Frame advisory(
             byte[] consumerId, JmsDestination topic, long source, long sequence, JmsDestination subject,
-            boolean added) {
+            boolean added, boolean legacy) {
         SessionMemberId producer = new SessionMemberId(0, source);
         return out -> {
             out.command(OpenWireType.MESSAGE_DISPATCH).raw(consumerId).destination(topic);
             out.bool(true).command(OpenWireType.MESSAGE).producerId("ID:advisory", producer);
             out.destination(topic).zeros(2); // transactionId, originalDestination
-            out.begin(OpenWireType.MESSAGE_ID).string(null).producerId("ID:advisory", producer);
+            out.begin(OpenWireType.MESSAGE_ID).zeros(legacy ? 0 : 1).producerId("ID:advisory", producer);
             out.int64(sequence).int64(0).zeros(EMPTY_HEADERS_BYTES);
             out.bool(true).command(OpenWireType.DESTINATION_INFO).bool(false).destination(subject);
             out.int8(added ? 0 : 1).zeros(Long.BYTES + 1); // timeout, brokerPath
-            out.zeros(EMPTY_TRAILER_BYTES).int32(0);
+            out.zeros(EMPTY_TRAILER_BYTES - (legacy ? 1 : 0)).int32(0);
         };
     }
 }

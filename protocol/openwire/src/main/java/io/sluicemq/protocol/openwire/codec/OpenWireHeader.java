@@ -5,6 +5,7 @@ import io.sluicemq.api.message.Message;
 import io.sluicemq.api.message.PortableMessage;
 import io.sluicemq.protocol.common.address.JmsDestination;
 import io.sluicemq.protocol.common.jms.JmsRules;
+import io.sluicemq.protocol.common.jms.ScheduledSend;
 import io.sluicemq.protocol.openwire.codec.OpenWireCommand.SessionMemberId;
 import io.sluicemq.protocol.openwire.codec.OpenWireCommand.TransactionKey;
 import java.util.Arrays;
@@ -28,6 +29,11 @@ public final class OpenWireHeader {
     private static final int BEFORE_REDELIVERY_BYTES = 3;
 
     private static final byte[] USER_ID_PROPERTY = ModifiedUtf8.encode(JmsRules.USER_ID);
+    private static final byte[] SCHEDULER_PREFIX = ModifiedUtf8.encode(ScheduledSend.PREFIX);
+    private static final byte[] BROKER_PREFIX = ModifiedUtf8.encode("ActiveMQ.");
+
+    /** The brokerInTime, brokerOutTime and JMSXGroupFirstForConsumer fields. */
+    private static final int DISPATCH_FIELDS_BYTES = 2 * Long.BYTES + 1;
 
     private final byte[] bytes;
     private final SessionMemberId producer;
@@ -43,6 +49,11 @@ public final class OpenWireHeader {
     private final int propertiesAt;
 
     public OpenWireHeader(byte[] bytes) {
+        this(bytes, false);
+    }
+
+    /** @param legacy whether the bytes have version 9. Call only {@link #upgraded} or the methods on the content. */
+    public OpenWireHeader(byte[] bytes, boolean legacy) {
         this.bytes = bytes;
         OpenWireReader in = at(ENVELOPE_BYTES);
         producer = in.id(OpenWireType.PRODUCER_ID);
@@ -53,7 +64,7 @@ public final class OpenWireHeader {
         originalDestinationAt = in.position();
         in.skipDestination();
         messageIdAt = in.position();
-        in.messageRef(false);
+        in.messageRef(false, legacy);
         messageIdEnd = in.position();
         in.transaction();
         groupAt = in.position();
@@ -105,7 +116,7 @@ public final class OpenWireHeader {
         in.string(); // userID
         in.skip(2); // recievedByDFBridge, droppable
         in.skipBrokerPath();
-        in.skip(2 * Long.BYTES + 1); // brokerInTime, brokerOutTime, JMSXGroupFirstForConsumer
+        in.skip(DISPATCH_FIELDS_BYTES);
         check(OpenWireType.isMessage(type()) && type() != OpenWireType.BLOB_MESSAGE, "BlobMessage is not supported");
         check(!in.hasRemaining(), "unexpected bytes after the message");
     }
@@ -185,7 +196,7 @@ public final class OpenWireHeader {
     }
 
     public long fingerprint() {
-        return Objects.requireNonNull(at(messageIdAt).messageRef(true)).fingerprint();
+        return Objects.requireNonNull(at(messageIdAt).messageRef(true, false)).fingerprint();
     }
 
     public @Nullable String group() {
@@ -262,6 +273,11 @@ public final class OpenWireHeader {
         return propertiesBytes() == 0 ? null : propertyCodec().find(name);
     }
 
+    /** Returns whether a property's name starts like those that ActiveMQ's broker acts on. */
+    public boolean hasBrokerProperties() {
+        return propertiesBytes() > 0 && propertyCodec().hasPrefix(SCHEDULER_PREFIX, BROKER_PREFIX);
+    }
+
     private PrimitiveCodec propertyCodec() {
         return new PrimitiveCodec(at(propertiesAt + 1 + Integer.BYTES));
     }
@@ -282,6 +298,28 @@ public final class OpenWireHeader {
     }
 
     // ---- copies
+
+    /** Adds the fields that version 9 lacks: the text of the message ID, and JMSXGroupFirstForConsumer. */
+    public OpenWireHeader upgraded() {
+        int textAt = Math.min(messageIdAt + 2, messageIdEnd);
+        OpenWireWriter out = new OpenWireWriter().raw(bytes, 0, textAt).zeros(textAt == messageIdAt + 2 ? 1 : 0);
+        return new OpenWireHeader(out.raw(bytes, textAt, bytes.length).bool(false).toBytes());
+    }
+
+    /** Returns the header as consumers receive it after a delay; see {@link ScheduledSend}. */
+    public OpenWireHeader scheduled(long nowMillis, long delayMillis) {
+        Map<String, @Nullable Object> properties = properties();
+        properties.keySet().removeIf(name -> name.startsWith(ScheduledSend.PREFIX));
+        properties.put(ScheduledSend.JOB_ID, messageId());
+        OpenWireHeader header = withProperties(properties);
+        if (expiration() <= 0) {
+            return header;
+        }
+        long due = nowMillis + delayMillis;
+        long expiration = due + Math.min(ttlMillis(nowMillis), Long.MAX_VALUE - due);
+        OpenWireWriter times = new OpenWireWriter().int64(expiration).raw(bytes, replyToAt() - 1, timestampAt);
+        return header.replace(persistentAt + 1, timestampAt + Long.BYTES, times.int64(due));
+    }
 
     public OpenWireHeader withReplyTo(JmsDestination replyTo) {
         return replace(replyToAt(), timestampAt, new OpenWireWriter().destination(replyTo));
@@ -319,22 +357,33 @@ public final class OpenWireHeader {
 
     // ---- dispatch
 
-    /** Writes the fields before the content. A different destination makes the stored one the original destination. */
-    public void writeHead(OpenWireWriter out, byte[] destination, long deliveryId, long expiration) {
+    /**
+     * Writes the fields before the content. A different destination makes the stored one the original destination.
+     *
+     * @param legacy whether to write version 9
+     */
+    public void writeHead(OpenWireWriter out, byte[] destination, long deliveryId, long expiration, boolean legacy) {
         out.raw(bytes, 0, destinationAt).raw(destination).bool(false);
         if (hasDestination(destination)) {
-            out.raw(bytes, originalDestinationAt, messageIdEnd - Long.BYTES);
+            out.raw(bytes, originalDestinationAt, messageIdAt + 2);
         } else {
-            out.raw(bytes, destinationAt, transactionAt).raw(bytes, messageIdAt, messageIdEnd - Long.BYTES);
+            out.raw(bytes, destinationAt, transactionAt).raw(bytes, messageIdAt, messageIdAt + 2);
         }
+        int idAt = messageIdAt + 2;
+        if (legacy) {
+            OpenWireReader text = at(idAt);
+            text.skipString();
+            idAt = text.position();
+        }
+        out.raw(bytes, idAt, messageIdEnd - Long.BYTES);
         out.int64(deliveryId).bool(false).raw(bytes, groupAt, persistentAt + 1);
         out.int64(expiration).raw(bytes, replyToAt() - 1, propertiesAt);
     }
 
-    /** Writes the fields after the content. */
+    /** Writes the fields after the content, up to but excluding brokerInTime. */
     public OpenWireWriter writeTail(OpenWireWriter out, int redeliveries) {
         int counterAt = trailerAt() + BEFORE_REDELIVERY_BYTES;
         out.raw(bytes, propertiesAt, counterAt).int32(redeliveries);
-        return out.raw(bytes, counterAt + Integer.BYTES, bytes.length);
+        return out.raw(bytes, counterAt + Integer.BYTES, bytes.length - DISPATCH_FIELDS_BYTES);
     }
 }

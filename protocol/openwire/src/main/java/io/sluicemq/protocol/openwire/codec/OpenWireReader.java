@@ -99,6 +99,13 @@ public final class OpenWireReader {
                 : Arrays.equals(bytes, from, position, name, 0, name.length);
     }
 
+    /** Skips a property name and returns whether it starts with one of two prefixes. */
+    boolean nameStartsWith(byte[] one, byte[] other) {
+        int from = skip(uint16());
+        return Arrays.equals(bytes, from, Math.min(position, from + one.length), one, 0, one.length)
+                || Arrays.equals(bytes, from, Math.min(position, from + other.length), other, 0, other.length);
+    }
+
     public @Nullable String string() {
         return bool() ? utf(uint16()) : null;
     }
@@ -202,13 +209,18 @@ public final class OpenWireReader {
         return bytes(length);
     }
 
-    /** @param identify whether to compute the fingerprint */
+    /**
+     * @param identify whether to compute the fingerprint
+     * @param legacy whether the ID has version 9, which has no text
+     */
     @Nullable
-    MessageRef messageRef(boolean identify) {
+    MessageRef messageRef(boolean identify, boolean legacy) {
         if (!begin(OpenWireType.MESSAGE_ID)) {
             return null;
         }
-        skipString();
+        if (!legacy) {
+            skipString();
+        }
         int from = position;
         id(OpenWireType.PRODUCER_ID);
         skip(Long.BYTES);

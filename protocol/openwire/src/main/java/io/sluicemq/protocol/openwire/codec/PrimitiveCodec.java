@@ -89,6 +89,17 @@ public final class PrimitiveCodec {
         return false;
     }
 
+    /** Returns whether the map has a name that starts with one of two prefixes. */
+    boolean hasPrefix(byte[] one, byte[] other) {
+        for (int left = in.int32(); left > 0; left--) {
+            if (in.nameStartsWith(one, other)) {
+                return true;
+            }
+            skipValue();
+        }
+        return false;
+    }
+
     private void skipValue() {
         int type = in.int8();
         switch (type) {

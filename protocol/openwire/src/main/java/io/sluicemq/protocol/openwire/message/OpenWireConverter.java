@@ -7,7 +7,6 @@ import io.sluicemq.api.message.PortableMessage.Body;
 import io.sluicemq.api.message.PortableMessage.Property;
 import io.sluicemq.api.topology.AddressOperations;
 import io.sluicemq.api.topology.TopologyOperations;
-import io.sluicemq.api.value.Binary;
 import io.sluicemq.api.value.UnsignedInteger;
 import io.sluicemq.protocol.common.address.JmsDestination;
 import io.sluicemq.protocol.common.conversion.ConvertedFormat;
@@ -15,6 +14,7 @@ import io.sluicemq.protocol.common.conversion.DeadLetterHeaders;
 import io.sluicemq.protocol.common.conversion.ForeignMessageCache;
 import io.sluicemq.protocol.common.conversion.JmsMessageType;
 import io.sluicemq.protocol.common.conversion.QpidAddressConverter;
+import io.sluicemq.protocol.common.jms.JmsMessageIds;
 import io.sluicemq.protocol.common.jms.JmsRules;
 import io.sluicemq.protocol.openwire.codec.OpenWireCommand;
 import io.sluicemq.protocol.openwire.codec.OpenWireFormatException;
@@ -23,7 +23,6 @@ import io.sluicemq.protocol.openwire.codec.OpenWireHeader;
 import io.sluicemq.protocol.openwire.codec.OpenWireType;
 import io.sluicemq.protocol.openwire.codec.OpenWireWriter;
 import io.sluicemq.protocol.openwire.codec.PrimitiveCodec;
-import java.util.HexFormat;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -64,22 +63,38 @@ public final class OpenWireConverter {
         }
         OpenWireHeader header = new OpenWireHeader(message.header());
         if (!message.deaths().isEmpty()) {
-            header = header.withProperties(withHistory(header.properties(), message.deaths()));
+            header = header.withProperties(withHistory(header.properties(), message.deaths(), header.expiration()));
         }
         return new ForeignMessageCache.Converted<>(header, new Body.Data(message.bodyPrefix()));
     }
 
     private static Map<String, @Nullable Object> withHistory(
-            Map<String, @Nullable Object> headers, List<DeadLetterEvent> deaths) {
+            Map<String, @Nullable Object> headers, List<DeadLetterEvent> deaths, long expiration) {
         DeadLetterHeaders.write(deaths, headers::put);
         headers.remove(DeadLetterHeaders.X_DEATH); // a list is not a valid JMS property
+        if (!deaths.isEmpty()) {
+            headers.put("dlqDeliveryFailureCause", failureCause(deaths.getFirst(), expiration));
+            if (expiration > 0) {
+                headers.put("originalExpiration", expiration);
+            }
+        }
         return headers;
+    }
+
+    /** Applications search this text, so it starts like ActiveMQ's. */
+    private static String failureCause(DeadLetterEvent death, long expiration) {
+        return death.description() instanceof String text ? text : "java.lang.Throwable: " + switch (death.reason()) {
+            case EXPIRED -> "Message Expired. Expiration:" + expiration;
+            case POISONED, DELIVERY_LIMIT -> "Delivery exceeds redelivery policy limit";
+            case REJECTED, MAX_LENGTH -> "Dead-lettered with the reason " + death.reason().label();
+        };
     }
 
     static PortableMessage toPortable(Message message, OpenWireHeader header, Map<Property, Object> properties) {
         Map<String, @Nullable Object> headers = header.properties();
         headers.keySet().removeIf(DeadLetterHeaders::isHistory);
         JmsRules.moveToProperties(HEADERS, headers, properties);
+        properties.computeIfPresent(Property.CORRELATION_ID, (_, id) -> JmsMessageIds.parse(id.toString()));
         JmsMessageType type = typeOf(header);
         Body body;
         try {
@@ -102,11 +117,11 @@ public final class OpenWireConverter {
         Body.Data body = OpenWireBodies.encode(type, source.body());
         OpenWireWriter out = new OpenWireWriter().command(OpenWireType.MESSAGE + TYPES.indexOf(type));
         out.producerId(FOREIGN_CONNECTION, FOREIGN_PRODUCER).zeros(3); // both destinations and the transaction
-        out.begin(OpenWireType.MESSAGE_ID).string(text(source.get(Property.MESSAGE_ID)));
+        out.begin(OpenWireType.MESSAGE_ID).string(JmsMessageIds.messageId(source.get(Property.MESSAGE_ID)));
         out.producerId(FOREIGN_CONNECTION, FOREIGN_PRODUCER).zeros(2 * Long.BYTES + 1); // sequences, transaction
         out.string(source.text(Property.GROUP_ID));
         out.int32(source.get(Property.GROUP_SEQUENCE) instanceof UnsignedInteger number ? (int) number.value() : 0);
-        out.string(text(source.get(Property.CORRELATION_ID))).bool(message.durable());
+        out.string(JmsMessageIds.correlationId(source.get(Property.CORRELATION_ID))).bool(message.durable());
         out.int64(JmsRules.epochMillis(source.get(Property.EXPIRY_TIME)));
         out.int8(source.jmsPriority());
         out.destination(replyTo(source)).int64(JmsRules.epochMillis(source.get(Property.CREATION_TIME)));
@@ -127,7 +142,7 @@ public final class OpenWireConverter {
                 headers.put(name, text);
             }
         });
-        return withHistory(headers, source.deaths());
+        return withHistory(headers, source.deaths(), JmsRules.epochMillis(source.get(Property.EXPIRY_TIME)));
     }
 
     private static @Nullable JmsDestination replyTo(PortableMessage source) {
@@ -144,14 +159,6 @@ public final class OpenWireConverter {
         boolean temporary = name.startsWith(
                 topic ? TopologyOperations.TEMPORARY_TOPIC_PREFIX : TopologyOperations.QueueSpec.GENERATED_NAME_PREFIX);
         return OpenWireHeader.isReadable(name) ? new JmsDestination(name, topic, temporary) : null;
-    }
-
-    private static @Nullable String text(@Nullable Object id) {
-        return switch (id) {
-            case null -> null;
-            case Binary binary -> "ID:AMQP_BINARY:" + HexFormat.of().withUpperCase().formatHex(binary.bytes());
-            default -> id.toString();
-        };
     }
 
     static JmsMessageType typeOf(OpenWireHeader header) {

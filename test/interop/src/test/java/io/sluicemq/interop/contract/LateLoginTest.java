@@ -1,0 +1,65 @@
+package io.sluicemq.interop.contract;
+
+import io.sluicemq.campaign.RawAmqp091Client;
+import io.sluicemq.interop.lab.InteropFixture;
+import io.sluicemq.server.SluiceMQ;
+import io.sluicemq.server.config.LimitConfigKeys;
+import jakarta.jms.Connection;
+import jakarta.jms.Session;
+import java.net.Socket;
+import java.net.SocketException;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import org.apache.activemq.ActiveMQConnection;
+import org.apache.activemq.ActiveMQConnectionFactory;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+
+/** OpenWire and Core clients connect when they are created, and log in when they are first used. */
+class LateLoginTest {
+    private static SluiceMQ start() throws Exception {
+        return SluiceMQ.builder()
+                .port(0)
+                .limit(LimitConfigKeys.HANDSHAKE_TIMEOUT, Duration.ofSeconds(1))
+                .limit(LimitConfigKeys.MAX_UNAUTHENTICATED_CONNECTIONS, 6)
+                .start();
+    }
+
+    /** Returns when the handshake timeout of all earlier connections has passed. */
+    private static void awaitTimeout(SluiceMQ server) throws Exception {
+        try (Socket socket = new Socket("127.0.0.1", server.amqpPort())) {
+            socket.getOutputStream().write(RawAmqp091Client.HEADER);
+            socket.getInputStream().readAllBytes();
+        } catch (SocketException e) {
+            // The broker has reset the connection.
+        }
+    }
+
+    @Test
+    @Tag("full")
+    void shouldLogInAfterTheTimeoutWithinHalfOfTheLimit() throws Exception {
+        try (SluiceMQ server = start()) {
+            ActiveMQConnectionFactory factory = new ActiveMQConnectionFactory("tcp://127.0.0.1:" + server.amqpPort());
+            List<Object> core = new ArrayList<>();
+            for (CoreClient client : CoreClient.values()) {
+                Object locator = CoreClient.call(client.factory(server.amqpPort(), Map.of()), "getServerLocator");
+                core.add(CoreClient.call(locator, "createSessionFactory"));
+            }
+            try (Connection waiting = factory.createConnection("guest", "guest")) {
+                awaitTimeout(server);
+                try (ActiveMQConnection surplus = (ActiveMQConnection) factory.createConnection("guest", "guest")) {
+                    InteropFixture.until("the fourth is closed", surplus::isTransportFailed);
+                }
+                waiting.createSession(false, Session.AUTO_ACKNOWLEDGE).createTemporaryQueue();
+            }
+            for (Object sessions : core) {
+                Object session =
+                        CoreClient.call(sessions, "createSession", "guest", "guest", false, true, true, false, 0);
+                CoreClient.call(session, "close");
+                CoreClient.call(CoreClient.call(sessions, "getServerLocator"), "close");
+            }
+        }
+    }
+}
