@@ -7,10 +7,13 @@ import io.sluicemq.clients.ClientClassLoader;
 import io.sluicemq.clients.JavaxJmsAdapter;
 import io.sluicemq.interop.lab.DisabledOnRabbitMq;
 import jakarta.jms.Connection;
+import jakarta.jms.Destination;
+import jakarta.jms.JMSException;
 import jakarta.jms.Message;
 import jakarta.jms.MessageConsumer;
 import jakarta.jms.Queue;
 import jakarta.jms.Session;
+import jakarta.jms.Topic;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -156,6 +159,20 @@ class OpenWireConventionTest extends OpenWireTestBase {
         Queue queue = session.createQueue(lab.queue());
         session.createConsumer(queue, "a = '" + name + "'").close();
         assertThatThrownBy(() -> session.createConsumer(queue, selector)).hasMessageContaining(name);
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"ActiveMQ.Advisory.Connection", "ActiveMQ.Advisory.>", "ActiveMQ.Statistics.Broker",
+        "ActiveMQ.Scheduler.Management"})
+    void shouldRefuseManagementDestinationsByName(String name) throws Exception {
+        Session session = session(connect(""));
+        for (Destination destination : List.of(session.createTopic(name), session.createQueue(name))) {
+            if (destination instanceof Topic || !name.endsWith(">")) {
+                assertThatThrownBy(() -> session.createConsumer(destination))
+                        .hasMessageContaining(name.replace(">", ""));
+            }
+            assertThatThrownBy(() -> send(session, destination, "x")).isInstanceOf(JMSException.class);
+        }
     }
 
     @Test
