@@ -150,7 +150,8 @@ public final class OpenWireDecoder {
         in.skip(1); // retroactive: topics retain nothing to replay
         int priority = in.int8();
         in.skipBrokerPath();
-        boolean network = in.bool() || in.bool(); // additionalPredicate, networkSubscription
+        boolean hasPredicate = in.bool();
+        boolean network = hasPredicate || in.bool();
         return new AddConsumer(
                 id, browser, destination, prefetch, maxPending, selector, subscription, noLocal, exclusive, priority,
                 network);
