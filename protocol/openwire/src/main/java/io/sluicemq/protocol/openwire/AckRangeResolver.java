@@ -85,8 +85,7 @@ final class AckRangeResolver {
 
     /** Resolves a range. The caller settles the result, unless the type is {@link AckType#REDELIVERED}. */
     Coverage resolve(long firstId, long lastId, int count, AckType type) {
-        List<Entry> all = new ArrayList<>(unacked.size());
-        unacked.forEach(0, Long.MAX_VALUE, (id, sent, source) -> all.add(new Entry(id, sent, source)));
+        List<Entry> all = entries();
         Entry first = find(all, firstId);
         Entry last = find(all, lastId);
         List<Entry> skipped = all.stream().filter(each -> precedes(each, first)).toList();
@@ -122,6 +121,18 @@ final class AckRangeResolver {
             freeWindow(candidates, total);
         }
         return new Coverage(covered, consistent);
+    }
+
+    /** Returns a delivery and those that the client has consumed before it, for a range whose start is unknown. */
+    List<Entry> upTo(long lastId) {
+        List<Entry> all = entries();
+        return provable(all, null, find(all, lastId));
+    }
+
+    private List<Entry> entries() {
+        List<Entry> all = new ArrayList<>(unacked.size());
+        unacked.forEach(0, Long.MAX_VALUE, (id, sent, source) -> all.add(new Entry(id, sent, source)));
+        return all;
     }
 
     /** Unidentified messages must not occupy the prefetch window, or the client may never acknowledge again. */

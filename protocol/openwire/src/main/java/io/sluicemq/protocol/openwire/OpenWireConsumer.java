@@ -263,6 +263,9 @@ final class OpenWireConsumer {
             for (AckRangeResolver.Entry each : ranges.resolve(first, last, count, ack.type()).entries()) {
                 settle(each.id(), each.id(), each.sent().poisoned ? Outcome.POISONED : otherwise, completion);
             }
+        } else if (outcome == Outcome.POISONED && ack.last() != null && connection.hasIssued(ack.last().deliveryId())) {
+            // The range starts before a failover, and the client has dropped all of it.
+            ranges.upTo(last).forEach(each -> settle(each.id(), each.id(), outcome, completion));
         }
     }
 

@@ -42,9 +42,11 @@ class LateLoginTest {
     void shouldLogInAfterTheTimeoutWithinHalfOfTheLimit() throws Exception {
         try (SluiceMQ server = start()) {
             ActiveMQConnectionFactory factory = new ActiveMQConnectionFactory("tcp://127.0.0.1:" + server.amqpPort());
+            List<Object> factories = new ArrayList<>(); // HornetQ closes a factory that is unreachable
             List<Object> core = new ArrayList<>();
             for (CoreClient client : CoreClient.values()) {
-                Object locator = CoreClient.call(client.factory(server.amqpPort(), Map.of()), "getServerLocator");
+                factories.add(client.factory(server.amqpPort(), Map.of()));
+                Object locator = CoreClient.call(factories.getLast(), "getServerLocator");
                 core.add(CoreClient.call(locator, "createSessionFactory"));
             }
             try (Connection waiting = factory.createConnection("guest", "guest")) {
@@ -58,7 +60,9 @@ class LateLoginTest {
                 Object session =
                         CoreClient.call(sessions, "createSession", "guest", "guest", false, true, true, false, 0);
                 CoreClient.call(session, "close");
-                CoreClient.call(CoreClient.call(sessions, "getServerLocator"), "close");
+            }
+            for (Object each : factories) {
+                CoreClient.call(each, "close");
             }
         }
     }

@@ -27,6 +27,7 @@ import org.apache.activemq.ActiveMQXAConnectionFactory;
 import org.apache.activemq.command.ActiveMQQueue;
 import org.apache.activemq.command.ActiveMQTextMessage;
 import org.apache.activemq.command.LocalTransactionId;
+import org.apache.activemq.command.MessageAck;
 import org.apache.activemq.command.MessageId;
 import org.apache.activemq.command.ProducerId;
 import org.apache.activemq.command.TransactionId;
@@ -122,6 +123,23 @@ class OpenWireAcknowledgementTest extends OpenWireTestBase {
         expect(consumer, "b4", "c4", "d4").acknowledge();
         connection.close();
         assertThat(lab.drain(name)).containsExactly("a4", "e4");
+    }
+
+    @Test
+    void shouldRejectTheCurrentPartOfARangeThatStartsBeforeAFailover() throws Exception {
+        String dead = lab.queue();
+        name = lab.queue(Map.of("x-dead-letter-exchange", "", "x-dead-letter-routing-key", dead));
+        queue = new ActiveMQQueue(name);
+        ActiveMQConnection connection = connect("");
+        MessageConsumer consumer = prefetch(connection.createSession(false, Session.CLIENT_ACKNOWLEDGE), "444");
+        MessageAck ack =
+                new MessageAck((ActiveMQTextMessage) expect(consumer, "a4", "b4"), MessageAck.POISON_ACK_TYPE, 3);
+        ack.setFirstMessageId(new MessageId("ID:earlier:1:1:1:1"));
+        ack.setConsumerId(((ActiveMQMessageConsumer) consumer).getConsumerId());
+        connection.syncSendPacket(ack);
+        connection.close();
+        assertThat(lab.drain(name)).containsExactly("c4");
+        expect(session(connect("")).createConsumer(new ActiveMQQueue(dead)), "a4", "b4");
     }
 
     // ---- XA
