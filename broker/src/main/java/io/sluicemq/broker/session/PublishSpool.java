@@ -108,7 +108,7 @@ final class PublishSpool {
     /** Whether a publish must be accounted for here if it blocks. */
     boolean shouldTake(Producer producer, Message message) {
         if (message.memoryBytes() < message.sizeBytes()) {
-            return true; // its body is in the journal already
+            return allowance().maxBytes() > 0; // its body is in the journal already
         }
         long maxBytes = context.memory.input().isTight()
                 ? 0
