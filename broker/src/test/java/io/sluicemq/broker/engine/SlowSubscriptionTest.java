@@ -10,6 +10,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import ch.qos.logback.classic.Level;
 import io.sluicemq.api.admin.Counter;
+import io.sluicemq.api.consumer.ConsumerHandle.PauseReason;
+import io.sluicemq.api.consumer.ConsumerSpec;
 import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
 import io.sluicemq.api.topology.TopologyOperations.QueueStatus;
 import io.sluicemq.broker.engine.TestBroker.TestConsumer;
@@ -17,6 +19,8 @@ import io.sluicemq.broker.settings.SlowConsumerPolicy;
 import io.sluicemq.testkit.LogCapture;
 import java.util.Map;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 /** The {@code delete} and {@code cycle} policies on slow and offline subscriptions. */
 class SlowSubscriptionTest {
@@ -191,5 +195,50 @@ class SlowSubscriptionTest {
         assertThat(at.broker.counters().get(Counter.SLOW_CONSUMERS)).isZero();
         at.periods(3);
         assertThat(at.broker.counters().get(Counter.SLOW_CONSUMERS_FOUND)).isEqualTo(1);
+    }
+
+    private TestConsumer pullingConsumer(String queue, boolean noLocal) {
+        TestConsumer consumer = new TestConsumer(at.client);
+        consumer.onTooSlow = () -> {};
+        acceptsAtOnce(consumer);
+        return at.client.subscribes(
+                new ConsumerSpec(
+                        queue, "tag", false, false, noLocal, 0, ConsumerSpec.CreditMode.LIMIT, 0, false, null, Map.of()),
+                consumer);
+    }
+
+    @ParameterizedTest
+    @CsvSource({"NONE, 0, false", "NONE, 1, false", "NONE, 1, true", "REQUESTED, 1, false"})
+    void shouldJudgeOnlyASubscriptionByItsBacklog(PauseReason pause, int credit, boolean noLocal) {
+        at.queueRule("#", count(SlowConsumerPolicy.DELETE, 50));
+        at.client.declares("work", Map.of());
+        TestConsumer worker = pullingConsumer("work", noLocal);
+        TestConsumer subscriber = pullingConsumer(at.subscription(at.client, "t"), noLocal);
+        at.publish("work", 60);
+        at.publish("amq.topic", "t", 60);
+        for (int period = 0; period < 3; period++) {
+            for (TestConsumer consumer : new TestConsumer[] {worker, subscriber}) {
+                at.client.does(() -> {
+                    consumer.port.limit(credit);
+                    consumer.port.pause(pause);
+                });
+            }
+            at.period();
+        }
+        assertThat(subscriber.tooSlow).isNotNull();
+        assertThat(worker.tooSlow).isNull();
+    }
+
+    @Test
+    void shouldKeepASubscriberThatCatchesUpOneMessageAtATime() {
+        at.topicRule("t", count(SlowConsumerPolicy.DELETE, 50));
+        TestConsumer subscriber = pullingConsumer(at.subscription(at.client, "t"), false);
+        at.publish("amq.topic", "t", 100);
+        for (int pulled = 1; pulled <= 100; pulled++) {
+            int limit = pulled;
+            at.client.does(() -> subscriber.port.limit(limit));
+            at.periods(pulled % 10 == 0 ? 1 : 0);
+        }
+        assertThat(subscriber.tooSlow).isNull();
     }
 }

@@ -7,5 +7,5 @@ public interface ConsumerActivityListener {
     void onSettled(boolean consumed);
 
     /** Called when the client or an operator stops deliveries. */
-    void onStopped();
+    void onStopped(boolean byClient);
 }

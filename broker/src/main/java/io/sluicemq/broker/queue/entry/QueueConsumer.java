@@ -261,7 +261,7 @@ public final class QueueConsumer {
         limitChanges++;
         stoppedByLimit = limit <= delivered;
         if (stoppedByLimit && listener != null) {
-            listener.onStopped();
+            listener.onStopped(true);
         }
     }
 
@@ -275,7 +275,7 @@ public final class QueueConsumer {
             limit = delivered;
             stoppedByLimit = true;
             if (listener != null) {
-                listener.onStopped();
+                listener.onStopped(true);
             }
         }
     }
@@ -365,14 +365,14 @@ public final class QueueConsumer {
     public void pause(ConsumerHandle.PauseReason pause) {
         paused = pause;
         if (pause == ConsumerHandle.PauseReason.REQUESTED && listener != null) {
-            listener.onStopped();
+            listener.onStopped(true);
         }
     }
 
     public void queuePaused(boolean pause) {
         queuePaused = pause;
         if (pause && listener != null) {
-            listener.onStopped();
+            listener.onStopped(false);
         }
     }
 
@@ -388,6 +388,10 @@ public final class QueueConsumer {
     public boolean isStopped() {
         return paused == ConsumerHandle.PauseReason.REQUESTED || (stoppedByLimit && !isClientBufferFull())
                 || queuePaused;
+    }
+
+    public boolean isQueuePaused() {
+        return queuePaused;
     }
 
     public boolean isClientBufferFull() {

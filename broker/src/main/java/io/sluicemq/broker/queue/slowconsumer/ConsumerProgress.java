@@ -17,6 +17,8 @@ final class ConsumerProgress implements ConsumerActivityListener {
     private final ReadyMessages ready;
     /** Whether ready messages count towards its backlog; false if it may receive only some of them. */
     boolean countsReady = true;
+    /** Whether it is judged by its backlog alone, so that having no credit does not exempt it. */
+    boolean byBacklog;
     /** Whether the consumer existed at the last check. */
     boolean started;
     /** Whether it was idle or stopped by its client at any time in this period. */
@@ -57,8 +59,8 @@ final class ConsumerProgress implements ConsumerActivityListener {
     }
 
     @Override
-    public void onStopped() {
-        idle = true;
+    public void onStopped(boolean byClient) {
+        idle |= !byClient || !byBacklog;
     }
 
     long messages() {
@@ -74,7 +76,7 @@ final class ConsumerProgress implements ConsumerActivityListener {
     }
 
     boolean wasBusy() {
-        return busyBefore || isBusy() || consumer.delivered() > deliveredBefore;
+        return byBacklog || busyBefore || isBusy() || consumer.delivered() > deliveredBefore;
     }
 
     private boolean isBusy() {

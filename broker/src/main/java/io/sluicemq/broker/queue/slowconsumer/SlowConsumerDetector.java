@@ -20,7 +20,8 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Detects a queue's slow consumers and applies the policy: disconnects them, blocks producers or only reports. A
- * consumer is slow if, for a whole check period, it was busy, stayed above a threshold and is not catching up.
+ * consumer is slow if, for a whole check period, it was busy, stayed above a threshold and is not catching up. A
+ * consumer of a work queue may stop asking for messages; a subscriber may not, because nobody else takes its backlog.
  *
  * <p>While settings apply, each consumer has a {@link ConsumerProgress}. Producers are blocked only while a consumer or
  * the offline subscription is reported as slow.
@@ -159,7 +160,22 @@ public final class SlowConsumerDetector {
     private boolean isIdle(QueueConsumer consumer) {
         return consumer.unsettled() == 0 && consumer.isWindowOpen()
                 && (queue.ready.size() == 0 || consumer.canTake()
-                        || (consumer.isAtLimit() && !consumer.isClientBufferFull()));
+                        || (consumer.isAtLimit() && !consumer.isClientBufferFull() && !progress(consumer).byBacklog));
+    }
+
+    /** Returns whether deliveries are stopped in a way that exempts the consumer. */
+    private boolean isStopped(QueueConsumer consumer) {
+        return kind == SubscriptionKind.NONE ? consumer.isStopped() : consumer.isQueuePaused();
+    }
+
+    /** A subscription's only consumer has all its groups and, once it takes nothing, also what it has not filtered. */
+    private boolean countsReady(QueueConsumer consumer) {
+        if (kind == SubscriptionKind.NONE || queue.consumers.size() > 1) {
+            return !consumer.filters() && !queue.groups.anyReady();
+        }
+        return !consumer.filters()
+                || (consumer.mayMatch && !consumer.canTake()
+                        && consumer.delivered() == progress(consumer).deliveredBefore);
     }
 
     /** Checks all consumers; called once per period. */
@@ -229,9 +245,10 @@ public final class SlowConsumerDetector {
 
     private void check(QueueConsumer consumer) {
         ConsumerProgress progress = progress(consumer);
-        progress.countsReady = !consumer.filters() && !queue.groups.anyReady();
+        progress.countsReady = countsReady(consumer);
+        progress.byBacklog = kind != SubscriptionKind.NONE && progress.countsReady;
         LagMeasurement lag = measure(consumer, true);
-        boolean idle = isIdle(consumer) || consumer.isStopped() || consumer.replicationWaitNanos() > periodNanos / 2;
+        boolean idle = isIdle(consumer) || isStopped(consumer) || consumer.replicationWaitNanos() > periodNanos / 2;
         boolean eligible =
                 progress.started && !progress.idle && !idle && progress.wasBusy() && consumer.isLocal()
                         && queue.consumers.isEligible(consumer) && !queue.dequeue.isDeadLetterBacklogFull();
@@ -305,7 +322,7 @@ public final class SlowConsumerDetector {
     private long sharing() {
         long sharing = 0;
         for (QueueConsumer consumer : queue.consumers.all()) {
-            if (!consumer.browses() && !consumer.filters() && !consumer.isStopped()
+            if (!consumer.browses() && !consumer.filters() && !isStopped(consumer)
                     && queue.consumers.isEligible(consumer)) {
                 sharing++;
             }

@@ -20,6 +20,7 @@ import javax.jms.MessageConsumer;
 import javax.jms.Session;
 import org.apache.qpid.client.AMQSession;
 import org.junit.jupiter.api.AutoClose;
+import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -83,6 +84,31 @@ class QpidAckModeSlowConsumerTest {
         close(connection);
     }
 
+    /** The client stops and restarts the flow as its buffer fills and drains. */
+    @Test
+    void shouldDisconnectASlowListenerWithoutAcknowledgementsOnAmqp010() throws Exception {
+        Connection connection = connect("0-10", NO_ACKNOWLEDGE, 10);
+        BlockingQueue<JMSException> problems = QpidClient.problems(connection);
+        connection.start();
+        Session session = connection.createSession(false, NO_ACKNOWLEDGE);
+        CountDownLatch resume = new CountDownLatch(1);
+        session.createConsumer(session.createTopic("BURL:topic://amq.topic/prices/"))
+                .setMessageListener(_ -> {
+                    try {
+                        resume.await(2, TimeUnit.SECONDS);
+                    } catch (InterruptedException sessionClosed) {
+                        Thread.currentThread().interrupt();
+                    }
+                });
+        try {
+            publish();
+            expectDisconnection(problems);
+        } finally {
+            resume.countDown();
+        }
+        close(connection);
+    }
+
     /** The client buffers without a limit and sends nothing, so it looks like a fast consumer. */
     @ParameterizedTest
     @ValueSource(strings = {"0-8", "0-9", "0-91"})
@@ -102,10 +128,14 @@ class QpidAckModeSlowConsumerTest {
     }
 
     private static Connection connect(String version, int mode) throws Exception {
+        return connect(version, mode, 2);
+    }
+
+    private static Connection connect(String version, int mode, int prefetch) throws Exception {
         BROKER.server().addressSettings(List.of());
         return QpidClient.openUrl(
                 "amqp://" + ContractBroker.USER + ":" + ContractBroker.PASSWORD + "@" + version + mode
-                        + "/?maxprefetch='2'&brokerlist='tcp://127.0.0.1:" + BROKER.server().amqpPort()
+                        + "/?maxprefetch='" + prefetch + "'&brokerlist='tcp://127.0.0.1:" + BROKER.server().amqpPort()
                         + "?sasl_mechs='PLAIN''",
                 version);
     }
