@@ -15,6 +15,7 @@ import org.jspecify.annotations.Nullable;
  * @param droppedMessages messages dropped by the address-full policy
  * @param rejectedMessages messages rejected by the address-full policy
  * @param blockedProducers in the order in which they wait at the gate
+ * @param deferredMessages confirmed messages that wait outside the address for capacity
  */
 public record AddressView(
         String virtualHost,
@@ -29,7 +30,8 @@ public record AddressView(
         long droppedMessages,
         long rejectedMessages,
         List<BlockedProducer> blockedProducers,
-        List<QueueUsage> queues) {
+        List<QueueUsage> queues,
+        long deferredMessages) {
 
     /**
      * A producer that is waiting for capacity.

@@ -9,6 +9,7 @@ import java.util.Map;
  * @param readyBytes the size of the messages awaiting dispatch, including paged-out ones
  * @param delayedMessages messages scheduled for later delivery
  * @param pendingDeadLetters messages that have left the queue and wait for their dead-letter target
+ * @param deferredMessages confirmed messages that wait outside the queue for capacity
  * @param residentMessages ready messages in memory; the rest are paged out to the journal
  * @param consumers the number of consumers, including browsers
  * @param oldestMillis the age of the oldest ready message; -1 if there is none or paging makes it unknown
@@ -25,6 +26,7 @@ public record QueueView(
         long delayedMessages,
         long delayedBytes,
         long pendingDeadLetters,
+        long deferredMessages,
         long residentMessages,
         long residentBytes,
         int consumers,

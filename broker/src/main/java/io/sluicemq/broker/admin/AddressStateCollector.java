@@ -9,6 +9,7 @@ import io.sluicemq.broker.capacity.AddressState.BlockedProducer;
 import io.sluicemq.broker.capacity.AddressState.ConsumerLag;
 import io.sluicemq.broker.capacity.AddressState.ConsumerState;
 import io.sluicemq.broker.capacity.AddressState.QueueState;
+import io.sluicemq.broker.capacity.BlockedProducerGate;
 import io.sluicemq.broker.capacity.CapacityAccount;
 import io.sluicemq.broker.capacity.CapacityRequest;
 import io.sluicemq.broker.eventloop.BatchedLoopQuery;
@@ -351,7 +352,8 @@ public record AddressStateCollector(Collection<VirtualHost> hosts, LoopContext[]
                 account.virtualHost(), account.name(), account.kind().label(), account.baseLimits(),
                 account.usedBytes(), account.usedMessages(), account.peakBytes(),
                 reserved.stream().mapToLong(each -> each[0]).sum(), reserved.stream().mapToLong(each -> each[1]).sum(),
-                account.droppedMessages(), account.rejectedMessages(), producers, queues));
+                account.droppedMessages(), account.rejectedMessages(), producers, queues,
+                BlockedProducerGate.deferredMessages(sample.tickets())));
     }
 
     private List<CompletableFuture<List<BlockedProducer>>> blockedProducers(AccountSample sample) {
@@ -363,6 +365,9 @@ public record AddressStateCollector(Collection<VirtualHost> hosts, LoopContext[]
                         .filter(each -> each.name().equals(sample.account().virtualHost()))
                         .toList();
         for (CapacityRequest ticket : sample.tickets()) {
+            if (ticket.isDeferred()) {
+                continue;
+            }
             int position = parts.size() + 1;
             CapacityRequest.Requester holder = ticket.requester();
             parts.add(BatchedLoopQuery.query(ticket.loop(), () -> !holder.isWaitingFor(ticket)

@@ -9,7 +9,9 @@ import io.sluicemq.api.admin.QueueDescriptor;
 import io.sluicemq.api.admin.QueueView;
 import io.sluicemq.api.admin.ResourceAlarmView;
 import io.sluicemq.broker.capacity.AddressState;
+import io.sluicemq.broker.capacity.BlockedProducerGate;
 import io.sluicemq.broker.capacity.CapacityAccount;
+import io.sluicemq.broker.capacity.CapacityRequest;
 import io.sluicemq.broker.eventloop.LoopContext;
 import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.memory.ResourceAlarm;
@@ -21,7 +23,9 @@ import io.sluicemq.broker.routing.Exchange;
 import io.sluicemq.broker.session.ServerSession;
 import io.sluicemq.broker.session.SessionRegistry;
 import io.sluicemq.broker.settings.AddressLimits;
+import io.sluicemq.broker.settings.DeferralQueue;
 import io.sluicemq.broker.settings.SlowConsumerSettings;
+import java.util.List;
 import java.util.Locale;
 import org.jspecify.annotations.Nullable;
 
@@ -48,13 +52,17 @@ final class AdminViewMapper {
     static QueueView view(QueueDescriptor info, Queue queue) {
         QueueStatistics stats = queue.gauges().statistics();
         CapacityAccount account = queue.account();
+        List<CapacityRequest> tickets = account.hasWaiters() ? account.gate().tickets() : List.of();
+        boolean deferral = DeferralQueue.isName(queue.name());
         return new QueueView(
                 info, stats.readyMessages(), stats.readyBytes(), stats.unsettledMessages(),
-                stats.unsettledBytes(), stats.delayedMessages(), stats.delayedBytes(), stats.pendingDeadLetters(),
+                stats.unsettledBytes(), stats.delayedMessages(), stats.delayedBytes(),
+                deferral ? 0 : stats.pendingDeadLetters(),
+                deferral ? stats.pendingDeadLetters() : BlockedProducerGate.deferredMessages(tickets),
                 stats.residentMessages(), stats.residentBytes(), stats.consumers(), stats.oldestMillis(),
                 stats.paused(), account.usedBytes(), account.usedMessages(), limits(account.limits()),
                 account.droppedMessages(), account.rejectedMessages(),
-                account.hasWaiters() ? account.gate().tickets().size() : 0, stats.rates(),
+                (int) tickets.stream().filter(ticket -> !ticket.isDeferred()).count(), stats.rates(),
                 stats.enqueuedMessages(), stats.removedMessages());
     }
 
@@ -90,7 +98,7 @@ final class AdminViewMapper {
                                 each.connection(), each.producer(), each.limit(), each.waitingMillis(), each.position(),
                                 each.parkedMessages(), each.parkedBytes(), each.awaitsResumeThreshold()))
                         .toList(),
-                state.queues().stream().map(AdminViewMapper::holder).toList());
+                state.queues().stream().map(AdminViewMapper::holder).toList(), state.deferredMessages());
     }
 
     private static AddressView.QueueUsage holder(AddressState.QueueState queue) {

@@ -83,6 +83,11 @@ public abstract class AdmissionRequest {
         return false;
     }
 
+    /** See {@link BlockedRequest#deferredIn}. */
+    protected @Nullable CapacityAccount deferredIn() {
+        return null;
+    }
+
     /** Whether the request blocks under the fail and drop policies too. Only for the broker's own requests. */
     protected boolean alwaysBlocks() {
         return false;

@@ -245,6 +245,11 @@ public final class BlockedRequest implements CapacityRequest.Requester {
     // ---- diagnostics
 
     @Override
+    public @Nullable CapacityAccount deferredIn() {
+        return request.deferredIn();
+    }
+
+    @Override
     public String connection() {
         return admission.name();
     }
@@ -258,6 +263,9 @@ public final class BlockedRequest implements CapacityRequest.Requester {
     public String producer() {
         if (request.producer() != null) {
             return request.producer().description();
+        }
+        if (deferredIn() != null) {
+            return "deferred messages";
         }
         if (key instanceof Producer spooling) {
             return spooling.description();

@@ -17,6 +17,7 @@ import org.jspecify.annotations.Nullable;
  * @param refusedMessages messages rejected by the full policy
  * @param waiting the blocked producers, in service order
  * @param queues the queues that hold the address's messages
+ * @param deferredMessages confirmed messages that wait outside the address for capacity
  */
 public record AddressState(
         String virtualHost,
@@ -31,7 +32,8 @@ public record AddressState(
         long droppedMessages,
         long refusedMessages,
         List<BlockedProducer> waiting,
-        List<QueueState> queues) {
+        List<QueueState> queues,
+        long deferredMessages) {
 
     /**
      * A producer waiting for capacity.

@@ -8,6 +8,7 @@ import io.sluicemq.base.LoopOwned;
 import java.util.ArrayList;
 import java.util.LinkedHashSet;
 import java.util.List;
+import java.util.Objects;
 import java.util.Set;
 import java.util.concurrent.TimeUnit;
 import java.util.function.BooleanSupplier;
@@ -148,6 +149,16 @@ public final class BlockedProducerGate {
         List<CapacityRequest> all = new ArrayList<>(internal);
         all.addAll(producers);
         return all;
+    }
+
+    /** Returns the number of messages in the deferral queues that wait with these requests. */
+    public static long deferredMessages(List<CapacityRequest> tickets) {
+        return tickets.stream()
+                .map(ticket -> ticket.requester().deferredIn())
+                .filter(Objects::nonNull)
+                .distinct()
+                .mapToLong(CapacityAccount::usedMessages)
+                .sum();
     }
 
     /** Grants the requests that fit at the end of this loop iteration. */

@@ -4,6 +4,7 @@ import io.sluicemq.api.message.Message;
 import io.sluicemq.base.Loop;
 import io.sluicemq.broker.settings.AddressLimits;
 import java.util.List;
+import org.jspecify.annotations.Nullable;
 
 /** A request for capacity waiting at a {@link BlockedProducerGate}. Immutable; compared by identity. */
 public final class CapacityRequest {
@@ -20,6 +21,11 @@ public final class CapacityRequest {
         /** Whether the request waits under the fail and drop policies too. */
         default boolean alwaysBlocks() {
             return false;
+        }
+
+        /** The account of the deferral queue whose messages are waiting; null for others. Any thread may call it. */
+        default @Nullable CapacityAccount deferredIn() {
+            return null;
         }
 
         /** The connection's display name. */
@@ -79,6 +85,11 @@ public final class CapacityRequest {
         this.messages = messages;
         this.sinceNanos = sinceNanos;
         this.limits = limits;
+    }
+
+    /** Whether it stands for confirmed messages that were deferred, and not for a producer. */
+    public boolean isDeferred() {
+        return requester.deferredIn() != null;
     }
 
     public CapacityAccount account() {

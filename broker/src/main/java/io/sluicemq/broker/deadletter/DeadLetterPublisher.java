@@ -229,6 +229,11 @@ public final class DeadLetterPublisher {
             return promised != null;
         }
 
+        @Override
+        protected @Nullable CapacityAccount deferredIn() {
+            return DeferralQueue.isName(source.queue().name()) ? source.queue().account() : null;
+        }
+
         /** Returns the bytes freed in the source queue, or 0 if already uncharged. */
         long uncharge(boolean forAnother) {
             if (uncharged || DeferralQueue.isName(source.queue().name())) {

@@ -56,11 +56,14 @@ final class PublishHandler {
      */
     void publish(Message message, RoutingResult route, @Nullable MulticastAccounts exchange,
             @Nullable Completion completion, @Nullable Producer producer, boolean maySpool) {
-        if (producer != null && producer.credit() instanceof CreditReservation credit) {
-            publishOnCredit(message, route, exchange, completion, producer, credit, maySpool);
-            return;
-        }
         RoutingResult deferred = admission.divert(message, route, exchange);
+        if (producer != null && producer.credit() instanceof CreditReservation credit) {
+            if (deferred == null) {
+                publishOnCredit(message, route, exchange, completion, producer, credit, maySpool);
+                return;
+            }
+            credit.spendBlocked();
+        }
         if (maySpool && producer != null
                 && (spool.mustTake(producer, route) || (deferred != null && spool.shouldTake(producer, message)))) {
             spool.add(message, route, exchange, completion, producer, context.loop.nanoTime());

@@ -300,11 +300,12 @@ final class BrokerMetrics {
                 gauge("sluicemq_queues_aggregated", "Number of queues aggregated under the label `(others)`.",
                         single(data -> data.requireEngine().queues().others().size())),
                 gauge("sluicemq_queue_messages",
-                        "Messages in the queue, by state: `ready`, `unsettled`, `delayed` or `dead-lettering`.",
+                        "Messages in the queue, by state: `ready`, `unsettled`, `delayed`, `deferred` or `dead-lettering`.",
                         (data, points) -> {
                             byState(data, points, "ready", QueueView::readyMessages);
                             byState(data, points, "unsettled", QueueView::unsettledMessages);
                             byState(data, points, "delayed", QueueView::delayedMessages);
+                            byState(data, points, "deferred", QueueView::deferredMessages);
                             byState(data, points, "dead-lettering", QueueView::pendingDeadLetters);
                         }).by("virtual_host", "queue", "state"),
                 gauge("sluicemq_queue_bytes", "Size of the queue's messages, including paged-out ones, by state.",

@@ -153,6 +153,17 @@ public final class CreditReservation implements ProducerCredits {
     }
 
     @Override
+    public int fairShare(long expectedBytes) {
+        refreshPlan();
+        long share = MAX_MESSAGES;
+        for (CapacityAccount account : plan.accounts()) {
+            share = Math.min(
+                    share, account.fairShareOfFree(plan.bytesIn(account, expectedBytes, 1), plan.messagesIn(account, 1)));
+        }
+        return (int) share;
+    }
+
+    @Override
     public boolean isLimited() {
         loop.assertCurrent();
         refreshPlan();

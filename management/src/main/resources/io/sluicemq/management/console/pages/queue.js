@@ -63,6 +63,7 @@ export const queue = {
                     ['In memory', f.plural(info.messages_ram, 'message') + ', ' + f.bytes(info.memory)],
                     ['Paged out', f.plural(info.messages_paged_out, 'message')],
                     ['Delayed', f.count(info.messages_delayed)],
+                    info.messages_deferred > 0 && ['Deferred', f.count(info.messages_deferred) + ', accepted and waiting for capacity'],
                     ['Dead letters', f.count(info.messages_dlx)],
                 ]))),
             messagePanel(context),

@@ -69,6 +69,8 @@ export function explainBlocking(address) {
         h('p', null, 'Usage: ' + usageText(usageOf(address)) + ' (' + f.bytes(address.used_bytes) + ', '
             + f.plural(address.used_messages, 'message') + '). When full, '
             + (POLICIES[address.limits.policy] || address.limits.policy) + '.'),
+        address.deferred_messages > 0 && h('p', null, f.plural(address.deferred_messages, 'message')
+            + ' accepted and waiting for capacity (deferred).'),
         waiting.length > 0 && h('ul', null, waiting.slice(0, MAX_ITEMS).map(each => h('li', {key: each.connection + each.producer},
             h('a', {href: link('connections', each.connection)}, each.connection), ', ' + each.producer + ', blocked for '
                 + f.duration(each.waiting_ms) + ' by ' + each.limit

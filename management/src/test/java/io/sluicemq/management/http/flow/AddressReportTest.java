@@ -31,6 +31,7 @@ class AddressReportTest {
              "addresses": [
               {"vhost": "/", "address": "orders", "kind": "queue", "used_bytes": 5, "used_messages": 6,
                "peak_bytes": 7, "credit_bytes": 8, "credit_messages": 9, "dropped_messages": 10, "refused_messages": 11,
+               "deferred_messages": 24,
                "limits": {"policy": "block", "max_size_bytes": 5000000000, "max_messages": 0, "page_limit_bytes": null},
                "waiting": [{"connection": "c", "producer": "p", "limit": "l", "waiting_ms": 12, "position": 1,
                             "parked_messages": 13, "parked_bytes": 14, "awaits_resume_threshold": true}],
@@ -57,7 +58,7 @@ class AddressReportTest {
                 new QueueUsage("a", 15, 16, 17, true, consumers, new SlowConsumerRule(18, -1, 19, -1, "flow")),
                 new QueueUsage("b", 0, 0, 0, false, List.of(), null));
         AddressView address = new AddressView("/", "orders", "queue", new LimitsView("block", 5_000_000_000L, 0, -1),
-                5, 6, 7, 8, 9, 10, 11, List.of(new BlockedProducer("c", "p", "l", 12, 1, 13, 14, true)), queues);
+                5, 6, 7, 8, 9, 10, 11, List.of(new BlockedProducer("c", "p", "l", 12, 1, 13, 14, true)), queues, 24);
         return new AddressReport(List.of(address), 2, AddressReport.Alarm.of(
                 new ResourceAlarmView("no memory", 3), List.of(new ResourceHolderView("/", 4, "queue 'q'"))));
     }

@@ -5,7 +5,6 @@ import io.sluicemq.api.Callback;
 import io.sluicemq.api.Completion;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.producer.BlockedReason;
-import io.sluicemq.api.producer.Producer;
 import io.sluicemq.api.producer.ProducerCredits;
 import io.sluicemq.api.producer.PublishResult;
 import io.sluicemq.api.topology.Destination;
@@ -19,27 +18,22 @@ import io.sluicemq.protocol.common.ClientError;
 import io.sluicemq.protocol.common.address.JmsDestination;
 import io.sluicemq.protocol.common.connection.ConnectionReport;
 import io.sluicemq.protocol.common.connection.ParkingProducer;
-import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
-/**
- * A session's sends to one address, which is the scope of Core credit. Clients never return credit, so it reserves no
- * capacity: credit is withheld while the address is full, and admission control enforces the limit.
- */
+/** A session's sends to one address, which is the scope of Core credit. */
 @LoopOwned
 final class CoreProducer extends ParkingProducer {
+    final CreditLedger ledger;
+
     private final CoreSession session;
     private final CoreConnection connection;
     private final String address;
     private final @Nullable JmsDestination prefixed;
     private final boolean generated;
     private final boolean management;
-    private final CapacityProbe probe;
 
     private byte routingType = CoreHeader.UNSPECIFIED;
     private @Nullable Route route;
-    private int lastMessageBytes = 1;
-    private int owedBytes;
     private boolean closing;
 
     /** Whether a send without a response found the address full. The next credit reports that. */
@@ -53,7 +47,7 @@ final class CoreProducer extends ParkingProducer {
         this.prefixed = connection.names().parseAddress(address);
         this.generated = CoreNames.isGenerated(CoreNames.withoutPrefix(address));
         this.management = CoreNames.isManagementAddress(address);
-        this.probe = new CapacityProbe();
+        this.ledger = new CreditLedger(this, session);
     }
 
     String address() {
@@ -80,12 +74,12 @@ final class CoreProducer extends ParkingProducer {
     }
 
     PublishResult send(Message message, @Nullable Completion completion) {
-        lastMessageBytes = message.sizeBytes();
         PublishResult result =
                 publish(message, completion, session.transaction.includesSends() ? session.transaction : null);
         if (connection.inbound().hasAlarm()) {
             connection.inbound().onPublishedDuringAlarm(message.sizeBytes(), connection.settings().windowBytes());
         }
+        ledger.onPublished(message.sizeBytes());
         return result;
     }
 
@@ -98,39 +92,27 @@ final class CoreProducer extends ParkingProducer {
 
     // ---- credit
 
-    void requestCredit(int bytes) {
-        owedBytes = (int) Math.min(Integer.MAX_VALUE, (long) owedBytes + bytes);
-        grantIfPossible();
-    }
-
-    private void grantIfPossible() {
-        if (owedBytes == 0 || !isFlowActive() || !isOpen() || probe.isWaiting()) {
-            return;
-        }
+    /** Returns the destination whose capacity limits the credit, or null if nothing does. */
+    @Nullable
+    PublishDestination creditDestination() {
         // The commit of a session that also consumes may be what frees the capacity.
-        boolean exempt = session.transaction.includesSends() && session.consumes();
-        PublishDestination destination = exempt ? null : route(routingType);
-        if (destination == null || probe.hasCapacity(destination)) {
-            grant();
-        }
+        return session.transaction.includesSends() && session.consumes() ? null : route(routingType);
     }
 
-    /** Grants all requested credit, because a client with too little credit waits without asking again. */
-    void grant() {
-        if (owedBytes > 0 && isOpen()) {
-            session.packet(rejected ? PacketType.FAIL_CREDITS : PacketType.CREDITS).int32(owedBytes)
-                    .simpleString(address).end();
-            session.sends.onCreditGranted(address, rejected);
-            owedBytes = 0;
-            rejected = false;
-        }
+    /** Returns whether the next credit makes a send fail in the client. */
+    boolean reportsRejection() {
+        return rejected;
+    }
+
+    void sendCredit(int bytes) {
+        session.packet(rejected ? PacketType.FAIL_CREDITS : PacketType.CREDITS).int32(bytes).simpleString(address).end();
+        session.sends.onCreditGranted(address, rejected);
+        rejected = false;
     }
 
     @Override
     protected void onFlowChanged(boolean active) {
-        if (active) {
-            loop().execute(this::grantIfPossible); // admission control may be in progress
-        }
+        loop().execute(ledger::update); // admission control may be in progress
     }
 
     @Override
@@ -139,11 +121,11 @@ final class CoreProducer extends ParkingProducer {
     }
 
     boolean isIdle() {
-        return owedBytes == 0 && isFlowActive() && !probe.isWaiting();
+        return !ledger.owesCredit() && isFlowActive();
     }
 
     String blockedOn() {
-        if (parkedMessages() == 0 && probe.credit() instanceof ProducerCredits credits) {
+        if (parkedMessages() == 0 && credit() instanceof ProducerCredits credits && credits.isRequestPending()) {
             BlockedReason reason = credits.blockedReason();
             return reason == null ? "credit for '" + address + "'" : ConnectionReport.blockedOn(reason);
         }
@@ -152,7 +134,7 @@ final class CoreProducer extends ParkingProducer {
 
     void end() {
         release();
-        probe.cancel();
+        ledger.close();
     }
 
     @Override
@@ -174,57 +156,5 @@ final class CoreProducer extends ParkingProducer {
     @Override
     public String description() {
         return "session " + session.options.channel();
-    }
-
-    /** Waits at the address for the capacity of one message, and releases that capacity immediately. */
-    private final class CapacityProbe extends Producer implements ProducerCredits.Listener {
-        CapacityProbe() {
-            super(connection.loop());
-        }
-
-        /** If the result is false, the credit is granted later. */
-        boolean hasCapacity(PublishDestination to) {
-            String key = Objects.requireNonNullElse(to.routingKey(), "");
-            if (connection.session().producers().openCredit(to.exchange(), key, this, this).request(1, lastMessageBytes)
-                    > 0) {
-                cancel();
-            }
-            return !isWaiting();
-        }
-
-        boolean isWaiting() {
-            return credit() != null;
-        }
-
-        void cancel() {
-            if (credit() instanceof ProducerCredits credits) {
-                credits.close();
-            }
-        }
-
-        @Override
-        public void onGranted(int messages) {
-            cancel();
-            grant();
-        }
-
-        @Override
-        public String description() {
-            return CoreProducer.this.description();
-        }
-
-        // The probe neither keeps credit nor publishes.
-
-        @Override
-        public void onRevoked(int messages) {}
-
-        @Override
-        protected void onParkedChanged() {}
-
-        @Override
-        public void onRejected(BrokerError error) {}
-
-        @Override
-        protected void onThrottleChanged(boolean throttled) {}
     }
 }

@@ -31,6 +31,9 @@ final class CoreSendHandler {
 
     private static final int PRODUCER_BYTES = 2048;
 
+    /** An upper bound, because a ledger that overestimates the client's credit would delay its messages. */
+    private static final int MAX_CONTINUATION_OVERHEAD_BYTES = 48;
+
     private final CoreSession session;
     private final CoreConnection connection;
     private final Map<String, CoreProducer> producers = new LinkedHashMap<>(0);
@@ -87,12 +90,15 @@ final class CoreSendHandler {
 
     private void removeProducers(Predicate<CoreProducer> filter) {
         long before = producers.size();
-        producers.values().removeIf(filter);
+        producers.values().stream().filter(filter).toList().forEach(each -> {
+            producers.remove(each.address());
+            each.end();
+        });
         connection.session().connectionMemory().adjust((producers.size() - before) * PRODUCER_BYTES);
     }
 
     void onCreditRequest(int bytes, String address) {
-        producer(address).requestCredit(Math.max(0, bytes));
+        producer(address).ledger.onRequest(Math.max(0, bytes));
         creditLargeMessage();
     }
 
@@ -109,17 +115,20 @@ final class CoreSendHandler {
      */
     private void creditLargeMessage() {
         if (largeCredited && large != null) {
-            producer(large.address()).grant();
+            producer(large.address()).ledger.grantAll();
         }
     }
 
     void onSend(PacketReader in) {
+        int start = in.position();
         IncomingCoreMessage message = IncomingCoreMessage.read(in, connection.dialect());
+        int costBytes = in.position() - start + (regularBody.started ? regularBody.body.receivedBytes() : 0);
         // The client treats a compressed message as large, and a large message never sets the default address.
         if (defaultAddress == null && !message.header().isCompressed()) {
             defaultAddress = message.address() == null ? failedAddress : message.address();
         }
         CoreProducer producer = producer(message.address() == null ? defaultAddress : message.address());
+        producer.ledger.onMessage(costBytes);
         PendingSend send = new PendingSend(producer, CoreSession.readCall(in));
         if (regularBody.started) {
             regularBody.finish(send, message.address(), message.header());
@@ -141,7 +150,9 @@ final class CoreSendHandler {
     void onLargeHeader(PacketReader in) {
         forgetLargeHeader();
         largeBody.abort();
+        int headerBytes = in.remaining();
         large = IncomingCoreMessage.readHeader(in, connection.dialect(), new byte[0]);
+        producer(large.address()).ledger.onLargePart(headerBytes);
         connection.inbound().addPartialBytes(large.header().bytes().length);
         if (connection.inbound().partialBytes() > connection.inbound().maxPartialBytes()) {
             connection.fail("partially received messages exceed the limit of "
@@ -152,6 +163,9 @@ final class CoreSendHandler {
     /** Receives a part of the body of a {@link LargePacket}. */
     void onBodyPart(byte type, PacketReader part) {
         session.confirmations.onBodyPart(part.remaining());
+        if (type != PacketType.SEND && large != null) {
+            producer(large.address()).ledger.onLargePart(part.remaining());
+        }
         if (type == PacketType.SEND || large != null) {
             (type == PacketType.SEND ? regularBody : largeBody).append(part.buffer(), part.position(), part.remaining());
         }
@@ -168,6 +182,7 @@ final class CoreSendHandler {
             session.fail(call, new CoreError(CoreError.ILLEGAL_STATE, "large message was interrupted"));
             return;
         }
+        producer(first.address()).ledger.onLargePart(length + MAX_CONTINUATION_OVERHEAD_BYTES);
         largeBody.append(in.buffer(), index, length);
         if (last) {
             CoreHeader header = first.header().isCompressed() && uncompressedBytes >= 0
@@ -269,7 +284,6 @@ final class CoreSendHandler {
         forgetLargeHeader();
         largeBody.body.release();
         regularBody.body.release();
-        producers.values().forEach(CoreProducer::end);
         removeProducers(_ -> true);
         checkComplete();
     }

@@ -288,6 +288,36 @@ class CoreConnectionIT {
         assertThat(client.replies()).containsExactly(new CoreReply(PacketType.CREDITS, 100));
     }
 
+    /** The client may be waiting for the credit of one large message, and would not ask again. */
+    @Test
+    void shouldGrantTheRequestOfASilentProducerInInstallments() {
+        CoreWireClient client = open(AUTO_COMMIT).consume(SMALL_QUEUE, 1);
+        assertThat(client.requestCredit(SMALL_QUEUE, 32_768)).containsExactly(new CoreReply(PacketType.CREDITS, 2047));
+        for (int second = 0; second < 8; second++) {
+            broker.advance(Duration.ofSeconds(1));
+        }
+        assertThat(client.replies()).containsExactly(new CoreReply(PacketType.CREDITS, 32_768 - 2047));
+    }
+
+    @Test
+    void shouldShowDeferredMessagesOnTheirOwnQueue() {
+        CoreWireClient client = open(AUTO_COMMIT);
+        assertThat(client.send(SMALL_QUEUE, "a")).containsExactly(OK);
+        assertThat(client.send(SMALL_QUEUE, "b")).isEmpty();
+        broker.advance(Duration.ofSeconds(21));
+        assertThat(client.requestCredit(SMALL_QUEUE, 100)).containsExactly(OK);
+        assertThat(client.send(SMALL_QUEUE, "c")).containsExactly(OK);
+
+        assertThat(broker.address(SMALL_QUEUE).deferredMessages()).isEqualTo(2);
+        assertThat(broker.address(SMALL_QUEUE).waiting()).singleElement()
+                .satisfies(blocked -> assertThat(blocked.producer()).startsWith("session"));
+        CoreWireClient consumer = open(AUTO_COMMIT).consume(SMALL_QUEUE, UNLIMITED);
+        consumer.acknowledgeAll();
+        consumer.acknowledgeAll();
+        assertThat(consumer.bodies()).containsExactly("a", "b", "c");
+        assertThat(broker.address(SMALL_QUEUE).deferredMessages()).isZero();
+    }
+
     @Test
     void shouldRespondToABlockedSendOnceItIsAdmitted() {
         CoreWireClient client = open(AUTO_COMMIT);

@@ -15,6 +15,7 @@ import io.sluicemq.api.auth.UserPrincipal;
 import io.sluicemq.api.transport.Protocol;
 import io.sluicemq.api.transport.ProtocolEngine;
 import io.sluicemq.base.Loop;
+import io.sluicemq.broker.capacity.AddressState;
 import io.sluicemq.broker.config.BrokerConfig;
 import io.sluicemq.broker.engine.BrokerEngine;
 import io.sluicemq.broker.metrics.BrokerCounters;
@@ -28,6 +29,7 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Set;
+import java.util.concurrent.CompletableFuture;
 
 /** The real broker with one protocol, on manually driven loops and without a journal. */
 public final class InMemoryBroker implements AutoCloseable {
@@ -82,6 +84,13 @@ public final class InMemoryBroker implements AutoCloseable {
                 progress |= connection.flush();
             }
         } while (progress);
+    }
+
+    public AddressState address(String name) {
+        CompletableFuture<List<AddressState>> states = engine.addressStates(null, name, false);
+        advance(Duration.ZERO);
+        advance(Duration.ofSeconds(1));
+        return states.resultNow().getFirst();
     }
 
     public BrokerCounters counters() {

@@ -6,6 +6,7 @@ import static org.awaitility.Awaitility.await;
 
 import io.sluicemq.broker.capacity.AddressState;
 import io.sluicemq.interop.contract.CoreClient;
+import jakarta.jms.BytesMessage;
 import jakarta.jms.CompletionListener;
 import jakarta.jms.Connection;
 import jakarta.jms.DeliveryMode;
@@ -122,6 +123,41 @@ class ProducerCreditsTest extends CoreTestBase {
         receiveInOrder(consumers, 40);
     }
 
+    /** A producer that waits for credit has no blocked send, so nothing is deferred and confirmed later. */
+    @ParameterizedTest
+    @CsvSource({"HORNETQ, 1", "HORNETQ, 10", "ARTEMIS, 1", "ARTEMIS, 10"})
+    void shouldGrantCreditOnlyAgainstCapacity(CoreClient client, int producers) throws Exception {
+        limit("queue", "BLOCK");
+        Connection connection = connect(client, Map.of());
+        AtomicInteger sent = new AtomicInteger();
+        List<FutureTask<Void>> senders = new ArrayList<>();
+        while (senders.size() < producers) {
+            Session session = connection.createSession();
+            senders.add(new FutureTask<>(() -> {
+                MessageProducer producer = session.createProducer(session.createQueue(NAME));
+                producer.setDeliveryMode(DeliveryMode.NON_PERSISTENT); // sends all that its credit covers at once
+                for (int i = 0; i < 200 / producers; i++) {
+                    BytesMessage message = session.createBytesMessage();
+                    message.writeBytes(new byte[1000]);
+                    producer.send(message);
+                    sent.incrementAndGet();
+                }
+                return null;
+            }));
+        }
+        senders.forEach(Thread.ofPlatform().daemon()::start);
+        awaitBlocked();
+        await().until(() -> address(NAME) instanceof AddressState state && state.creditMessages() == 0
+                && state.waiting().size() == senders.stream().filter(sender -> !sender.isDone()).count());
+
+        assertThat(sent.get() - address(NAME).usedMessages()).isLessThanOrEqualTo(producers == 1 ? 0 : producers);
+        MessageConsumer consumer = consumers("queue").getFirst();
+        for (int i = 0; i < 200; i++) {
+            assertThat(consumer.receive(TIMEOUT_MILLIS)).isNotNull();
+        }
+        assertWithinLimit();
+    }
+
     @Test
     void shouldKeepTheLimitWithFiftyProducers() throws Exception {
         limit("queue", "BLOCK");
@@ -223,7 +259,8 @@ class ProducerCreditsTest extends CoreTestBase {
         start("address-settings: [{match: exampleQueue, max-size-bytes: 6000, address-full-policy: BLOCK}]");
         Connection connection =
                 connect(client,
-                        Map.of("ReconnectAttempts", 1000, "RetryInterval", 50L, "ConfirmationWindowSize", 1 << 20));
+                        Map.of("ReconnectAttempts", 1000, "RetryInterval", 50L, "ConfirmationWindowSize", 1 << 20,
+                                "ProducerWindowSize", -1));
         connection.start();
         Session session = connection.createSession();
         restartAndReconnect(connection);

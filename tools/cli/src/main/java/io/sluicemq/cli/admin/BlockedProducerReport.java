@@ -120,10 +120,14 @@ final class BlockedProducerReport {
                     + UnitFormat.bytes(state.creditBytes())
                     + " of that are reserved as producer credit");
         }
+        if (state.deferredMessages() > 0) {
+            lines.add("  " + UnitFormat.count(state.deferredMessages(), "message")
+                    + " accepted and waiting for capacity (deferred)");
+        }
         lost(state);
         producers.stream().limit(MAX_LISTED).forEach(this::producer);
         omitted(blocked, "producer");
-        if (blocked > 0) {
+        if (blocked > 0 || state.deferredMessages() > 0) {
             queues(state.queues());
         } else if (state.queues().stream().anyMatch(queue -> queue.rule() != null)) {
             lines.add("  consumers and their slow-consumer thresholds:");

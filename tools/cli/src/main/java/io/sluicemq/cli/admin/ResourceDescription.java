@@ -56,6 +56,10 @@ final class ResourceDescription {
         out.field("Unacknowledged", json -> json.path("messages_unacknowledged").asLong() + ", "
                 + CellFormat.bytes("message_bytes_unacknowledged").apply(json), queue);
         out.field("Delayed", CellFormat.text("messages_delayed"), queue);
+        if (queue.path("messages_deferred").asLong(0) > 0) {
+            out.field("Deferred", json -> json.path("messages_deferred").asLong()
+                    + ", accepted and waiting for capacity", queue);
+        }
         out.field("Dead letters", CellFormat.text("messages_dlx"), queue);
         out.field("In memory", json -> json.path("messages_ram").asLong() + ", "
                 + CellFormat.bytes("memory").apply(json), queue);

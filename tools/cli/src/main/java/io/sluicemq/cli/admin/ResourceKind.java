@@ -26,6 +26,7 @@ enum ResourceKind {
             number("IN/S", CellFormat.rate("message_stats.publish_details.rate")),
             number("OUT/S", CellFormat.rate("message_stats.deliver_get_details.rate")),
             number("OLDEST", CellFormat.millis("oldest_message_age_ms")),
+            number("DEFERRED", CellFormat.text("messages_deferred")).onlyWide(),
             number("DELAYED", CellFormat.text("messages_delayed")).onlyWide(),
             number("MEMORY", CellFormat.bytes("memory")).onlyWide(),
             number("USED", CellFormat.bytes("used_bytes")).onlyWide(),

@@ -88,11 +88,11 @@ class AdminCommandsIT {
                                         new ConsumerUsage("10.0.0.4:7000 -> 10.0.0.2:5672", "ctag1", 7,
                                                 12.54, -1, null)),
                                         null),
-                                new QueueUsage("audit\u001b[31m", 97, 3, 0, false, List.of(), null))),
+                                new QueueUsage("audit\u001b[31m", 97, 3, 0, false, List.of(), null)), 0),
                 new AddressView(
                         "/", "news", "exchange",
                         new LimitsView("ring", -1, 10, -1),
-                        2_048, 10, 2_048, 0, 0, 1, 0, List.of(), List.of()));
+                        2_048, 10, 2_048, 0, 0, 1, 0, List.of(), List.of(), 0));
 
         assertThat(run(new WhyBlockedCommand())).isZero();
 
@@ -183,10 +183,10 @@ class AdminCommandsIT {
         respond(
                 new AddressView("/", "a", "queue",
                         new LimitsView("page", 1 << 20, 5, -1),
-                        2 << 20, 10, 2 << 20, 0, 0, 0, 0, List.of(), List.of()),
+                        2 << 20, 10, 2 << 20, 0, 0, 0, 0, List.of(), List.of(), 0),
                 new AddressView("/", "b", "queue",
                         new LimitsView("page", 1 << 20, 5, 1 << 30),
-                        2 << 20, 10, 2 << 20, 0, 0, 0, 0, List.of(), List.of()));
+                        2 << 20, 10, 2 << 20, 0, 0, 0, 0, List.of(), List.of(), 0));
 
         assertThat(run(new ListResourcesCommand(), "addresses")).isZero();
 
@@ -200,10 +200,10 @@ class AdminCommandsIT {
     void shouldDistinguishMemoryLimitFromPageLimit() {
         LimitsView all = new LimitsView("page", 1 << 20, 5, 1 << 30);
         respond(
-                new AddressView("/", "a", "queue", all, 2 << 20, 10, 2 << 20, 0, 0, 0, 0, List.of(), List.of()),
+                new AddressView("/", "a", "queue", all, 2 << 20, 10, 2 << 20, 0, 0, 0, 0, List.of(), List.of(), 0),
                 new AddressView(
                         "/", "b", "queue", UNLIMITED, 2 << 20, 1, 2 << 20, 0, 0, 0, 0, List.of(),
-                        List.of()));
+                        List.of(), 0));
 
         assertThat(run(new WhyBlockedCommand(), "a")).isZero();
 
@@ -224,7 +224,7 @@ class AdminCommandsIT {
         respond(new AddressView(
                 "orders", "orders", "virtual host",
                 new LimitsView("block", -1, 1, -1),
-                10, 1, 10, 0, 0, 0, 0, many, List.of()));
+                10, 1, 10, 0, 0, 0, 0, many, List.of(), 0));
 
         assertThat(run(new WhyBlockedCommand())).isZero();
 
@@ -238,7 +238,7 @@ class AdminCommandsIT {
     @Test
     void shouldPrintJson() {
         respond(new AddressView(
-                "/", "a", "queue", UNLIMITED, 5, 1, 5, 0, 0, 0, 0, List.of(), List.of()));
+                "/", "a", "queue", UNLIMITED, 5, 1, 5, 0, 0, 0, 0, List.of(), List.of(), 0));
 
         assertThat(run(new WhyBlockedCommand(), "-o", "json")).isZero();
 
@@ -251,10 +251,10 @@ class AdminCommandsIT {
     @Test
     void shouldListAddresses() {
         respond(
-                new AddressView("/", "a", "queue", UNLIMITED, 5, 1, 5, 0, 0, 0, 0, List.of(), List.of()),
+                new AddressView("/", "a", "queue", UNLIMITED, 5, 1, 5, 0, 0, 0, 0, List.of(), List.of(), 0),
                 new AddressView("orders", "long.name", "exchange",
                         new LimitsView("drop", 20 << 20, 1000, -1),
-                        10 << 20, 1000, 10 << 20, 0, 0, 12, 0, List.of(), List.of()));
+                        10 << 20, 1000, 10 << 20, 0, 0, 12, 0, List.of(), List.of(), 0));
 
         assertThat(run(new ListResourcesCommand(), "addresses")).isZero();
 

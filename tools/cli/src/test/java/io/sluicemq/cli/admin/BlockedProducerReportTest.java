@@ -26,7 +26,7 @@ class BlockedProducerReportTest {
     private static List<String> lines(String subject, List<BlockedProducer> producers, List<QueueUsage> queues) {
         AddressView address = new AddressView(
                 "/", "orders", "queue", new LimitsView("page", -1, -1, -1), 5_000, 22, 5_000, 0, 0, 0, 0, producers,
-                queues);
+                queues, 0);
         JsonNode json = new AddressReport(List.of(address), 0, null).toJson();
         return BlockedProducerReport.lines(AddressReport.fromJson(json), subject);
     }
@@ -87,5 +87,14 @@ class BlockedProducerReportTest {
 
         assertThat(lines("4:6", producers, List.of()).toString()).contains("1.2.3.4:6").doesNotContain("1.2.3.4:5");
         assertThat(lines("orders", producers, List.of()).toString()).contains("1.2.3.4:5", "1.2.3.4:6");
+    }
+
+    @Test
+    void shouldShowDeferredMessagesAsAccepted() {
+        AddressView address = new AddressView(
+                "/", "orders", "queue", new LimitsView("block", -1, 1, -1), 5, 1, 5, 0, 0, 0, 0, List.of(), List.of(), 7);
+
+        assertThat(BlockedProducerReport.lines(new AddressReport(List.of(address), 0, null), null))
+                .contains("  7 messages accepted and waiting for capacity (deferred)");
     }
 }
