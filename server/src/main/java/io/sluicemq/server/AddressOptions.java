@@ -68,6 +68,11 @@ public final class AddressOptions {
         return with(AddressConfigKeys.BLOCK_TIMEOUT, timeout);
     }
 
+    /** Limits the bytes that a new consumer prefetches; zero for one message at a time. */
+    public AddressOptions defaultConsumerWindowSize(long bytes) {
+        return with(AddressConfigKeys.DEFAULT_CONSUMER_WINDOW_SIZE, bytes);
+    }
+
     /** Disconnects a consumer that leaves a delivery unacknowledged for this long; zero for no limit. */
     public AddressOptions consumerTimeout(Duration timeout) {
         return with(AddressConfigKeys.CONSUMER_TIMEOUT, timeout);

@@ -61,4 +61,14 @@ public interface ConsumerTarget {
 
     /** Returns shared credit that was not used. */
     default void onCreditReturned(int messages) {}
+
+    /**
+     * Offers the address's {@code default-consumer-window-size} to a protocol that can pass it on to its client. Unlike
+     * the other methods, it is called on the queue's loop, before the subscription succeeds.
+     *
+     * @return false if the queue must limit the prefetch itself
+     */
+    default boolean offerWindow(long bytes) {
+        return false;
+    }
 }

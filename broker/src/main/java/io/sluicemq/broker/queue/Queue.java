@@ -89,6 +89,7 @@ public final class Queue {
         parts.setOptions(resolved.options());
         parts.expiryTimer.setAutoDeleteMillis(resolved.autoDeleteMillis());
         parts.consumerTimeouts.configure(resolved.consumerTimeoutMillis());
+        consumers().setWindowBytes(resolved.consumerWindowBytes());
     }
 
     /** Like {@link #configure}, for a started queue. Its messages keep their expiry times. */

@@ -7,8 +7,10 @@ import io.sluicemq.api.consumer.ConsumerHandle;
 import io.sluicemq.api.message.ConnectionIdentity;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.queue.dispatch.Dispatcher;
+import io.sluicemq.broker.queue.entry.PrefetchWindow;
 import io.sluicemq.broker.queue.entry.QueueConsumer;
 import io.sluicemq.broker.queue.entry.QueueEntry;
+import io.sluicemq.broker.settings.AddressLimits;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
@@ -22,9 +24,15 @@ public final class QueueConsumerOperations {
     /** Whether deliveries are paused by an operator or because too many redeliveries are delayed. */
     private boolean dispatchPaused;
     private boolean hadConsumers;
+    private long windowBytes = AddressLimits.NONE;
 
     QueueConsumerOperations(QueueCoordinator queue) {
         this.queue = queue;
+    }
+
+    /** Sets {@code default-consumer-window-size} for later consumers. */
+    void setWindowBytes(long bytes) {
+        windowBytes = bytes;
     }
 
     /** Adds a consumer; returns the error, or null on success. */
@@ -40,6 +48,11 @@ public final class QueueConsumerOperations {
         hadConsumers |= consumer.isLocal();
         if (!consumer.browses()) {
             consumer.queuePaused(dispatchPaused);
+        }
+        if (windowBytes != AddressLimits.NONE && consumer.isLocal() && !consumer.sink().offerWindow(windowBytes)
+                && !consumer.isPresettled()) {
+            consumer.prefetchWindow =
+                    new PrefetchWindow(windowBytes, consumer, queue.loop(), () -> queue.dispatcher.reoffer(consumer));
         }
         queue.consumers.add(consumer);
         queue.slowConsumers.onConsumerAdded(consumer);
@@ -110,6 +123,9 @@ public final class QueueConsumerOperations {
         queue.loop().assertCurrent();
         if (queue.bridges != null && consumer.isLocal()) {
             queue.bridges.demand().onDrain();
+        }
+        if (consumer.prefetchWindow != null) {
+            consumer.prefetchWindow.admitOneMore(); // the client would conclude that the queue is empty
         }
         queue.dispatcher.drain(consumer, callback);
     }

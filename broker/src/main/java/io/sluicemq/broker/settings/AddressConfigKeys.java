@@ -94,6 +94,13 @@ public final class AddressConfigKeys {
                     + " entry sets it.")
             .example("pause");
 
+    public static final Option<Long> DEFAULT_CONSUMER_WINDOW_SIZE = Option.of(
+            "default-consumer-window-size",
+            OptionType.SIZE.orNone(AddressLimits.NONE),
+            "Maximum size of the messages that a new consumer prefetches; 0 for one message at a time. If unset,"
+                    + " only the client limits its prefetch.")
+            .example("64KiB");
+
     public static final Option<Duration> CONSUMER_TIMEOUT = Option.of(
             "consumer-timeout",
             OptionType.OPTIONAL_TIMEOUT,
@@ -286,6 +293,7 @@ public final class AddressConfigKeys {
                     PAGE_LIMIT_BYTES,
                     BLOCK_TIMEOUT,
                     UNCOOPERATIVE_PRODUCERS,
+                    DEFAULT_CONSUMER_WINDOW_SIZE,
                     CONSUMER_TIMEOUT,
                     AUTO_DELETE_DELAY,
                     MAX_DELIVERY_ATTEMPTS,

@@ -3,6 +3,7 @@ package io.sluicemq.broker.settings;
 import static io.sluicemq.broker.settings.AddressConfigKeys.AUTO_DELETE_DELAY;
 import static io.sluicemq.broker.settings.AddressConfigKeys.CONSUMER_TIMEOUT;
 import static io.sluicemq.broker.settings.AddressConfigKeys.DEAD_LETTER_ADDRESS;
+import static io.sluicemq.broker.settings.AddressConfigKeys.DEFAULT_CONSUMER_WINDOW_SIZE;
 import static io.sluicemq.broker.settings.AddressConfigKeys.DEFAULT_LAST_VALUE_KEY;
 import static io.sluicemq.broker.settings.AddressConfigKeys.DEFAULT_NON_DESTRUCTIVE;
 import static io.sluicemq.broker.settings.AddressConfigKeys.EXPIRY_ADDRESS;
@@ -182,6 +183,11 @@ public final class QueueSettings {
     /** Returns the time after which the queue is deleted if it is empty and unused; 0 for never. */
     public long autoDeleteMillis() {
         return autoDeleteMillis;
+    }
+
+    /** Returns the limit on a consumer's prefetch, or {@link AddressLimits#NONE}. */
+    public long consumerWindowBytes() {
+        return rule.find(DEFAULT_CONSUMER_WINDOW_SIZE).orElse(AddressLimits.NONE);
     }
 
     /** Returns the time allowed for acknowledging a delivery; 0 for no limit. */

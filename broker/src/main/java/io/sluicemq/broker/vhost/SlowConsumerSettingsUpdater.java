@@ -132,7 +132,8 @@ final class SlowConsumerSettingsUpdater {
     }
 
     private static SubscriptionKind kind(Queue queue, boolean boundToTopics) {
-        boolean subscription = queue.spec().arguments().containsKey(QueueSpec.SUBSCRIPTION_TOPIC);
+        boolean subscription = queue.spec().arguments().containsKey(QueueSpec.SUBSCRIPTION_TOPIC)
+                && !queue.spec().arguments().containsKey(QueueSpec.ANYCAST);
         if (!subscription && !boundToTopics) {
             return SubscriptionKind.NONE;
         }

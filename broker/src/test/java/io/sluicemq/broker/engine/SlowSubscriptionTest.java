@@ -211,7 +211,7 @@ class SlowSubscriptionTest {
     @CsvSource({"NONE, 0, false", "NONE, 1, false", "NONE, 1, true", "REQUESTED, 1, false"})
     void shouldJudgeOnlyASubscriptionByItsBacklog(PauseReason pause, int credit, boolean noLocal) {
         at.queueRule("#", count(SlowConsumerPolicy.DELETE, 50));
-        at.client.declares("work", Map.of());
+        at.client.declares("work", Map.of(QueueSpec.SUBSCRIPTION_TOPIC, "jobs", QueueSpec.ANYCAST, true));
         TestConsumer worker = pullingConsumer("work", noLocal);
         TestConsumer subscriber = pullingConsumer(at.subscription(at.client, "t"), noLocal);
         at.publish("work", 60);

@@ -36,6 +36,8 @@ final class ArtemisAddressSettings {
                     .but("producers are blocked at the limit, whatever the page-full-policy"),
             SettingMapping.same(LAST_VALUE_KEY, SourceNode::text),
             SettingMapping.same("default-non-destructive", SourceNode::flag),
+            SettingMapping.same("default-consumer-window-size",
+                    node -> node.bytes() == 0 ? (Object) 0L : SettingMapping.sizeOrNone(node)),
             SettingMapping.same(ATTEMPTS, SettingMapping::countOrNone),
             SettingMapping.same("redelivery-delay", SettingMapping::millis),
             SettingMapping.same("redelivery-delay-multiplier", SourceNode::decimal),

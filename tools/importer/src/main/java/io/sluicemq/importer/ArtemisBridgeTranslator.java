@@ -135,10 +135,9 @@ final class ArtemisBridgeTranslator {
         if (list.equals(FEDERATIONS) && !link.options.has(WINDOW)) {
             link.queues.included.stream()
                     .flatMap(queue -> addressSettings.effective(queue, "default-" + WINDOW).stream()).findFirst()
-                    .ifPresentOrElse(size -> size.translate(node -> {
-                        link.options.put(WINDOW, WINDOW_SIZE.apply(node));
-                        node.approximated("applies only to federation; clients set their own window");
-                    }), () -> stream.approximated("messages are pulled in batches, as with consumerWindowSize=0"));
+                    .filter(size -> size.bytes() >= 0)
+                    .ifPresentOrElse(size -> link.options.put(WINDOW, size.bytes()),
+                            () -> stream.approximated("messages are pulled in batches, as with consumerWindowSize=0"));
         }
         link.addTo(config);
     }

@@ -85,6 +85,9 @@ public final class QueueConsumer {
     /** Null until its first unacknowledged delivery, and without paging. */
     public @Nullable UnackedAllowance allowance;
 
+    /** Null unless its address limits the prefetch. */
+    public @Nullable PrefetchWindow prefetchWindow;
+
     /** Selects the messages that a link to another broker may take; null for any other consumer. */
     public @Nullable Predicate<QueueEntry> linkRule;
 
@@ -283,7 +286,13 @@ public final class QueueConsumer {
     /** Like {@link #canTake}, ignoring the window and shared credit. */
     public boolean hasDemand() {
         return !ended && paused == ConsumerHandle.PauseReason.NONE && !queuePaused && credit > 0 && delivered < limit
-                && (allowance == null || !allowance.isExhausted() || unsettled == 0);
+                && (allowance == null || !allowance.isExhausted() || unsettled == 0)
+                && (prefetchWindow == null || prefetchable(prefetchWindow, 1) > 0);
+    }
+
+    /** A client that asks for a single message does not prefetch it. */
+    private long prefetchable(PrefetchWindow window, int bytesEach) {
+        return limit - delivered == 1 ? 1 : window.freeMessages(bytesEach);
     }
 
     public boolean isWindowOpen() {
@@ -334,6 +343,9 @@ public final class QueueConsumer {
             if (credit != UNLIMITED) {
                 credit--;
             }
+            if (prefetchWindow != null) {
+                prefetchWindow.awaitSilenceIfFull();
+            }
         }
     }
 
@@ -343,6 +355,9 @@ public final class QueueConsumer {
         settledMessages++;
         if (credit != UNLIMITED) {
             credit++;
+        }
+        if (prefetchWindow != null) {
+            prefetchWindow.onSettled();
         }
     }
 
@@ -416,6 +431,9 @@ public final class QueueConsumer {
             return creditRequested ? 0 : 1; // only the client's loop knows the shared pool
         }
         long free = Math.min(credit, limit - delivered);
+        if (prefetchWindow != null) {
+            free = Math.min(free, prefetchable(prefetchWindow, bytesEach));
+        }
         return free < UNLIMITED ? free : Math.ceilDiv(windowBytes, bytesEach);
     }
 

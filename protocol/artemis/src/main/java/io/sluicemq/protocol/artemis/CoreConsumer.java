@@ -7,6 +7,7 @@ import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.protocol.artemis.codec.PacketType;
 import io.sluicemq.protocol.artemis.codec.PacketWriter;
+import io.sluicemq.protocol.artemis.message.CoreDialect;
 import io.sluicemq.protocol.artemis.message.CoreMessageFormat;
 import io.sluicemq.protocol.artemis.message.OutgoingCoreMessage;
 import io.sluicemq.protocol.common.address.JmsDestination;
@@ -51,6 +52,9 @@ final class CoreConsumer extends CreditedConsumer {
      */
     private long overdraftBytes = MIN_OVERDRAFT_BYTES;
 
+    /** Written on the queue's loop before the subscription succeeds. */
+    private @Nullable Integer defaultWindowBytes;
+
     private long forcedSequence;
     private boolean forcing;
     private Loop.@Nullable Timer creditWait;
@@ -61,6 +65,18 @@ final class CoreConsumer extends CreditedConsumer {
         this.connection = session.connection;
         this.id = id;
         this.browses = browses;
+    }
+
+    /** An Artemis client adopts the window unless its application has set one. */
+    @Override
+    public boolean offerWindow(long bytes) {
+        defaultWindowBytes = (int) Math.min(bytes, Integer.MAX_VALUE);
+        return connection.dialect() == CoreDialect.ARTEMIS;
+    }
+
+    @Nullable
+    Integer defaultWindowBytes() {
+        return defaultWindowBytes;
     }
 
     /** Adds credit in bytes; -1 removes the limit and 0 withdraws all credit. */

@@ -13,6 +13,7 @@ import java.util.Collection;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -48,18 +49,18 @@ final class CoreConsumers {
             boolean exclusive = !browses && queue.arguments().containsKey(CoreQueueRequest.SINGLE_CONSUMER);
             JmsSourceResolver.Source source = new JmsSourceResolver.Source(queue.name(), exclusive, selector, false);
             subscribe(id, source.consumer(session.options.channel() + ":" + id, browses, priority), call,
-                    () -> session.topology.sendQueueInfo(name, queue, 1, 0));
+                    consumer -> session.topology.sendQueueInfo(name, queue, 1, 0, consumer.defaultWindowBytes()));
         }));
     }
 
-    private void subscribe(long id, ConsumerSpec spec, long call, Runnable respond) {
+    private void subscribe(long id, ConsumerSpec spec, long call, Consumer<CoreConsumer> respond) {
         CoreConsumer consumer = new CoreConsumer(session, id, spec.browseOnly());
         consumers.put(id, consumer);
         consumer.setPaused(!started && !consumer.browses);
         consumer.subscribe(spec, session.commands.request(
                 _ -> {
                     if (call != CoreSession.NO_RESPONSE) {
-                        respond.run();
+                        respond.accept(consumer);
                     }
                 },
                 error -> {

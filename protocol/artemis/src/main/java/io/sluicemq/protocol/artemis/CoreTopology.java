@@ -140,8 +140,13 @@ final class CoreTopology {
         }
     }
 
+    private void sendQueueInfo(String name, @Nullable QueueSpec queue, int consumers, long messages) {
+        sendQueueInfo(name, queue, consumers, messages, null);
+    }
+
     /** A client replaces its durable subscription unless the address and filter are exactly those that it sent. */
-    void sendQueueInfo(String name, @Nullable QueueSpec queue, int consumers, long messages) {
+    void sendQueueInfo(
+            String name, @Nullable QueueSpec queue, int consumers, long messages, @Nullable Integer windowBytes) {
         Map<String, @Nullable Object> arguments = queue == null ? new HashMap<>() : queue.arguments();
         SubscriptionInfo info = SubscriptionInfo.of(arguments);
         String topic = info.topic();
@@ -170,6 +175,9 @@ final class CoreTopology {
             out.int32(arguments.containsKey(CoreQueueRequest.SINGLE_CONSUMER) ? 1 : UNLIMITED_CONSUMERS);
             out.bool(true).bool(Boolean.TRUE.equals(arguments.get("x-single-active-consumer")));
             out.bool(true).bool(arguments.containsKey("x-last-value-key"));
+            if (windowBytes != null) {
+                out.bool(true).int32(windowBytes);
+            }
         }
         out.end();
     }

@@ -26,6 +26,7 @@ import java.util.concurrent.FutureTask;
 import javax.naming.InitialContext;
 import org.apache.activemq.ActiveMQConnectionFactory;
 import org.apache.activemq.artemis.jms.client.ActiveMQJMSConnectionFactory;
+import org.apache.qpid.jms.JmsConnectionFactory;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -142,6 +143,37 @@ class ImportedConfigurationTest extends LinkedBrokers {
         assertThat(eu.channel().messageCount("eu")).isEqualTo(50);
     }
 
+    @ParameterizedTest
+    @ValueSource(strings = {"artemis", "openwire", "amqp10"})
+    void shouldDisconnectASubscriberWithoutPrefetchThatStopsReceiving(String client) throws Exception {
+        Node node = start("a", imported("""
+                <topic key="stocks.us.*">
+                    <consumer><messageCount>50</messageCount><policy name="Delete"/></consumer>
+                </topic>
+                """) + "      check-period: 200ms\n");
+        String server = "://127.0.0.1:" + node.port();
+        Connection connection = closing(switch (client) {
+            case "artemis" -> CoreClient.ARTEMIS.connect(node.port(), "guest", "guest", Map.of("ConsumerWindowSize", 0));
+            case "openwire" ->
+                new ActiveMQConnectionFactory("tcp" + server + "?jms.prefetchPolicy.all=0")
+                        .createConnection("guest", "guest");
+            default ->
+                new JmsConnectionFactory("amqp" + server + "?jms.prefetchPolicy.all=0")
+                        .createConnection("guest", "guest");
+        });
+        connection.start();
+        Session session = connection.createSession(false, Session.AUTO_ACKNOWLEDGE);
+        MessageConsumer consumer = session.createConsumer(session.createTopic("stocks.us.ibm"));
+        node.channel.basicPublish("amq.topic", "stocks.us.ibm", null, Node.body(0));
+        assertThat(consumer.receive(30_000)).isNotNull();
+
+        for (int i = 0; i < 60; i++) {
+            node.channel.basicPublish("amq.topic", "stocks.us.ibm", null, Node.body(i));
+        }
+
+        eventually(() -> assertThat(node.broker.counters().queues()).isZero());
+    }
+
     /** AMQ-3331: a full queue behind a network bridge does not block another, even for non-persistent messages. */
     @ParameterizedTest
     @ValueSource(strings = {"AUTO", "ALWAYS_SYNC"})
@@ -200,6 +232,37 @@ class ImportedConfigurationTest extends LinkedBrokers {
 
         Subscriber fast = b.consume("q", 100, true);
         eventually(() -> assertThat(fast.received()).hasSize(195));
+    }
+
+    /** ARTEMIS-4314: the window of the address also applies to clients, which would otherwise prefetch the backlog. */
+    @ParameterizedTest
+    @ValueSource(strings = {"artemis", "hornetq", "openwire", "amqp10"})
+    void shouldFederateOnlyWhatIsConsumedWithADefaultWindowOfZero(String client) throws Exception {
+        String settings = imported("""
+                <address-settings><address-setting match="#">
+                  <default-consumer-window-size>0</default-consumer-window-size>
+                </address-setting></address-settings>
+                """);
+        Node a = start("a", settings).declare("q");
+        Node b = start("b", settings + entry("federations", a.port(), "queues: [q], duplex: true")).declare("q");
+        a.publish("q", 0, 300);
+        Connection connection = closing(switch (client) {
+            case "artemis" -> CoreClient.ARTEMIS.connect(b.port(), "guest", "guest", Map.of());
+            case "hornetq" -> CoreClient.HORNETQ.connect(b.port(), "guest", "guest", Map.of());
+            case "openwire" ->
+                new ActiveMQConnectionFactory("tcp://127.0.0.1:" + b.port()).createConnection("guest", "guest");
+            default -> new JmsConnectionFactory("amqp://127.0.0.1:" + b.port()).createConnection("guest", "guest");
+        });
+        connection.start();
+        Session session = connection.createSession(false, Session.AUTO_ACKNOWLEDGE);
+        MessageConsumer consumer = session.createConsumer(session.createQueue("q"));
+
+        for (int i = 0; i < 10; i++) {
+            assertThat(consumer.receive(30_000)).isNotNull();
+        }
+
+        a.awaitLink("q", BridgeState.NO_CAPACITY);
+        assertThat(b.status().received()).isBetween(10L, 60L);
     }
 
     @Test
