@@ -320,6 +320,9 @@ address-settings:
     # Action when a blocked producer keeps publishing. `pause`: read from its connection only as capacity
     # becomes available. `close-channel`: close its channel. Defaults to `pause` if no matching entry sets it.
     #uncooperative-producers: pause
+    # Maximum size of the messages that a new consumer prefetches; 0 for one message at a time. If unset, only
+    # the client limits its prefetch.
+    #default-consumer-window-size: 64KiB
     # Maximum time to acknowledge a delivery. After it, the consumer's channel or link is closed and its
     # messages are requeued. The argument `x-consumer-timeout` takes precedence.
     #consumer-timeout: 30m

@@ -236,4 +236,20 @@ class ArtemisTranslatorTest extends ImportFixture {
                      default-last-value-key: _AMQ_LVQ_NAME}
                 """);
     }
+
+    @Test
+    void shouldImportTheDefaultConsumerWindow() throws IOException {
+        convert("broker.xml", """
+                <core><address-settings>
+                  <address-setting match="a"><default-consumer-window-size>0</default-consumer-window-size></address-setting>
+                  <address-setting match="b"><default-consumer-window-size>-1</default-consumer-window-size></address-setting>
+                </address-settings></core>
+                """);
+
+        assertOutput("""
+                address-settings:
+                  - {match: a, default-consumer-window-size: 0}
+                  - {match: b, default-consumer-window-size: none}
+                """);
+    }
 }
