@@ -305,12 +305,13 @@ class CoreConnectionIT {
         assertThat(client.send(SMALL_QUEUE, "a")).containsExactly(OK);
         assertThat(client.send(SMALL_QUEUE, "b")).isEmpty();
         broker.advance(Duration.ofSeconds(21));
-        assertThat(client.requestCredit(SMALL_QUEUE, 100)).containsExactly(OK);
+        assertThat(client.replies()).containsOnlyOnce(OK);
+        assertThat(client.requestCredit(SMALL_QUEUE, 100)).isEmpty();
         assertThat(client.send(SMALL_QUEUE, "c")).containsExactly(OK);
 
         assertThat(broker.address(SMALL_QUEUE).deferredMessages()).isEqualTo(2);
         assertThat(broker.address(SMALL_QUEUE).waiting()).singleElement()
-                .satisfies(blocked -> assertThat(blocked.producer()).startsWith("session"));
+                .satisfies(blocked -> assertThat(blocked.producer()).isEqualTo("credit of session 10"));
         CoreWireClient consumer = open(AUTO_COMMIT).consume(SMALL_QUEUE, UNLIMITED);
         consumer.acknowledgeAll();
         consumer.acknowledgeAll();

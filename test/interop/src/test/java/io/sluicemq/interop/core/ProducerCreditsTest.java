@@ -136,7 +136,7 @@ class ProducerCreditsTest extends CoreTestBase {
             senders.add(new FutureTask<>(() -> {
                 MessageProducer producer = session.createProducer(session.createQueue(NAME));
                 producer.setDeliveryMode(DeliveryMode.NON_PERSISTENT); // sends all that its credit covers at once
-                for (int i = 0; i < 200 / producers; i++) {
+                while (sent.get() < 200) {
                     BytesMessage message = session.createBytesMessage();
                     message.writeBytes(new byte[1000]);
                     producer.send(message);
@@ -148,7 +148,7 @@ class ProducerCreditsTest extends CoreTestBase {
         senders.forEach(Thread.ofPlatform().daemon()::start);
         awaitBlocked();
         await().until(() -> address(NAME) instanceof AddressState state && state.creditMessages() == 0
-                && state.waiting().size() == senders.stream().filter(sender -> !sender.isDone()).count());
+                && state.waiting().size() == producers);
 
         assertThat(sent.get() - address(NAME).usedMessages()).isLessThanOrEqualTo(producers == 1 ? 0 : producers);
         MessageConsumer consumer = consumers("queue").getFirst();
