@@ -21,7 +21,7 @@ import org.jspecify.annotations.Nullable;
 final class CreditLedger implements ProducerCredits.Listener {
     private static final int INSTALLMENTS_PER_SHARE = 32;
     private static final int INITIAL_COST_BYTES = 1024;
-    private static final int ESTIMATE_WEIGHT = 8;
+    private static final int ESTIMATE_WEIGHT = 64;
 
     /** The silence before each step. A step quadruples the installment, and the last one grants the rest. */
     private static final long[] STEP_MILLIS = {250, 1000, 3000};
@@ -41,7 +41,10 @@ final class CreditLedger implements ProducerCredits.Listener {
     private long heldBytes;
 
     private int costBytes = INITIAL_COST_BYTES;
-    private int maxCostBytes = INITIAL_COST_BYTES;
+
+    /** The largest recent cost; 0 until one is known. */
+    private int maxCostBytes;
+
     private int sizeBytes = INITIAL_COST_BYTES + Message.OVERHEAD_BYTES;
     private int step;
     private Loop.@Nullable Timer stepTimer;
@@ -116,8 +119,9 @@ final class CreditLedger implements ProducerCredits.Listener {
         } else if (!credits.isLimited() || step == STEP_MILLIS.length) {
             grantAll();
         } else {
-            // The margin admits a message that is larger than the last, but not another one of the same cost.
-            grant(Math.clamp((long) credits.messages() * costBytes + maxCostBytes - 1 - heldBytes, 0, owedBytes));
+            // The margin admits a message that is larger than the last, but not another one of a similar cost.
+            long marginBytes = Math.max(0, maxCostBytes - costBytes) + costBytes / 2;
+            grant(Math.clamp((long) credits.messages() * costBytes + marginBytes - heldBytes, 0, owedBytes));
             if (session.transaction.includesSends()) {
                 release(); // a commit reserves its own capacity
             }
@@ -131,7 +135,8 @@ final class CreditLedger implements ProducerCredits.Listener {
     private int wantedMessages(ProducerCredits credits) {
         long share = (long) credits.messages() + credits.fairShare(sizeBytes);
         long installment = Math.max(1, share / INSTALLMENTS_PER_SHARE) << (2 * step);
-        long wanted = Math.min(Math.max(installment, heldBytes / costBytes), (heldBytes + owedBytes) / costBytes);
+        long requested = Math.ceilDiv(heldBytes + owedBytes, costBytes);
+        long wanted = Math.min(Math.max(installment, heldBytes / costBytes), requested);
         return Math.clamp(Math.min(wanted, share), 1, Integer.MAX_VALUE);
     }
 

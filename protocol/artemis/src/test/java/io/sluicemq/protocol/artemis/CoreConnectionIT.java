@@ -292,11 +292,11 @@ class CoreConnectionIT {
     @Test
     void shouldGrantTheRequestOfASilentProducerInInstallments() {
         CoreWireClient client = open(AUTO_COMMIT).consume(SMALL_QUEUE, 1);
-        assertThat(client.requestCredit(SMALL_QUEUE, 32_768)).containsExactly(new CoreReply(PacketType.CREDITS, 2047));
+        assertThat(client.requestCredit(SMALL_QUEUE, 32_768)).containsExactly(new CoreReply(PacketType.CREDITS, 1536));
         for (int second = 0; second < 8; second++) {
             broker.advance(Duration.ofSeconds(1));
         }
-        assertThat(client.replies()).containsExactly(new CoreReply(PacketType.CREDITS, 32_768 - 2047));
+        assertThat(client.replies()).containsExactly(new CoreReply(PacketType.CREDITS, 32_768 - 1536));
     }
 
     @Test
