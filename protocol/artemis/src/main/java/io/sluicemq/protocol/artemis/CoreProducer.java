@@ -92,6 +92,16 @@ final class CoreProducer extends ParkingProducer {
 
     // ---- credit
 
+    /** HornetQ does not create a missing queue, and credit for it would not be limited by its capacity. */
+    void requestCredit(int bytes) {
+        if (prefixed != null && !prefixed.topic() && !prefixed.temporary() && !management && route(routingType) == null) {
+            // The send reports a failure.
+            openRoute(session.commands.request(_ -> ledger.onRequest(bytes), _ -> ledger.onRequest(bytes)));
+        } else {
+            ledger.onRequest(bytes);
+        }
+    }
+
     /** Returns the destination whose capacity limits the credit, or null if nothing does. */
     @Nullable
     PublishDestination creditDestination() {

@@ -98,7 +98,7 @@ final class CoreSendHandler {
     }
 
     void onCreditRequest(int bytes, String address) {
-        producer(address).ledger.onRequest(Math.max(0, bytes));
+        producer(address).requestCredit(Math.max(0, bytes));
         creditLargeMessage();
     }
 
