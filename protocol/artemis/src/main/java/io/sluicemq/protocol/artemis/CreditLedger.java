@@ -120,7 +120,7 @@ final class CreditLedger implements ProducerCredits.Listener {
             grantAll();
         } else {
             // The margin admits a message that is larger than the last, but not another one of a similar cost.
-            long marginBytes = Math.max(0, maxCostBytes - costBytes) + costBytes / 2;
+            long marginBytes = Math.max(0L, maxCostBytes - costBytes) + costBytes / 2;
             grant(Math.clamp((long) credits.messages() * costBytes + marginBytes - heldBytes, 0, owedBytes));
             if (session.transaction.includesSends()) {
                 release(); // a commit reserves its own capacity
