@@ -50,7 +50,8 @@ final class BridgeQueueCreator implements SessionListener {
         }
         BridgedQueueNames names = new BridgedQueueNames(entry);
         for (String queue : names.literals()) {
-            if (names.test(queue) && !session.addresses().queueExists(queue)) {
+            if (names.test(queue) && !session.addresses().queueExists(queue)
+                    && session.addresses().anycastQueues(queue).isEmpty()) {
                 session.addresses().autoCreateQueue(queue, step(session));
             }
         }

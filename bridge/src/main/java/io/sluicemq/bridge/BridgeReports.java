@@ -9,6 +9,7 @@ import io.sluicemq.api.bridge.BridgeQueueSpec;
 import io.sluicemq.api.bridge.BridgeState;
 import io.sluicemq.api.bridge.BridgeStatus;
 import io.sluicemq.api.bridge.InDoubtMessages;
+import io.sluicemq.api.topology.RoutingType;
 import io.sluicemq.api.topology.TopologyOperations;
 import java.util.ArrayList;
 import java.util.Collections;
@@ -75,7 +76,7 @@ final class BridgeReports {
                 admin.queues(status.virtualHost()).stream()
                         .filter(queue -> !routed.contains(queue.name()))
                         .filter(queue -> isLinkable(queue)
-                                ? names.test(queue.name())
+                                ? names.includes(queue.name(), queue.spec().address())
                                 : outgoing && collectsTopics(queue, entry))
                         .forEach(queue -> all.add(withoutRoute(status, queue.name(), outgoing)));
             }
@@ -90,7 +91,7 @@ final class BridgeReports {
     private static boolean isLinkable(QueueDescriptor queue) {
         return queue.owner().isEmpty()
                 && !queue.name().startsWith(TopologyOperations.QueueSpec.GENERATED_NAME_PREFIX)
-                && !queue.spec().arguments().containsKey(TopologyOperations.QueueSpec.SUBSCRIPTION_TOPIC);
+                && queue.spec().routingType() == RoutingType.ANYCAST;
     }
 
     private static BridgeStatus.Destination withoutRoute(BridgeStatus status, String queue, boolean outgoing) {

@@ -16,6 +16,8 @@ import io.sluicemq.api.bridge.QueueWatchSpec;
 import io.sluicemq.api.message.MessageFilter;
 import io.sluicemq.api.session.BrokerSession;
 import io.sluicemq.api.topology.PublishDestination;
+import io.sluicemq.api.topology.SubscriptionInfo;
+import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
 import io.sluicemq.base.LogEvent;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
@@ -25,9 +27,12 @@ import io.sluicemq.protocol.amqp10.peer.PeerLink;
 import io.sluicemq.protocol.amqp10.terminus.Amqp10Error;
 import io.sluicemq.protocol.common.connection.ConnectionLogger;
 import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.function.BiConsumer;
@@ -320,15 +325,44 @@ final class BridgedPeer implements PeerConnection.Handler, RunningEntry {
             watch(QueueWatchSpec.Detail.EXISTENCE, this::onSourceChanged);
         }
         if (entry.transfers(false) && entry.onDemand()) {
+            // The address of a queue that has been deleted can no longer be looked up.
+            Map<String, String> sources = new HashMap<>();
             watch(
                     entry.pullsExcessCapacity() ? QueueWatchSpec.Detail.CAPACITY : QueueWatchSpec.Detail.CONSUMERS,
-                    (queue, demand) -> route(queue, names.remoteAddress(queue, dialect), false).setDemand(demand));
+                    (queue, demand) -> {
+                        route(queue, sources.computeIfAbsent(queue, this::remoteAddress), false).setDemand(demand);
+                        if (demand == null) {
+                            sources.remove(queue);
+                        }
+                    });
         }
+    }
+
+    private String addressOf(String queue) {
+        return session().addresses().queueSpec(queue) instanceof QueueSpec spec ? spec.address() : queue;
+    }
+
+    /**
+     * A queue that the entry includes through its address is linked with the peer's address, whose queues may have
+     * other names. It pulls from the queue of its own name if it takes only some of the address's messages.
+     */
+    private String remoteAddress(String queue) {
+        String address = addressOf(queue);
+        boolean byAddress = names.test(address) && (!entry.onDemand() || queue.equals(onlyQueueOf(address)));
+        return names.remoteAddress(byAddress ? address : queue, dialect);
+    }
+
+    /** Returns the queue that receives all anycast messages of an address, or else the address. */
+    private String onlyQueueOf(String address) {
+        List<QueueSpec> queues = session().addresses().anycastQueues(address);
+        return queues.size() == 1 && SubscriptionInfo.of(queues.getFirst().arguments()).selector() == null
+                ? queues.getFirst().name()
+                : address;
     }
 
     private void onSourceChanged(String queue, @Nullable QueueDemand demand) {
         if (!entry.onDemand()) {
-            route(queue, names.remoteAddress(queue, dialect), true).setDemand(demand);
+            route(queue, remoteAddress(queue), true).setDemand(demand);
         } else if (demand != null && routes.get(RouteKey.of(queue, null, true)) instanceof QueueRoute route) {
             route.onQueueCreated();
         }
@@ -337,15 +371,21 @@ final class BridgedPeer implements PeerConnection.Handler, RunningEntry {
     /** @param events receives a null demand for a deleted queue */
     private void watch(QueueWatchSpec.Detail detail, BiConsumer<String, @Nullable QueueDemand> events) {
         QueueWatchSpec spec = new QueueWatchSpec(names, node, entry.policy().maxHops(), detail);
+        Set<String> included = new HashSet<>();
         watches.add(operations().watch(spec, new BridgeOperations.QueueListener() {
             @Override
             public void onDemand(String queue, QueueDemand demand) {
-                events.accept(queue, demand);
+                if (names.includes(queue, addressOf(queue))) {
+                    included.add(queue);
+                    events.accept(queue, demand);
+                }
             }
 
             @Override
             public void onRemoved(String queue) {
-                events.accept(queue, null);
+                if (included.remove(queue)) {
+                    events.accept(queue, null);
+                }
             }
         }));
     }
@@ -355,7 +395,7 @@ final class BridgedPeer implements PeerConnection.Handler, RunningEntry {
         Consumer<List<InDoubtMessages>> resolve = all -> {
             for (InDoubtMessages each : all) {
                 if (running && each.link().equals(entry.key()) && each.virtualHost().equals(session().virtualHost())) {
-                    route(each.queue(), names.remoteAddress(each.queue(), dialect), true).resolve();
+                    route(each.queue(), remoteAddress(each.queue()), true).resolve();
                 }
             }
         };
@@ -393,7 +433,7 @@ final class BridgedPeer implements PeerConnection.Handler, RunningEntry {
         if (routes.size() >= MAX_ROUTES) {
             throw Amqp10Exception.link(AmqpError.RESOURCE_LIMIT_EXCEEDED, "the connection has too many links");
         }
-        String queue = outgoing ? source : target;
+        String queue = outgoing ? onlyQueueOf(source) : target;
         if (!outgoing && new LinkProperties(request.getProperties()).flag(LinkProperties.RESOLVE_ONLY)) {
             queue = QueueRoute.NO_QUEUE;
             if (routes.get(RouteKey.of(target, source, false)) instanceof QueueRoute refused) {
@@ -405,7 +445,7 @@ final class BridgedPeer implements PeerConnection.Handler, RunningEntry {
         } else if (!entry.transfers(outgoing)
                 || queue.startsWith(BridgeQueueSpec.PREFIX)
                 || outgoing != entry.onDemand()
-                || (entry.configuredHere() && !names.test(queue))) {
+                || (entry.configuredHere() && !names.includes(queue, addressOf(queue)))) {
             // The session of an outbound connection has all permissions, so only the entry restricts the peer.
             throw Amqp10Exception.link(
                     AmqpError.UNAUTHORIZED_ACCESS,

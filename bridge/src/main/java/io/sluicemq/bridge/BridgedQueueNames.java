@@ -38,6 +38,16 @@ final class BridgedQueueNames implements Predicate<String> {
                 && excluded.stream().noneMatch(pattern -> pattern.matches(name));
     }
 
+    /** Returns whether the entry names a queue or its address, and excludes neither. */
+    boolean includes(String queue, String address) {
+        return (test(queue) || test(address)) && !excludes(queue) && !excludes(address);
+    }
+
+    private boolean excludes(String queue) {
+        String name = entry.configuredHere() ? queue : initiatorName(queue);
+        return name != null && excluded.stream().anyMatch(pattern -> pattern.matches(name));
+    }
+
     /** Returns the initiator's queues that are named without wildcards. */
     List<String> literals() {
         return entry.policy().queues().stream()

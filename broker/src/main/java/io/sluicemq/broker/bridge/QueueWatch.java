@@ -4,7 +4,7 @@ import io.sluicemq.api.bridge.BridgeOperations;
 import io.sluicemq.api.bridge.QueueDemand;
 import io.sluicemq.api.bridge.QueueWatchSpec;
 import io.sluicemq.api.topology.Ownership;
-import io.sluicemq.api.topology.SubscriptionInfo;
+import io.sluicemq.api.topology.RoutingType;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.eventloop.QueueProxy;
@@ -13,6 +13,7 @@ import io.sluicemq.broker.queue.bridge.DemandTracker;
 import io.sluicemq.broker.vhost.TopologyListener;
 import io.sluicemq.broker.vhost.VirtualHost;
 import java.util.LinkedHashMap;
+import java.util.List;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
@@ -46,17 +47,28 @@ final class QueueWatch implements BridgeOperations.Watch, SessionBridgeOperation
     @Override
     public void onQueueAdded(QueueProxy proxy) {
         Queue queue = proxy.queue();
-        if (isLinkable(proxy) && spec.names().test(queue.name())) {
+        if (isLinkable(proxy) && (spec.names().test(queue.name()) || spec.names().test(queue.spec().address()))) {
             loop.execute(() -> add(proxy));
         }
     }
 
-    /** Exclusive, temporary and subscription queues belong to local clients. */
+    /** Exclusive, temporary and subscription queues belong to local clients, and internal ones to the broker. */
     static boolean isLinkable(QueueProxy proxy) {
         Queue queue = proxy.queue();
         return queue.owner() == null
                 && !proxy.ownership().is(Ownership.Kind.TEMPORARY)
-                && SubscriptionInfo.of(queue.spec().arguments()).topic() == null;
+                && !proxy.ownership().is(Ownership.Kind.INTERNAL)
+                && proxy.ownership().user() == null
+                && queue.spec().routingType() == RoutingType.ANYCAST;
+    }
+
+    @Override
+    public void accessChanged() {
+        for (WatchedQueue each : List.copyOf(queues.values())) {
+            if (each.withheld instanceof QueueDemand demand) {
+                each.relay(demand);
+            }
+        }
     }
 
     private void add(QueueProxy proxy) {
@@ -86,6 +98,8 @@ final class QueueWatch implements BridgeOperations.Watch, SessionBridgeOperation
     private final class WatchedQueue implements DemandTracker.Watcher {
         private final QueueProxy proxy;
         private boolean announced;
+        /** The latest demand while the link's user may not know of the queue, or null. */
+        private @Nullable QueueDemand withheld;
 
         WatchedQueue(QueueProxy proxy) {
             this.proxy = proxy;
@@ -112,8 +126,11 @@ final class QueueWatch implements BridgeOperations.Watch, SessionBridgeOperation
                     listener.onRemoved(name);
                 }
             } else if (queues.get(name) == this) {
-                announced = true;
-                listener.onDemand(name, demand);
+                announced = announced || links.session.topology().mayInspectQueue(name);
+                withheld = announced ? null : demand;
+                if (announced) {
+                    listener.onDemand(name, demand);
+                }
             }
         }
     }

@@ -78,6 +78,39 @@ class BridgeTest extends LinkedBrokers {
     }
 
     @Test
+    void shouldFollowAnAnycastAddressToItsQueues() throws Exception {
+        String addresses = """
+                declarations:
+                  - virtual-host: /
+                    addresses:
+                      - {name: %s, queues: [{name: inbox, routing-type: anycast}]}
+                      - {name: sales, queues: [{name: x, routing-type: anycast}, {name: y, routing-type: anycast}]}
+                """;
+        Node b = start("b", addresses.formatted("there")).declare("back");
+        Node a = start("a", addresses.formatted("back") + entry("bridges", b.port(), "queues: [there, back, sales]"))
+                .declare("there");
+        a.publish("there", 0, 5);
+        a.publish("inbox", 0, 5);
+        a.publish("y", 0, 5);
+
+        b.consume("inbox", 1, true).awaitInOrder(5);
+        b.consume("back", 1, true).awaitInOrder(5);
+        b.consume("y", 1, true).awaitInOrder(5);
+    }
+
+    @Test
+    void shouldAlwaysForwardTheQueueOfAnAnycastAddressToThatAddress() throws Exception {
+        Node b = start("b", "").declare("jobs");
+        Node a = start("a", """
+                declarations: [{virtual-host: /, addresses: [{name: jobs, queues: [{name: x, routing-type: anycast}]}]}]
+                """ + entry("bridges", b.port(), "queues: [jobs], forward: always"));
+
+        a.publish("x", 0, 5);
+
+        b.awaitReady("jobs", 5);
+    }
+
+    @Test
     void shouldForwardOnlyOnDemandAndInBothDirections() throws Exception {
         Node b = start("b", "").declare("there", "back");
         Node a = start("a", entry("bridges", b.port(), "queues: ['#'], duplex: true")).declare("there", "back");

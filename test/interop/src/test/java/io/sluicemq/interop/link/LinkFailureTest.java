@@ -86,6 +86,26 @@ class LinkFailureTest extends LinkedBrokers {
     }
 
     @Test
+    void shouldNotNameAQueueToALinkUntilItsUserHasAPermission() throws Exception {
+        String yaml = """
+                users:
+                  - {name: guest, password: guest}
+                  - {name: peer, password: guest, link: true, permissions: [{virtual-host: /, write: [%s]}]}
+                """;
+        Node b = start("b", yaml.formatted("open")).declare("secret", "open");
+        LinkedBrokers.Subscriber secret = b.consume("secret", 1, true);
+        Node a = start("a", entry("bridges", b.port(), "queues: ['#']").replace("user: guest", "user: peer"));
+        a.declare("open").publish("open", 0, 5);
+        b.consume("open", 1, true).awaitInOrder(5);
+        assertThat(a.status().links()).noneMatch(link -> link.queue().equals("secret"));
+
+        b.reload(yaml.formatted("'#'"));
+        a.declare("secret").publish("secret", 0, 5);
+
+        secret.awaitInOrder(5);
+    }
+
+    @Test
     void shouldKeepMessagesThatAFullQueueRejects() throws Exception {
         Node b = start("b", "address-settings: [{match: q, max-size-messages: 10, address-full-policy: fail}]");
         Node a = start("a", entry("bridges", b.port(), STATIC));
