@@ -401,6 +401,9 @@ final class StreamReceiver implements InboundStream, StreamMarkRegistry.Receiver
                     : MulticastAccounts.of(host.multicastAccount("", queue));
             RoutingResult all = requireNonNull(route);
             RoutingResult matching = queue != null && all.isSelective() ? all.forMessage(message, "") : all;
+            if (queue != null && matching.size() == 0 && message.durable()) {
+                session.context().metrics.onUnrouted(host.name(), message);
+            }
             session.producers().publishRouted(message, matching, multicast, this, producer, onCredit);
             seal();
         }

@@ -124,13 +124,21 @@ public final class RoutingTable<Q> {
                 exchanges, queues, toQueues, toExchanges, queuesStamp, addresses.withTypes(name, types));
     }
 
-    /** Returns how a new queue would change the routing of another address, or null if it would not. */
-    public @Nullable String clashOf(QueueSpec queue) {
-        String name = queue.name();
+    /** Returns how any new resource with the name would take the messages of a queue, or null if it would not. */
+    public @Nullable String clashOf(String name) {
         int separator = name.indexOf("::");
         if (separator > 0 && AddressIndex.specOf(queue(name.substring(separator + 2))) instanceof QueueSpec other
                 && other.address().equals(name.substring(0, separator))) {
             return "it is the fully qualified name of the queue '" + other.name() + "'";
+        }
+        return null;
+    }
+
+    /** Returns how a new queue would change the routing of another address, or null if it would not. */
+    public @Nullable String clashOf(QueueSpec queue) {
+        String name = queue.name();
+        if (clashOf(name) instanceof String clash) {
+            return clash;
         }
         if (AddressIndex.isAnycastMember(queue)
                 && AddressIndex.specOf(queue(queue.address())) instanceof QueueSpec other

@@ -76,6 +76,8 @@ public final class AddressWriter {
             response.failed(home.loop, invalid);
         } else if (types.equals(before)) {
             home.whenDurable(() -> response.done(home.loop, null));
+        } else if (before.isEmpty() && published.get().clashOf(name) instanceof String clash) {
+            response.failed(home.loop, TopologyErrors.clash(Kind.ADDRESS, name, host.name(), clash));
         } else if (!canJournal() && !(session instanceof BrokerQueueOwner)) {
             // Every leader applies the configuration again, but no client repeats its declarations.
             response.failed(home.loop, new BrokerError.Unavailable(RecordVersion.V2.refusal("declared addresses")));

@@ -132,6 +132,11 @@ public final class TopologyWriter {
             response.failed(home.loop, invalid);
             return;
         }
+        if (published.get().exchange(spec.name()) == null
+                && published.get().clashOf(spec.name()) instanceof String clash) {
+            response.failed(home.loop, TopologyErrors.clash(Kind.EXCHANGE, spec.name(), host.name(), clash));
+            return;
+        }
         var declared = routingSpec(spec).with(ownership);
         boolean newType = declared.type() == ExchangeType.CONSISTENT_HASH || declared.type() == ExchangeType.DELAYED;
         if (newType && spec.durable() && home.journal() != null && !home.requireJournal().canWrite(RecordVersion.V2)) {

@@ -98,6 +98,10 @@ class AddressRoutingTest {
                 .hasStackTraceContaining("the address 'jobs' has other anycast queues");
         assertThatThrownBy(() -> clients.channel().queueDeclare("jobs::jobs.in", true, false, false, null))
                 .hasStackTraceContaining("fully qualified name");
+        assertThatThrownBy(() -> clients.channel().exchangeDeclare("jobs::jobs.in", "fanout"))
+                .hasStackTraceContaining("fully qualified name");
+        assertThat(clients.http("PUT", "addresses/%2F/jobs::jobs.in", "{'routing_types': ['multicast']}", 400))
+                .contains("fully qualified name");
         assertThatThrownBy(() -> clients.createQueue("jobs.in", "other", ANYCAST, null))
                 .hasMessageContaining("'jobs.in' is a queue of the address 'jobs'");
         send(clients.core(), "jobs", null, "core", Map.of());

@@ -84,6 +84,15 @@ class LinkedRepliesTest extends LinkedBrokers {
         assertThat(reply.get(TIMEOUT_MILLIS, TimeUnit.MILLISECONDS)).isEqualTo(Node.body(7));
     }
 
+    @Test
+    void shouldReplyAlthoughADivertCopiesEveryQueue() throws Exception {
+        Node a = start("a", "");
+        Node b = start("b", entry("bridges", a.port(), "forward: always, queues: [q]")
+                + "diverts: [{name: audit, match: '#', targets: [{name: audit}]}]");
+
+        awaitReplyRoute(b, a);
+    }
+
     /** The sending broker cannot know the kind of the queue, and the link's user may write to all queues. */
     @Test
     void shouldNotDeliverAReplyToASubscriber() throws Exception {
