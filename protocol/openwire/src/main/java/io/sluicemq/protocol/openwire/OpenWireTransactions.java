@@ -150,7 +150,9 @@ final class OpenWireTransactions {
         };
         switch (step) {
             case BEGIN -> xa().start(xid, XaSession.StartMode.NEW_OR_JOIN, 0, respond);
-            case END -> xa().end(xid, XaSession.EndMode.SUCCESS, respond);
+            // After a failed end the client never resets its consumers, and repeats their messages in all later
+            // branches. The prepare or commit reports a failed or unknown branch instead, as in ActiveMQ.
+            case END -> xa().end(xid, XaSession.EndMode.SUCCESS, _ -> respond.accept(XaResult.OK));
             case PREPARE -> xa().prepare(xid, respond);
             case ROLLBACK -> {
                 rollingBack.add(xid);

@@ -11,12 +11,19 @@ import jakarta.jms.MessageProducer;
 import jakarta.jms.Queue;
 import jakarta.jms.Session;
 import jakarta.jms.TransactionRolledBackException;
+import jakarta.jms.XAConnection;
+import jakarta.jms.XASession;
 import java.net.URI;
 import java.util.concurrent.Future;
+import javax.transaction.xa.XAException;
+import javax.transaction.xa.XAResource;
+import javax.transaction.xa.Xid;
 import org.apache.activemq.ActiveMQConnection;
+import org.apache.activemq.ActiveMQXAConnectionFactory;
 import org.apache.activemq.command.ActiveMQDestination;
 import org.apache.activemq.command.ConnectionInfo;
 import org.apache.activemq.command.Response;
+import org.apache.activemq.command.XATransactionId;
 import org.apache.activemq.transport.DefaultTransportListener;
 import org.apache.activemq.transport.Transport;
 import org.apache.activemq.transport.TransportFactory;
@@ -54,6 +61,44 @@ class OpenWireFailoverTest extends OpenWireTestBase {
         sent.get();
         producer.send(session.createTextMessage("next"));
         assertThat(lab.drain(queue)).containsExactly("once", "next");
+    }
+
+    /** A failover can lose a branch too. The client resets its consumers only for a branch whose end succeeded. */
+    @Test
+    void shouldResumeAnXaConsumerWhoseBranchWasLostBeforeItsEnd() throws Exception {
+        Session plain = session(connection);
+        Queue queue = plain.createQueue(lab.queue());
+        send(plain, queue, "1");
+        XAConnection xa = new ActiveMQXAConnectionFactory("tcp://" + lab.broker().host() + ":" + lab.broker().port()
+                        + "?jms.redeliveryPolicy.initialRedeliveryDelay=0")
+                .createXAConnection(connection.getConnectionInfo().getUserName(),
+                        connection.getConnectionInfo().getPassword());
+        lab.closing(xa);
+        xa.start();
+        XASession session = xa.createXASession();
+        XAResource resource = session.getXAResource();
+        MessageConsumer consumer = session.createConsumer(queue);
+        Xid lost = branch(1);
+        resource.start(lost, XAResource.TMNOFLAGS);
+        expect(consumer, "1");
+        xa.createXASession().getXAResource().rollback(lost);
+
+        resource.end(lost, XAResource.TMSUCCESS);
+        assertThatThrownBy(() -> resource.prepare(lost)).isInstanceOf(XAException.class);
+
+        resource.start(branch(2), XAResource.TMNOFLAGS);
+        expect(consumer, "1");
+        resource.end(branch(2), XAResource.TMSUCCESS);
+        resource.commit(branch(2), true);
+        xa.close();
+        assertThat(lab.drain(queue.getQueueName())).isEmpty();
+    }
+
+    private static Xid branch(int number) {
+        var xid = new XATransactionId();
+        xid.setGlobalTransactionId(new byte[] {(byte) number});
+        xid.setBranchQualifier(new byte[] {1});
+        return xid;
     }
 
     @Test
