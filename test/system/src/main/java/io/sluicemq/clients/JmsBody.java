@@ -28,6 +28,10 @@ public enum JmsBody {
     LONG_VALUE_STREAM;
 
     private static final int SMALL_VALUE_BYTES = 8;
+
+    /** Repeating blocks of this length keeps generating and compressing a body cheap. */
+    private static final int BLOCK = 4000;
+
     private static final String[] WORDS = {"a", "queue ", "\u00e9", "\u20ac", "0123456789", "\ud83d\ude00"};
 
     public Message create(Session session, int seed, int bytes) throws JMSException {
@@ -93,8 +97,8 @@ public enum JmsBody {
     private static byte[] bytes(int seed, int length) {
         byte[] bytes = new byte[length];
         new SplittableRandom(seed).nextBytes(bytes);
-        for (int i = 0; i < length; i++) {
-            bytes[i] &= (byte) 0xC3;
+        for (int i = BLOCK; i < length; i += 2 * BLOCK) {
+            Arrays.fill(bytes, i, Math.min(length, i + BLOCK), (byte) 0);
         }
         return bytes;
     }
@@ -104,10 +108,10 @@ public enum JmsBody {
         // The OpenWire client corrupts supplementary characters in a map, even those that it has written itself.
         int words = this == MAP || this == LONG_VALUE_MAP ? WORDS.length - 1 : WORDS.length;
         StringBuilder text = new StringBuilder();
-        while (text.length() < characters) {
+        while (text.length() < Math.min(characters, BLOCK)) {
             text.append(WORDS[random.nextInt(words)]);
         }
-        return text.toString();
+        return text.toString().repeat(Math.max(1, Math.ceilDiv(characters, Math.max(BLOCK, text.length()))));
     }
 
     private List<Object> values(int seed, int bytes) {

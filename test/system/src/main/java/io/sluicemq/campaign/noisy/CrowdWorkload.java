@@ -2,6 +2,7 @@ package io.sluicemq.campaign.noisy;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import io.sluicemq.clients.JmsLibrary;
 import io.sluicemq.testkit.TcpProxy;
 import jakarta.jms.Connection;
 import jakarta.jms.Message;
@@ -22,6 +23,7 @@ import java.util.stream.IntStream;
 import javax.transaction.xa.XAException;
 import javax.transaction.xa.XAResource;
 import javax.transaction.xa.Xid;
+import org.apache.activemq.command.ActiveMQMessage;
 
 /** Executes a {@link CrowdPlan}. It finishes when every subscriber has received every message with its original body. */
 final class CrowdWorkload {
@@ -32,7 +34,7 @@ final class CrowdWorkload {
     /** How long paused or blocked producers stay so after the last progress. */
     private static final Duration HOLD = Duration.ofSeconds(2);
 
-    private static final int CONCURRENT_LOGINS = 8;
+    private static final int CONCURRENT_LOGINS = 2;
 
     private record BranchId(String name) implements Xid {
         @Override
@@ -91,6 +93,9 @@ final class CrowdWorkload {
             queues.forEach(name -> tasks.add(clients.start(() -> consume(name))));
             WorkloadClients.awaitAll(tasks);
         }
+        if (plan.xa() == CrowdPlan.Xa.ABANDON) {
+            rollBackAbandonedBranches();
+        }
         clients.deleteQueues();
     }
 
@@ -107,6 +112,9 @@ final class CrowdWorkload {
                     : plan.producer().queue(session, queue));
             Message message = plan.body().create(session, id, plan.bodyBytes());
             message.setIntProperty(ProtocolDriver.ID_PROPERTY, id);
+            if (message instanceof ActiveMQMessage openWire) {
+                openWire.storeContent(); // all clients compressing at once would starve the bystanders
+            }
             logins.release();
             clients.recordProgress();
             ready.countDown();
@@ -133,14 +141,29 @@ final class CrowdWorkload {
         }
         resource.commit(branch, false);
         if (plan.xa() == CrowdPlan.Xa.ABANDON) {
-            Xid abandoned = new BranchId(plan.seed() + "-abandoned-" + id);
-            resource.setTransactionTimeout(1); // the broker keeps an ended branch until then
-            resource.start(abandoned, XAResource.TMNOFLAGS);
+            resource.start(abandonedBranch(id), XAResource.TMNOFLAGS);
             send.run();
-            try {
-                resource.end(abandoned, XAResource.TMSUCCESS);
-            } catch (XAException e) {
-                clients.recordProgress(); // the branch has already timed out
+            resource.end(abandonedBranch(id), XAResource.TMSUCCESS);
+        }
+    }
+
+    private Xid abandonedBranch(int id) {
+        return new BranchId(plan.seed() + "-abandoned-" + id);
+    }
+
+    /** The broker may keep an ended branch until its timeout, which would look like a leak. */
+    private void rollBackAbandonedBranches() throws Exception {
+        try (XAConnection connection = JmsLibrary.CORE.connectXa(clients.broker().port(), false)) {
+            XAResource resource = connection.createXASession().getXAResource();
+            for (int id = 0; id < plan.connections(); id++) {
+                try {
+                    resource.rollback(abandonedBranch(id));
+                } catch (XAException e) {
+                    if (e.errorCode != XAException.XAER_NOTA && e.errorCode < XAException.XA_RBBASE) {
+                        throw e;
+                    }
+                }
+                clients.recordProgress();
             }
         }
     }
