@@ -193,10 +193,9 @@ public final class LargeMessageConverter {
     private static final class ConvertedDelivery extends ForwardingDelivery {
         private final BodyConversion.Context context;
         private @Nullable Message message;
-        /** The latest result. A resumed link may reload and settle the delivery on another loop. */
-        private volatile @Nullable ConvertedBody body;
-
-        private volatile boolean ended;
+        // Only the context's loop accesses these, although a resumed link reloads and settles on its own loop.
+        private @Nullable ConvertedBody body;
+        private boolean ended;
 
         ConvertedDelivery(Delivery original, Message message, BodyConversion.Context context) {
             super(original);
@@ -244,8 +243,10 @@ public final class LargeMessageConverter {
 
         @Override
         public void settle(Outcome outcome, @Nullable Completion completion) {
-            ended = true;
-            discard();
+            context.loop().execute(() -> {
+                ended = true;
+                discard();
+            });
             original().settle(outcome, completion);
         }
     }

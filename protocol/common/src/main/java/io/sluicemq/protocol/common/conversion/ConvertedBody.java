@@ -6,14 +6,14 @@ import io.sluicemq.api.message.ChunkedBody;
 
 /**
  * One delivery's reference to a converted body, which other deliveries may share. It is not counted with {@link #retain}:
- * it ends when its reader is closed or, if it was never opened, with {@link #discard}. Thread-safe.
+ * it ends when its reader is closed or, if it was never opened, with {@link #discard}. One loop uses it at a time.
  */
 public final class ConvertedBody implements ChunkedBody {
 
     private final ChunkedBody chunks;
     private final int offset;
     private final Runnable release;
-    private volatile boolean opened;
+    private boolean opened;
 
     ConvertedBody(ChunkedBody chunks, int offset, Runnable release) {
         this.chunks = chunks;
