@@ -24,7 +24,8 @@ public final class SharedResults<K, V> {
     private final class Entry {
         final Set<Consumer<V>> users = new LinkedHashSet<>();
         Runnable close = () -> {};
-        @Nullable V result;
+        @Nullable
+        V result;
     }
 
     /**

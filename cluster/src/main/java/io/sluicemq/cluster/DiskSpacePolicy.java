@@ -47,9 +47,9 @@ record DiskSpacePolicy(long limitBytes, List<NodeReport> members) {
 
     private boolean hasMajorityWith(long marginBytes) {
         return members.stream()
-                        .filter(member -> member.votesAs(member.memberId()))
-                        .filter(member -> member.usableBytes() - RESERVED_BYTES - marginBytes >= limitBytes)
-                        .count()
+                .filter(member -> member.votesAs(member.memberId()))
+                .filter(member -> member.usableBytes() - RESERVED_BYTES - marginBytes >= limitBytes)
+                .count()
                 >= majority();
     }
 

@@ -114,8 +114,7 @@ public final class ChunkIndex {
     void unlink(long position, long holders) {
         Link link = links.get(position);
         if (link != null && link.holders.addAndGet(-holders) == 0) {
-            @Nullable
-            ChunkSequence[] unlinked = new ChunkSequence[1];
+            @Nullable ChunkSequence[] unlinked = new ChunkSequence[1];
             links.computeIfPresent(position, (_, now) -> {
                 unlinked[0] = now.holders.get() == 0 ? now.sequence : null; // it may have been linked again
                 return unlinked[0] == null ? now : null;

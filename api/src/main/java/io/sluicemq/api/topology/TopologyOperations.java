@@ -168,8 +168,8 @@ public interface TopologyOperations {
         public RoutingType routingType() {
             return arguments.get(SUBSCRIPTION_TOPIC) instanceof CharSequence
                     && !Boolean.TRUE.equals(arguments.get(ANYCAST))
-                    ? RoutingType.MULTICAST
-                    : RoutingType.ANYCAST;
+                            ? RoutingType.MULTICAST
+                            : RoutingType.ANYCAST;
         }
 
         /** Returns a copy with one more argument. */

@@ -337,14 +337,15 @@ public final class EngineAdmin implements BrokerAdmin {
 
     @Override
     public CompletableFuture<List<UnroutedView>> unrouted() {
-        return BatchedLoopQuery.onLoops(contexts, context -> context.metrics.unrouted.all()).thenApply(all -> all.stream()
-                .flatMap(List::stream)
-                .collect(Collectors.toMap(
-                        each -> List.of(each.virtualHost(), each.kind(), each.address()), each -> each,
-                        UnroutedView::plus))
-                .values().stream()
-                .sorted(Comparator.comparingLong(UnroutedView::lastMillis).reversed())
-                .toList());
+        return BatchedLoopQuery.onLoops(contexts, context -> context.metrics.unrouted.all())
+                .thenApply(all -> all.stream()
+                        .flatMap(List::stream)
+                        .collect(Collectors.toMap(
+                                each -> List.of(each.virtualHost(), each.kind(), each.address()), each -> each,
+                                UnroutedView::plus))
+                        .values().stream()
+                        .sorted(Comparator.comparingLong(UnroutedView::lastMillis).reversed())
+                        .toList());
     }
 
     @Override

@@ -276,7 +276,8 @@ public final class LoopBodyStore implements BodyStore {
         });
         Message empty = message.withBody(new byte[0]);
         writer.write(ByteBuffer.wrap(message.body()));
-        writer.finish(Callback.of(body -> callback.onSuccess(empty.withBody(body, writer.prefix())), callback::onFailure));
+        writer.finish(
+                Callback.of(body -> callback.onSuccess(empty.withBody(body, writer.prefix())), callback::onFailure));
         return writer;
     }
 

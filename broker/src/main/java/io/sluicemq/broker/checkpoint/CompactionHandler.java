@@ -64,7 +64,8 @@ public final class CompactionHandler implements CompactionListener {
         for (int i = 0; i < candidates.size(); i++) {
             CompactionRecordBatch.Candidate candidate = candidates.get(i);
             if (candidate.type() == JournalRecordType.CHUNK
-                    && chunkIndex().findLive(candidate.position(), candidate.payload()) instanceof ChunkIndex.Chunk live) {
+                    && chunkIndex().findLive(candidate.position(),
+                            candidate.payload()) instanceof ChunkIndex.Chunk live) {
                 chunks.put(candidate.position(), live);
                 candidates.keep(i);
             }

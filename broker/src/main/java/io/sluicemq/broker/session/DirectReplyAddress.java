@@ -69,7 +69,8 @@ final class DirectReplyAddress implements ReplyAddress {
         }
         if (message.chunks() instanceof ChunkedBody body && body.heapBytes() == 0 && body.retain()) {
             target.chunked.add(
-                    target.writtenBytes + target.unwrittenBytes + message.sizeBytes(), body.length(), true, body::release);
+                    target.writtenBytes + target.unwrittenBytes + message.sizeBytes(), body.length(), true,
+                    body::release);
         }
         target.unwritten(message.sizeBytes());
         registry.context.counters.increment(Counter.DELIVERED);

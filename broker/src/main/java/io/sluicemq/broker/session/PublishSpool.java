@@ -560,7 +560,8 @@ final class PublishSpool {
 
         void store(Message message) {
             RoutingResult open = targets() == route.targets() ? route : RoutingResult.of(targets());
-            publisher.proceed(message.charge(message().charge()), open, reservedTargets, entry.completion, lane.producer);
+            publisher.proceed(message.charge(message().charge()), open, reservedTargets, entry.completion,
+                    lane.producer);
             lane.reading--;
             withdraw();
             if (entry.completion != null) {

@@ -47,7 +47,8 @@ final class SpooledBatch implements Callback<Message> {
             MessageRecord.encode(records, messages.get(i), names.get(i));
         }
         this.carrier = new Message(
-                messages.getFirst().format(), "", "", List.of(), EMPTY, records.array(), false, 0, Message.NO_TTL, null);
+                messages.getFirst().format(), "", "", List.of(), EMPTY, records.array(), false, 0, Message.NO_TTL,
+                null);
     }
 
     void write(BodyStore store) {

@@ -41,8 +41,8 @@ public final class DeferralQueue {
         };
         return prefixOf(message.scope())
                 + (address.length() > MAX_ADDRESS_CHARACTERS
-                ? UUID.nameUUIDFromBytes(address.getBytes(UTF_8))
-                : address);
+                        ? UUID.nameUUIDFromBytes(address.getBytes(UTF_8))
+                        : address);
     }
 
     /** A message's record does not have its scope, so the name of the queue keeps it. */

@@ -145,7 +145,9 @@ final class TransactionBuffer {
     long journalBytes() {
         long bytes = 0;
         for (PendingPublish publish : publishes) {
-            bytes += publish.hasRecord() ? publish.sizeBytes() : Math.max(0, publish.sizeBytes() - publish.memoryBytes());
+            bytes += publish.hasRecord()
+                    ? publish.sizeBytes()
+                    : Math.max(0, publish.sizeBytes() - publish.memoryBytes());
         }
         return bytes;
     }

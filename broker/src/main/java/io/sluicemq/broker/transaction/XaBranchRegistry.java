@@ -53,7 +53,6 @@ public final class XaBranchRegistry implements MemoryHolderTracker.Source {
     /** The size of the journaled messages of ended and prepared branches, by user. It has no limit of its own. */
     final Share journalBytes = new SharedBudget(Quota.UNLIMITED).open();
 
-
     private final LoopContext[] contexts;
     private final LongSupplier numbers;
     private final Map<XaId, XaBranch> branches = new LinkedHashMap<>();

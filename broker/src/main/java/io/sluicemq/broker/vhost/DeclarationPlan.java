@@ -123,8 +123,8 @@ public final class DeclarationPlan {
         if (planned.exchange(spec.name()) == null && spec.name().startsWith("amq.")) {
             return reserved(Kind.EXCHANGE, spec.name());
         }
-        if (existing.declareExchange(TopologyWriter.routingSpec(spec)) instanceof
-                RoutingTableUpdateResult.Rejected<QueueProxy> rejected) {
+        if (existing.declareExchange(
+                TopologyWriter.routingSpec(spec)) instanceof RoutingTableUpdateResult.Rejected<QueueProxy> rejected) {
             return TopologyErrors.of(rejected.reason(), Kind.EXCHANGE, spec.name(), hostName);
         }
         return plan(spec, planned.declareExchange(TopologyWriter.routingSpec(spec)), Kind.EXCHANGE, spec.name(),

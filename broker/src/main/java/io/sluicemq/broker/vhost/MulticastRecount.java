@@ -80,7 +80,8 @@ final class MulticastRecount {
         if (charges.isExhausted()) {
             LogEvent.ADDRESS_USAGE_INCOMPLETE.log(LOG,
                     "Some stored messages in virtual host '{}' do not count against the new limit of their topic or"
-                            + " exchange: message memory is too small to track them", host.name());
+                            + " exchange: message memory is too small to track them",
+                    host.name());
         }
         running = false;
         if (!waiting.isEmpty()) {

@@ -116,7 +116,8 @@ class ChunkedBodyTest {
         assertThat(count(Counter.CHUNKED_BYTES)).isZero();
         assertThat(count(Counter.PARTIAL_BODY_BYTES)).isZero();
         assertThat(broker.retainedRecords()).isZero();
-        assertThat(broker.messageBytes()).isEqualTo(broker.queues().mapToLong(queue -> queue.gauges().memoryBytes()).sum());
+        assertThat(broker.messageBytes())
+                .isEqualTo(broker.queues().mapToLong(queue -> queue.gauges().memoryBytes()).sum());
     }
 
     private <T> T settled(CompletableFuture<T> result) {
@@ -165,7 +166,8 @@ class ChunkedBodyTest {
     @Test
     void shouldRecoverABodyWhoseUploadSpansACheckpoint() {
         start(SETUP);
-        Upload upload = new Upload(to("q", true), CONTENT, 1000, message -> client.client.producers().publish(message, null));
+        Upload upload =
+                new Upload(to("q", true), CONTENT, 1000, message -> client.client.producers().publish(message, null));
         upload.withheldBytes = 200_000;
         client.does(() -> upload.start(client));
         broker.checkpoint();
@@ -403,7 +405,8 @@ class ChunkedBodyTest {
     @CsvSource({"false, false", "false, true", "true, false", "true, true"})
     void shouldFollowALocalTransaction(boolean durable, boolean commit) {
         start(SETUP);
-        Transaction transaction = client.<Transaction>asks(reply -> reply.onSuccess(client.client.beginTransaction())).result();
+        Transaction transaction =
+                client.<Transaction>asks(reply -> reply.onSuccess(client.client.beginTransaction())).result();
         upload(to("q", durable), CONTENT, transaction::publish);
 
         if (commit) {
@@ -419,12 +422,14 @@ class ChunkedBodyTest {
     @Test
     void shouldKeepTheBodyOfAnUnroutableMessageUntilItsCommitHasResponded() {
         start(SETUP);
-        Transaction transaction = client.<Transaction>asks(reply -> reply.onSuccess(client.client.beginTransaction())).result();
+        Transaction transaction =
+                client.<Transaction>asks(reply -> reply.onSuccess(client.client.beginTransaction())).result();
         List<Message> returned = new ArrayList<>();
         upload(to("missing", true), CONTENT, message -> transaction.retain(message, returned::add));
 
         Download download = client.<Download>asks(reply -> transaction.commit(
-                Callback.then(() -> reply.onSuccess(new Download(client, returned.getFirst())), reply::onFailure))).result();
+                Callback.then(() -> reply.onSuccess(new Download(client, returned.getFirst())), reply::onFailure)))
+                .result();
         client.does(download::onReadable);
 
         assertThat(download.error).isNull();
@@ -434,7 +439,7 @@ class ChunkedBodyTest {
 
     @ParameterizedTest
     @CsvSource({"false, false, false", "false, false, true", "true, false, false", "true, false, true",
-            "true, true, false", "true, true, true"})
+        "true, true, false", "true, true, true"})
     void shouldFollowAnXaBranch(boolean durable, boolean restart, boolean commit) {
         start(SETUP);
         XaId xid = XaId.parse("1-aa-01");
@@ -459,14 +464,16 @@ class ChunkedBodyTest {
     }
 
     private void expectOk(Consumer<Consumer<XaResult>> request) {
-        assertThat(client.<XaResult.Code>asks(reply -> request.accept(result -> reply.onSuccess(result.code()))).result())
+        assertThat(
+                client.<XaResult.Code>asks(reply -> request.accept(result -> reply.onSuccess(result.code()))).result())
                 .isEqualTo(XaResult.Code.XA_OK);
     }
 
     @Test
     void shouldCompactSegmentsThatOnlyAFewChunksUse() {
         start(new Setup(2, JournaledTestBroker.SMALL.withCompaction(0.5, 1 << 30)));
-        Upload slow = new Upload(to("q", true), CONTENT, 8000, message -> client.client.producers().publish(message, null));
+        Upload slow =
+                new Upload(to("q", true), CONTENT, 8000, message -> client.client.producers().publish(message, null));
         slow.withheldBytes = CONTENT.length;
         client.does(() -> slow.start(client));
         while (!slow.finished) {
@@ -517,7 +524,8 @@ class ChunkedBodyTest {
         BrokerAdmin admin = broker.engine.operations(null);
 
         List<MessageView> browsed = settled(admin.browse(ADMIN, "/", "q", 10, 1000));
-        List<MessageView> taken = settled(admin.get(ADMIN, "/", "q", 10, BrokerAdmin.GetMode.ACCEPT, Integer.MAX_VALUE));
+        List<MessageView> taken =
+                settled(admin.get(ADMIN, "/", "q", 10, BrokerAdmin.GetMode.ACCEPT, Integer.MAX_VALUE));
 
         assertThat(browsed).extracting(MessageView::bodyBytes).containsExactly(content.length, 5);
         assertThat(browsed.getFirst().body()).isEqualTo(Arrays.copyOf(content, 1000));

@@ -203,7 +203,8 @@ class SlowSubscriptionTest {
         acceptsAtOnce(consumer);
         return at.client.subscribes(
                 new ConsumerSpec(
-                        queue, "tag", false, false, noLocal, 0, ConsumerSpec.CreditMode.LIMIT, 0, false, null, Map.of()),
+                        queue, "tag", false, false, noLocal, 0, ConsumerSpec.CreditMode.LIMIT, 0, false, null,
+                        Map.of()),
                 consumer);
     }
 

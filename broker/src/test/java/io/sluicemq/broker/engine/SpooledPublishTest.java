@@ -52,7 +52,8 @@ class SpooledPublishTest {
 
     private void send(Message message, int number) {
         client.does(() -> {
-            Completion confirm = Completion.of(client.loop, error -> (error == null ? confirmed : rejected).add(number));
+            Completion confirm =
+                    Completion.of(client.loop, error -> (error == null ? confirmed : rejected).add(number));
             client.client.producers().publish(message, confirm, producer);
             confirm.seal();
         });

@@ -107,7 +107,8 @@ class MessageRecordTest {
         assertThat(hex(payload)).startsWith("08" + "c8" + "0100" + "04000000");
         assertThat(MessageRecord.headerBytes(payload)).isEqualTo(4);
         assertThat(MessageRecord.decode(payload, StubMessageFormat::find, _ -> null).group()).isEqualTo("HEAD");
-        assertThat(MessageRecord.decode(encoded(message(60_000, List.of()), 7), StubMessageFormat::find, _ -> null).group())
+        assertThat(MessageRecord.decode(encoded(message(60_000, List.of()), 7), StubMessageFormat::find, _ -> null)
+                .group())
                 .isNull();
     }
 

@@ -119,13 +119,13 @@ class ConsensusPortIT implements RaftEvents, ReplicaListener {
         start(0);
 
         assertThat(List.of(
-                        send(AdminProtocolServiceGrpc.getGroupListMethod(), GroupListRequestProto.getDefaultInstance()),
-                        send(AdminProtocolServiceGrpc.getSetConfigurationMethod(),
-                                SetConfigurationRequestProto.getDefaultInstance()),
-                        send(RaftClientProtocolServiceGrpc.getUnorderedMethod(),
-                                RaftClientRequestProto.getDefaultInstance()),
-                        send(RaftServerProtocolServiceGrpc.getInstallSnapshotMethod(),
-                                InstallSnapshotRequestProto.getDefaultInstance())))
+                send(AdminProtocolServiceGrpc.getGroupListMethod(), GroupListRequestProto.getDefaultInstance()),
+                send(AdminProtocolServiceGrpc.getSetConfigurationMethod(),
+                        SetConfigurationRequestProto.getDefaultInstance()),
+                send(RaftClientProtocolServiceGrpc.getUnorderedMethod(),
+                        RaftClientRequestProto.getDefaultInstance()),
+                send(RaftServerProtocolServiceGrpc.getInstallSnapshotMethod(),
+                        InstallSnapshotRequestProto.getDefaultInstance())))
                 .allSatisfy(reply -> assertThatThrownBy(reply::join).hasMessageContaining("PERMISSION_DENIED"));
     }
 
@@ -135,11 +135,11 @@ class ConsensusPortIT implements RaftEvents, ReplicaListener {
         var header = header().setReplyId(ByteString.copyFromUtf8("a@earlier"));
 
         assertThat(List.of(
-                        append(entry(1, 0).setServerRequest(header)),
-                        send(RaftServerProtocolServiceGrpc.getRequestVoteMethod(),
-                                RequestVoteRequestProto.newBuilder().setServerRequest(header).build()),
-                        send(RaftServerProtocolServiceGrpc.getStartLeaderElectionMethod(),
-                                StartLeaderElectionRequestProto.newBuilder().setServerRequest(header).build())))
+                append(entry(1, 0).setServerRequest(header)),
+                send(RaftServerProtocolServiceGrpc.getRequestVoteMethod(),
+                        RequestVoteRequestProto.newBuilder().setServerRequest(header).build()),
+                send(RaftServerProtocolServiceGrpc.getStartLeaderElectionMethod(),
+                        StartLeaderElectionRequestProto.newBuilder().setServerRequest(header).build())))
                 .allSatisfy(reply -> assertThatThrownBy(reply::join).hasMessageContaining("not for member"));
     }
 

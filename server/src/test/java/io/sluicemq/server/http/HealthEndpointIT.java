@@ -140,7 +140,8 @@ class HealthEndpointIT {
     }
 
     private static void awaitAlarm(HttpTestClient http, int active) {
-        Awaitility.await().atMost(Duration.ofSeconds(30)).until(() -> PrometheusScrape.of(http.get("/metrics").http().body())
-                .value("sluicemq_resource_alarm") == active);
+        Awaitility.await().atMost(Duration.ofSeconds(30))
+                .until(() -> PrometheusScrape.of(http.get("/metrics").http().body())
+                        .value("sluicemq_resource_alarm") == active);
     }
 }

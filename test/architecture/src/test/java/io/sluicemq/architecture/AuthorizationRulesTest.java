@@ -50,7 +50,8 @@ class AuthorizationRulesTest {
 
     @Test
     void shouldNoticeATestOfANamePrefix() {
-        assertThat(textTestsOf("io.sluicemq.broker.vhost.RecoveredOwnership")).anyMatch(name -> name.contains("isName"));
+        assertThat(textTestsOf("io.sluicemq.broker.vhost.RecoveredOwnership"))
+                .anyMatch(name -> name.contains("isName"));
     }
 
     @Test

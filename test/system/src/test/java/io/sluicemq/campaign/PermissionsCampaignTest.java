@@ -21,7 +21,7 @@ class PermissionsCampaignTest {
 
         assertThat(exit).as("output: %s", output.toString(UTF_8)).isZero();
         for (String protocol : new String[] {
-                "AMQP 0-9-1", "AMQP 0-10", "AMQP 1.0", "Core API", "Core JMS", "OpenWire", "HTTP"}) {
+            "AMQP 0-9-1", "AMQP 0-10", "AMQP 1.0", "Core API", "Core JMS", "OpenWire", "HTTP"}) {
             assertThat(output.toString(UTF_8)).as("an operation both succeeded and was refused")
                     .containsPattern(" [1-9]\\d* +[1-9]\\d* +" + protocol);
         }

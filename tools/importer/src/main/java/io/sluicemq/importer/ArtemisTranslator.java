@@ -124,7 +124,8 @@ final class ArtemisTranslator {
 
     /** Skips a setting for the management address, which the default broker.xml has. */
     private static boolean isManagement(SourceNode setting) {
-        boolean management = setting.get("match", "name").text().matches("(activemq|(jms\\.queue\\.)?hornetq)\\.management.*");
+        boolean management =
+                setting.get("match", "name").text().matches("(activemq|(jms\\.queue\\.)?hornetq)\\.management.*");
         if (management) {
             setting.skip(Kind.NOT_NEEDED, "SluiceMQ has no management address");
         }

@@ -158,7 +158,8 @@ public final class CreditReservation implements ProducerCredits {
         long share = MAX_MESSAGES;
         for (CapacityAccount account : plan.accounts()) {
             share = Math.min(
-                    share, account.fairShareOfFree(plan.bytesIn(account, expectedBytes, 1), plan.messagesIn(account, 1)));
+                    share,
+                    account.fairShareOfFree(plan.bytesIn(account, expectedBytes, 1), plan.messagesIn(account, 1)));
         }
         return (int) share;
     }

@@ -43,7 +43,8 @@ public final class QueueExpiryTimer {
     /** Returns the error for a message that was routed before the queue was deleted as unused, otherwise null. */
     public @Nullable BrokerError refusal() {
         return deletedAsUnused
-                ? new BrokerError.Unavailable(queue + " was deleted after its auto-delete-delay; send the message again")
+                ? new BrokerError.Unavailable(
+                        queue + " was deleted after its auto-delete-delay; send the message again")
                 : null;
     }
 

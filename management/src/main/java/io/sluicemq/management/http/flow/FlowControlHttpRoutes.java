@@ -62,13 +62,15 @@ public record FlowControlHttpRoutes(
                 HttpRoute.get("/api/addresses/{vhost}/{name}", AdminRole.MONITOR,
                         "The queue and exchange addresses with this name", this::named),
                 HttpRoute.get("/api/why", AdminRole.MONITOR,
-                        "Addresses that are full or have blocked producers, waiting connections and any alarm", this::why)
+                        "Addresses that are full or have blocked producers, waiting connections and any alarm",
+                        this::why)
                         .with("subject", "string", "an address name, or part of a blocked connection's name"),
                 HttpRoute.get("/api/events", AdminRole.MONITOR, "Recent events, newest first", this::events)
                         .with("kind", "string", "restrict to this event kind")
                         .with("count", "integer", "maximum number of events, 1 to 10000 (default 200)"),
                 HttpRoute.get("/api/unrouted", AdminRole.MONITOR,
-                        "Addresses at which persistent messages have reached no queue, the latest first", this::unrouted),
+                        "Addresses at which persistent messages have reached no queue, the latest first",
+                        this::unrouted),
                 HttpRoute.get("/api/settings", AdminRole.ADMINISTRATOR, "The effective configuration, without secrets",
                         _ -> ApiResponse.of(ApiJson.tree(server.settings()))),
                 HttpRoute.get("/api/address-settings", AdminRole.MONITOR,

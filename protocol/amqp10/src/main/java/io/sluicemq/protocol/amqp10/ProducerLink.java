@@ -537,7 +537,7 @@ sealed class ProducerLink extends TerminusLink permits PeerProducerLink {
         BrokerSession client = connection().session();
         Message message =
                 incoming.toMessage(to.exchange(), key, client, connection().loop().currentTimeMillis())
-                .scope(to.scope());
+                        .scope(to.scope());
         credit.estimate(message.sizeBytes());
         if (credit.isBlockedByAlarm()) {
             connection().inbound().onPublishedDuringAlarm(message.sizeBytes(), connection().options().windowBytes());

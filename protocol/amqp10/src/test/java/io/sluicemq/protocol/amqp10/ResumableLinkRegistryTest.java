@@ -332,7 +332,8 @@ class ResumableLinkRegistryTest {
                 receiversTag(0).asByteArray(), receiversTag(4).asByteArray());
         again.send(Amqp10TestPeer.settle(Role.RECEIVER, 0, 4, Accepted.getInstance()));
         again.expectNothing();
-        assertThat(lab.counters().readyMessages() + lab.counters().unsettledMessages()).as("only the dead letter").isOne();
+        assertThat(lab.counters().readyMessages() + lab.counters().unsettledMessages()).as("only the dead letter")
+                .isOne();
     }
 
     /** An attach without an unsettled map resumes nothing. */

@@ -94,7 +94,8 @@ final class CoreProducer extends ParkingProducer {
 
     /** HornetQ does not create a missing queue, and credit for it would not be limited by its capacity. */
     void requestCredit(int bytes) {
-        if (prefixed != null && !prefixed.topic() && !prefixed.temporary() && !management && route(routingType) == null) {
+        if (prefixed != null && !prefixed.topic() && !prefixed.temporary() && !management
+                && route(routingType) == null) {
             // The send reports a failure.
             openRoute(session.commands.request(_ -> ledger.onRequest(bytes), _ -> ledger.onRequest(bytes)));
         } else {
@@ -115,7 +116,8 @@ final class CoreProducer extends ParkingProducer {
     }
 
     void sendCredit(int bytes) {
-        session.packet(rejected ? PacketType.FAIL_CREDITS : PacketType.CREDITS).int32(bytes).simpleString(address).end();
+        session.packet(rejected ? PacketType.FAIL_CREDITS : PacketType.CREDITS).int32(bytes).simpleString(address)
+                .end();
         session.sends.onCreditGranted(address, rejected);
         rejected = false;
     }

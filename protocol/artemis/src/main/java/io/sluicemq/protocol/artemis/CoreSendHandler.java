@@ -167,7 +167,8 @@ final class CoreSendHandler {
             producer(large.address()).ledger.onLargePart(part.remaining());
         }
         if (type == PacketType.SEND || large != null) {
-            (type == PacketType.SEND ? regularBody : largeBody).append(part.buffer(), part.position(), part.remaining());
+            (type == PacketType.SEND ? regularBody : largeBody).append(part.buffer(), part.position(),
+                    part.remaining());
         }
     }
 
@@ -232,7 +233,8 @@ final class CoreSendHandler {
 
         void finish(PendingSend send, @Nullable String address, CoreHeader header) {
             started = false;
-            onFinished = (bytes, stored) -> send.start(new IncomingCoreMessage(address, header, bytes), stored, failure);
+            onFinished =
+                    (bytes, stored) -> send.start(new IncomingCoreMessage(address, header, bytes), stored, failure);
             if (failure == null) {
                 body.finish();
             } else {

@@ -124,8 +124,10 @@ final class CoreTopology {
 
     /** Like {@link #visibleQueue}, for {@link CoreNames#findSource}. */
     private @Nullable QueueSpec visibleSource(String name) {
-        return names.findQueue(name) != null ? visibleQueue(name) : names.findSource(name) instanceof QueueSpec queue
-                && broker.topology().checkAddressAccess(queue.address()) == null ? queue : null;
+        return names.findQueue(name) != null
+                ? visibleQueue(name)
+                : names.findSource(name) instanceof QueueSpec queue
+                        && broker.topology().checkAddressAccess(queue.address()) == null ? queue : null;
     }
 
     void queryQueue(String name) {
@@ -316,7 +318,8 @@ final class CoreTopology {
             subscribe.accept(CoreNames.subscription(name).queueName());
         } else {
             // The client chose the name, so creation is a separate step that needs the configure permission.
-            broker.topology().declareAddressQueue(named.apply(name), session.request(call, _ -> subscribe.accept(name)));
+            broker.topology().declareAddressQueue(named.apply(name),
+                    session.request(call, _ -> subscribe.accept(name)));
         }
     }
 

@@ -67,7 +67,8 @@ final class PublishBacklog implements CommandQueue.Handler<PublishBacklog.Entry>
     private boolean hasAlarm(List<PublishDestination> targets, boolean transactional) {
         for (int i = 0; i < targets.size(); i++) {
             PublishDestination target = targets.get(i);
-            if (connection.inbound().isBlockedByAlarm(target.exchange(), OpenWireProducer.keyOf(target), transactional)) {
+            if (connection.inbound().isBlockedByAlarm(target.exchange(), OpenWireProducer.keyOf(target),
+                    transactional)) {
                 return true;
             }
         }

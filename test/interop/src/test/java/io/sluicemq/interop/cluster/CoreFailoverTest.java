@@ -98,7 +98,8 @@ class CoreFailoverTest {
         locator.createSessionFactory();
         await().atMost(TIMEOUT).untilAsserted(() -> assertThat(locator.getTopology().getMembers())
                 .map(member -> member.getPrimary().getParams().get("port") + " " + backupOf(member))
-                .containsExactlyInAnyOrder(cluster.port("a") + " b", cluster.port("b") + " c", cluster.port("c") + " a"));
+                .containsExactlyInAnyOrder(cluster.port("a") + " b", cluster.port("b") + " c",
+                        cluster.port("c") + " a"));
 
         cluster.node("b").stop();
 

@@ -153,7 +153,8 @@ class ImportedConfigurationTest extends LinkedBrokers {
                 """) + "      check-period: 200ms\n");
         String server = "://127.0.0.1:" + node.port();
         Connection connection = closing(switch (client) {
-            case "artemis" -> CoreClient.ARTEMIS.connect(node.port(), "guest", "guest", Map.of("ConsumerWindowSize", 0));
+            case "artemis" ->
+                CoreClient.ARTEMIS.connect(node.port(), "guest", "guest", Map.of("ConsumerWindowSize", 0));
             case "openwire" ->
                 new ActiveMQConnectionFactory("tcp" + server + "?jms.prefetchPolicy.all=0")
                         .createConnection("guest", "guest");

@@ -146,7 +146,8 @@ class OpenWireAcknowledgementTest extends OpenWireTestBase {
 
     private final class XaReceiver {
         final XAConnection connection =
-                lab.closing(new ActiveMQXAConnectionFactory(url() + "?" + AT_ONCE).createXAConnection("guest", "guest"));
+                lab.closing(
+                        new ActiveMQXAConnectionFactory(url() + "?" + AT_ONCE).createXAConnection("guest", "guest"));
         final XASession session = connection.createXASession();
         final XAResource resource = session.getXAResource();
         final MessageConsumer consumer = session.createConsumer(queue);
@@ -263,7 +264,8 @@ class OpenWireAcknowledgementTest extends OpenWireTestBase {
     @Test
     void shouldRefuseASendInATransactionThatHasNotBegun() throws Exception {
         ActiveMQConnection connection = connect("");
-        for (TransactionId unknown : List.of(new LocalTransactionId(connection.getConnectionInfo().getConnectionId(), 7),
+        for (TransactionId unknown : List.of(
+                new LocalTransactionId(connection.getConnectionInfo().getConnectionId(), 7),
                 newXid())) {
             ActiveMQTextMessage message = new ActiveMQTextMessage();
             message.setProducerId(new ProducerId("ID:test:1:1:1"));

@@ -70,7 +70,7 @@ class OpenWireFailoverTest extends OpenWireTestBase {
         Queue queue = plain.createQueue(lab.queue());
         send(plain, queue, "1");
         XAConnection xa = new ActiveMQXAConnectionFactory("tcp://" + lab.broker().host() + ":" + lab.broker().port()
-                        + "?jms.redeliveryPolicy.initialRedeliveryDelay=0")
+                + "?jms.redeliveryPolicy.initialRedeliveryDelay=0")
                 .createXAConnection(connection.getConnectionInfo().getUserName(),
                         connection.getConnectionInfo().getPassword());
         lab.closing(xa);

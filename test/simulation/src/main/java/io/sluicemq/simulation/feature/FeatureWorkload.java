@@ -186,7 +186,8 @@ abstract class FeatureWorkload {
         TrackedMessage message = trackedMessage(delivery);
         SimulatedBodies.verify(client.session, delivery.message());
         boolean recovered = message.generation < simulation.generation();
-        simulation.count(FeatureEvent.CHUNKED_BODIES_RECOVERED, recovered && delivery.message().chunks() != null ? 1 : 0);
+        simulation.count(FeatureEvent.CHUNKED_BODIES_RECOVERED,
+                recovered && delivery.message().chunks() != null ? 1 : 0);
         delivery.releaseMessage();
         unless(message.forbidden == null, "%s was delivered although %s", message, String.valueOf(message.forbidden));
         unless(!message.taken, "%s was delivered twice, or after it was rejected", message);

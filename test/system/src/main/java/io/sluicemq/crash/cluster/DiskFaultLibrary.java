@@ -23,7 +23,8 @@ record DiskFaultLibrary(Path library) {
         try (InputStream in = DiskFaultLibrary.class.getResourceAsStream("disk-faults.c")) {
             Files.copy(in, source);
         }
-        var compiler = new ProcessBuilder("cc", "-shared", "-fPIC", "-o", library.toString(), source.toString(), "-ldl");
+        var compiler =
+                new ProcessBuilder("cc", "-shared", "-fPIC", "-o", library.toString(), source.toString(), "-ldl");
         if (compiler.inheritIO().start().waitFor() != 0) {
             throw new IOException("cannot compile " + source);
         }

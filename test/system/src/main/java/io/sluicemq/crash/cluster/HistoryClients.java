@@ -28,7 +28,8 @@ final class HistoryClients {
             clients.put(name + "-durable",
                     (ports, queue, consumer) -> new FailoverJmsClient(library, ports, queue, consumer, false));
             clients.put(name + (library.hasXa() ? "-xa" : ""),
-                    (ports, queue, consumer) -> new FailoverJmsClient(library, ports, queue, consumer, library.hasXa()));
+                    (ports, queue, consumer) -> new FailoverJmsClient(library, ports, queue, consumer,
+                            library.hasXa()));
         }
         return clients;
     }

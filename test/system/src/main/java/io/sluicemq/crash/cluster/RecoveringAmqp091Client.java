@@ -47,7 +47,8 @@ final class RecoveringAmqp091Client implements HistoryClient {
 
     @Override
     public void publish(byte[] body, boolean transactional) throws IOException, InterruptedException, TimeoutException {
-        (transactional ? transacted : confirming).basicPublish(EXCHANGE, queue, MessageProperties.PERSISTENT_BASIC, body);
+        (transactional ? transacted : confirming).basicPublish(EXCHANGE, queue, MessageProperties.PERSISTENT_BASIC,
+                body);
         if (!transactional) {
             confirming.waitForConfirmsOrDie(ClusterProcesses.TIMEOUT.toMillis());
             requireUninterrupted();

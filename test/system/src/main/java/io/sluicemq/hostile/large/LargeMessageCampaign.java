@@ -18,7 +18,8 @@ import picocli.CommandLine.Option;
         description = "Stream a message that is larger than the heap through a crash, a bridge and a cluster. Then"
                 + " measure the throughput and latency of small messages, alone and while large messages are"
                 + " transferred on the same or another connection.",
-        footer = {"", "Exit code: 0 if every stream arrived and throughput was maintained, 1 if not, 2 for a usage error."})
+        footer = {"",
+            "Exit code: 0 if every stream arrived and throughput was maintained, 1 if not, 2 for a usage error."})
 public final class LargeMessageCampaign implements Callable<Integer> {
 
     private static final double MIN_RATE_RATIO = 0.9;
@@ -32,10 +33,12 @@ public final class LargeMessageCampaign implements Callable<Integer> {
             description = "The heap of each broker that a stream passes (default: ${DEFAULT-VALUE}).")
     private int streamHeapMib;
 
-    @Option(names = "--clients", split = ",", description = "Streaming clients: ${COMPLETION-CANDIDATES} (default: all).")
+    @Option(names = "--clients", split = ",",
+            description = "Streaming clients: ${COMPLETION-CANDIDATES} (default: all).")
     private List<StreamingClient> clients = List.of(StreamingClient.values());
 
-    @Option(names = "--scenarios", split = ",", description = "What a stream passes: ${COMPLETION-CANDIDATES} (default: all).")
+    @Option(names = "--scenarios", split = ",",
+            description = "What a stream passes: ${COMPLETION-CANDIDATES} (default: all).")
     private List<StreamingScenario.Kind> scenarios = List.of(StreamingScenario.Kind.values());
 
     @Option(names = "--heap-mib", defaultValue = "256", description = "The broker's heap (default: ${DEFAULT-VALUE}).")

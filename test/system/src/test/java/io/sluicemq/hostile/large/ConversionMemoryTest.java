@@ -38,7 +38,8 @@ class ConversionMemoryTest {
     @Test
     void shouldWaitForMemoryAndShowWhy() throws Exception {
         String text = "0123456789".repeat(450_000);
-        try (BrokerProcess broker = BrokerProcess.probed(128).jvmOptions(ChildJvm.QUICK_JIT).config(MEMORY).http().start();
+        try (BrokerProcess broker =
+                BrokerProcess.probed(128).jvmOptions(ChildJvm.QUICK_JIT).config(MEMORY).http().start();
                 Connection waiting = JmsLibrary.CORE.connect(broker.port(), false)) {
             send(broker, "first", text);
             send(broker, "second", text);
@@ -63,7 +64,7 @@ class ConversionMemoryTest {
     void shouldConvertInMemoryIfTheJournalFillsUp() throws Exception {
         String text = "0123456789".repeat(1_000_000);
         try (BrokerProcess broker = BrokerProcess.probed(384).jvmOptions(ChildJvm.QUICK_JIT).temporaryData().http()
-                        .config("storage: {max-size: 24MiB, segment-size: 1MiB}\nlimits: {max-message-size: 10MiB}").start();
+                .config("storage: {max-size: 24MiB, segment-size: 1MiB}\nlimits: {max-message-size: 10MiB}").start();
                 Connection connection = JmsLibrary.CORE.connect(broker.port(), false)) {
             send(broker, "queue", text);
 

@@ -88,7 +88,8 @@ class AdminCommandsIT {
                                         new ConsumerUsage("10.0.0.4:7000 -> 10.0.0.2:5672", "ctag1", 7,
                                                 12.54, -1, null)),
                                         null),
-                                new QueueUsage("audit\u001b[31m", 97, 3, 0, false, List.of(), null)), 0),
+                                new QueueUsage("audit\u001b[31m", 97, 3, 0, false, List.of(), null)),
+                        0),
                 new AddressView(
                         "/", "news", "exchange",
                         new LimitsView("ring", -1, 10, -1),

@@ -92,7 +92,8 @@ class BlockedProducerReportTest {
     @Test
     void shouldShowDeferredMessagesAsAccepted() {
         AddressView address = new AddressView(
-                "/", "orders", "queue", new LimitsView("block", -1, 1, -1), 5, 1, 5, 0, 0, 0, 0, List.of(), List.of(), 7);
+                "/", "orders", "queue", new LimitsView("block", -1, 1, -1), 5, 1, 5, 0, 0, 0, 0, List.of(), List.of(),
+                7);
 
         assertThat(BlockedProducerReport.lines(new AddressReport(List.of(address), 0, null), null))
                 .contains("  7 messages accepted and waiting for capacity (deferred)");

@@ -77,7 +77,8 @@ class UnexpectedResponseIT {
 
     @Test
     void shouldReportUnhealthyBroker() {
-        responses.add("{\"status\": \"not ready\", \"reasons\": [{\"reason\": \"journal-full\", \"text\": \"no room\"}]}");
+        responses.add(
+                "{\"status\": \"not ready\", \"reasons\": [{\"reason\": \"journal-full\", \"text\": \"no room\"}]}");
         responses.add("""
                 {"product_version": "1", "resource_alarm": {"reason": "the disk is full", "sinceMillis": 4200},
                  "loops": [{"index": 1, "lagNanos": 3000000000}],

@@ -18,7 +18,8 @@ class SegmentFramesTest {
         byte[] body = new byte[5000];
         new SplittableRandom(1).nextBytes(body);
         ByteBuf wire = Unpooled.buffer();
-        new SegmentFrames(7, SegmentFrames.MAX_FRAME_MAX).write(wire, SegmentFrames.BODY, SegmentFrames.LAST_SEGMENT, body);
+        new SegmentFrames(7, SegmentFrames.MAX_FRAME_MAX).write(wire, SegmentFrames.BODY, SegmentFrames.LAST_SEGMENT,
+                body);
         ByteBuf received = Unpooled.buffer();
         List<Integer> flags = new ArrayList<>();
         Consumer<SegmentFrames.Frame> handler = frame -> {

@@ -127,7 +127,8 @@ public final class FrameDecoder {
         if (channel != 0) {
             handler.onContentBody(channel, in, start + FrameFormat.PREFIX, part);
             int rest = start + part;
-            in.readerIndex(rest).setByte(rest, FrameFormat.BODY).setShort(rest + 1, channel).setInt(rest + 3, size - part);
+            in.readerIndex(rest).setByte(rest, FrameFormat.BODY).setShort(rest + 1, channel).setInt(rest + 3,
+                    size - part);
         }
     }
 

@@ -31,9 +31,12 @@ final class Amqp10BodyCodec {
         int code = section == MessageSectionCode.FOOTER ? Amqp10TypeCode.NULL : EncodedValueReader.code(prefix, value);
         if (Amqp10TypeCode.isBinary(code) || Amqp10TypeCode.isString(code) || code == Amqp10TypeCode.NULL) {
             byte[] sample = encode(MessageSectionCode.AMQP_VALUE, Amqp10TypeCode.isString(code) ? "" : null);
-            boolean isWhole = code != Amqp10TypeCode.NULL && EncodedValueReader.end(prefix, value) == message.bodyBytes();
+            boolean isWhole =
+                    code != Amqp10TypeCode.NULL && EncodedValueReader.end(prefix, value) == message.bodyBytes();
             return List.of(
-                    isWhole ? BodyDecoder.verbatim(EncodedValueReader.content(prefix, value), sample) : new Decoder(sample),
+                    isWhole
+                            ? BodyDecoder.verbatim(EncodedValueReader.content(prefix, value), sample)
+                            : new Decoder(sample),
                     asSent);
         }
         if (Amqp10TypeCode.isMap(code) || Amqp10TypeCode.isList(code)) {
@@ -54,9 +57,9 @@ final class Amqp10BodyCodec {
     static List<BodyEncoder> encoders(PortableMessage sample) {
         BodyEncoder data = new BodyEncoder(new Body.Data(new byte[0]));
         return switch (sample.body()) {
-            case Body.Fields _, Body.Elements _ -> List.of(new Encoder(sample.body()));
+            case Body.Fields _,Body.Elements _ -> List.of(new Encoder(sample.body()));
             case Body.Encoded _ -> List.of(new SectionValidator(), data);
-            case Body.Data _, Body.Empty _ -> List.of(data);
+            case Body.Data _,Body.Empty _ -> List.of(data);
         };
     }
 

@@ -100,7 +100,8 @@ final class TransferAssemblerTest {
         String data = "005375a00101";
         for (String malformed : List.of(
                 "005375b07fffffff0102", "005375a10141", "005376a00101", "00537700", "005377ff", data + "0053",
-                data + "00537740", data + "00537045", data + "00537845", data + "005378c10100" + data, data + "ff5375a000")) {
+                data + "00537740", data + "00537045", data + "00537845", data + "005378c10100" + data,
+                data + "ff5375a000")) {
             TransferAssembler assembly =
                     feed(new TransferAssembler((_, _, _) -> {}, _ -> false), HexFormat.of().parseHex(malformed), 1);
             assertThatThrownBy(() -> assembly.read(new Amqp10MessageParser(), new byte[0], StoredBody.NONE), malformed)

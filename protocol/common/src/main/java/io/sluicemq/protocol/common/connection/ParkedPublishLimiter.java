@@ -244,7 +244,8 @@ public final class ParkedPublishLimiter {
     private static String describe(BlockedReason reason) {
         return reason.address().isEmpty()
                 ? reason.limit()
-                : "address '" + reason.address() + "' in vhost '" + reason.virtualHost() + "' is full: " + reason.limit();
+                : "address '" + reason.address() + "' in vhost '" + reason.virtualHost() + "' is full: "
+                        + reason.limit();
     }
 
     /** Stops tracking when the connection closes; the broker drops the parked publishes. */

@@ -157,7 +157,7 @@ public final class BodyConversion implements BodyReader.Listener {
         for (BodyDecoder decoder : ((BodyCodec) message.format()).decoders(message)) {
             PortableMessage sample = message.format().toPortable(message.withBody(decoder.sample));
             Body body = switch (sample.body()) {
-                case Body.Empty _, Body.Data _ -> new Body.Data(new byte[0]);
+                case Body.Empty _,Body.Data _ -> new Body.Data(new byte[0]);
                 case Body other -> other;
             };
             context.target().encoders(new PortableMessage(

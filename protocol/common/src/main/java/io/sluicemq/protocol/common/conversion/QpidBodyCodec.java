@@ -40,7 +40,8 @@ public final class QpidBodyCodec {
             }
             case Body.Fields map -> List.of(new QpidMapListCodec.Encoder(map));
             case Body.Elements list when QpidBodyConverter.isAbsent(list.encoded()) ->
-                List.of(new QpidJmsBodyCodec.Encoder(list, true, false), new QpidJmsBodyCodec.Encoder(list, true, true));
+                List.of(new QpidJmsBodyCodec.Encoder(list, true, false),
+                        new QpidJmsBodyCodec.Encoder(list, true, true));
             case Body.Elements list -> List.of(new QpidJmsBodyCodec.Encoder(list, false, false));
             case Body.Encoded _ -> List.of(new BodyEncoder(BodyEncoder.OPAQUE));
             case Body bytes -> List.of(new BodyEncoder(bytes));
