@@ -170,16 +170,20 @@ final class IncomingTransfers extends ParkingProducer implements BodyAssembler.L
     private @Nullable Message toMessage(SessionInput.Transfer transfer, byte[] content) {
         TransferHeader header = transfer.header();
         UserPrincipal user = connection.handshake().user();
-        String claimed;
+        boolean otherUser;
         byte[] stored;
         try {
-            claimed = header.properties().text("user-id", user.name());
-            stored = header.toStoredForm(transfer.exchange());
+            String claimed = header.properties().text("user-id", user.name());
+            otherUser = !claimed.isEmpty() && !user.maySendAs(claimed);
+            stored = otherUser
+                    ? header.toStoredFormWithoutUser(transfer.exchange())
+                    : header.toStoredForm(transfer.exchange());
         } catch (MalformedInputException e) {
             session.fail(transfer.id(), ExecutionError.ILLEGAL_ARGUMENT, String.valueOf(e.getMessage()));
             return null;
         }
-        if (!claimed.isEmpty() && !user.maySendAs(claimed)) {
+        // Qpid JMS sends the user of its URL, also if the login did not use it.
+        if (otherUser && !user.anonymous()) {
             session.fail(
                     transfer.id(),
                     ExecutionError.UNAUTHORIZED_ACCESS,

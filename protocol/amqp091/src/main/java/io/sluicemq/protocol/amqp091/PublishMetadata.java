@@ -57,23 +57,27 @@ record PublishMetadata(
     }
 
     private static PublishMetadata read(BasicProperties properties, UserPrincipal user, boolean qpidJms) {
+        BasicProperties forwarded = properties;
         if (properties.userId() instanceof String claimed && !user.maySendAs(claimed)) {
-            throw new InvalidPropertyException(
-                    "user_id property set to '" + claimed + "' but authenticated user was '" + user.name() + "'");
+            if (!qpidJms || !user.anonymous()) {
+                throw new InvalidPropertyException(
+                        "user_id property set to '" + claimed + "' but authenticated user was '" + user.name() + "'");
+            }
+            // Qpid JMS sends the user of its URL, also if the login did not use it.
+            forwarded = properties.edit().remove(BasicProperty.USER_ID).build();
         }
         long expiration = expiration(properties);
         boolean date = qpidJms && expiration >= MIN_EPOCH_MILLIS;
         boolean never = qpidJms && expiration == 0;
         List<String> ccKeys = List.of();
         List<String> bccKeys = List.of();
-        BasicProperties forwarded = properties;
         DuplicateId duplicateId = null;
         if (properties.has(BasicProperty.HEADERS)) {
             ccKeys = keys(properties, "CC");
             duplicateId = DuplicateId.ofHeader(properties.header(DuplicateId.HEADER));
             if (properties.hasHeader(BCC)) {
                 bccKeys = keys(properties, BCC);
-                forwarded = properties.edit().removeHeader(BCC).build();
+                forwarded = forwarded.edit().removeHeader(BCC).build();
             }
         }
         boolean directReplyTo = properties.has(BasicProperty.REPLY_TO)

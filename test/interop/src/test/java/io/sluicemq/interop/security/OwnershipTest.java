@@ -9,6 +9,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import com.rabbitmq.client.AMQP;
 import com.rabbitmq.client.Channel;
 import io.sluicemq.api.users.PermissionPatterns;
+import io.sluicemq.interop.qpid.QpidClient;
 import jakarta.jms.Connection;
 import jakarta.jms.ConnectionFactory;
 import jakarta.jms.JMSException;
@@ -314,5 +315,23 @@ class OwnershipTest {
         for (int i = 0; i < 3; i++) {
             assertThat(consumer.receive(10_000).getStringProperty("JMSXUserID")).isNull();
         }
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"0-91", "0-10"})
+    void shouldRemoveTheUrlUserFromTheMessagesOfAnAnonymousQpidClient(String version) throws Exception {
+        var connection = QpidClient.openUrl(
+                "amqp://" + BOSS + ":unused@/?sync_publish='all'&brokerlist='tcp://" + server()
+                        + "?sasl_mechs='ANONYMOUS''",
+                version);
+        open.push(connection::close);
+        connection.start();
+        var session = connection.createSession(false, Session.AUTO_ACKNOWLEDGE);
+        var queue = session.createTemporaryQueue();
+        var consumer = session.createConsumer(queue);
+
+        session.createProducer(queue).send(session.createTextMessage("anonymous"));
+
+        assertThat(consumer.receive(10_000).getStringProperty("JMSXUserID")).isNullOrEmpty();
     }
 }

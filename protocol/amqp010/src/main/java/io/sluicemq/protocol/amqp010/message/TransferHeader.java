@@ -98,6 +98,11 @@ public record TransferHeader(byte[] bytes, EncodedStruct delivery, EncodedStruct
         return encode(delivery.toBuilder().set("exchange", exchange), properties.toBuilder());
     }
 
+    /** Like {@link #toStoredForm}, but removes the user ID. */
+    public byte[] toStoredFormWithoutUser(String exchange) {
+        return encode(delivery.toBuilder().set("exchange", exchange), properties.toBuilder().remove("user-id"));
+    }
+
     /** Returns whether a stored header has a field that depends on the delivery, without parsing it. */
     static boolean variesByDelivery(byte[] stored) {
         return (stored[FLAGS_OFFSET] & (REDELIVERED_FLAG | TTL_FLAG)) != 0;
