@@ -20,6 +20,7 @@ import io.sluicemq.server.config.format.ConfigException;
 import io.sluicemq.server.config.stored.SettingOverrides;
 import io.sluicemq.server.config.stored.SharedConfiguration;
 import io.sluicemq.server.config.stored.StoredSettings;
+import io.sluicemq.store.disk.RecordVersion;
 import io.sluicemq.store.replica.Epoch;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
@@ -29,6 +30,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -115,6 +117,9 @@ final class SharedSettings {
     Map<String, byte[]> initialDocuments() {
         StoredSettings stored = stored().copy();
         stored.rebase(localConfiguration());
+        if (started.cluster() != null && started.cluster().options().maxRecordVersion() < RecordVersion.V2.number()) {
+            refuseVersion2(stored.version2Settings());
+        }
         Map<String, byte[]> initial = new HashMap<>();
         initial.put(SettingsDocuments.SETTINGS, SettingsDocuments.encode(SettingsDocuments.SETTINGS, stored.text()));
         runtime.users().storedText().ifPresent(
@@ -411,7 +416,18 @@ final class SharedSettings {
     }
 
     private void store(State next) {
+        if (!documents.canWrite(RecordVersion.V2)) {
+            Set<String> added = next.stored().version2Settings();
+            added.removeAll(stored().version2Settings());
+            refuseVersion2(added);
+        }
         documents.put(SettingsDocuments.SETTINGS, next.stored().text());
+    }
+
+    private static void refuseVersion2(Set<String> settings) {
+        if (!settings.isEmpty()) {
+            throw new IllegalStateException(RecordVersion.V2.refusal(String.join(", ", settings)));
+        }
     }
 
     private void setState(State next) {
