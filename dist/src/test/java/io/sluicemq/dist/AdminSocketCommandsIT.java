@@ -68,6 +68,21 @@ class AdminSocketCommandsIT {
     }
 
     @Test
+    void shouldFailAReloadThatLeavesADeclarationUnapplied() throws Exception {
+        String declaration =
+                "declarations: [{virtual-host: /, queues: [{name: taken, arguments: {x-max-length: %d}}]}]";
+        Files.writeString(file, declaration.formatted(1));
+        assertThat(run("reload")).isZero();
+        broker.stop();
+        Files.writeString(file, declaration.formatted(2));
+        broker = SluiceMQ.builder().config(file).port(0).data(dir.resolve("d")).start();
+
+        assertThat(run("reload")).isOne();
+
+        assertThat(out.toString()).contains("not applied", "x-max-length");
+    }
+
+    @Test
     void shouldRejectReloadOfInvalidFile() throws Exception {
         Files.writeString(file, "address-settings: [{match: 'a..b'}]");
 
