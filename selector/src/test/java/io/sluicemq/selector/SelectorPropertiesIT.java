@@ -93,6 +93,8 @@ class SelectorPropertiesIT {
         Arbitrary<Meaning> tests = Arbitraries.oneOf(
                 Combinators.combine(values(2), Arbitraries.of("=", "<>"), values(2))
                         .as(SelectorPropertiesIT::compared),
+                Combinators.combine(booleans(), Arbitraries.of("=", "<>"), booleans())
+                        .as(SelectorPropertiesIT::compared),
                 Combinators.combine(numbers(2), Arbitraries.of("<", "<=", ">", ">="), numbers(2))
                         .as(SelectorPropertiesIT::compared),
                 Combinators.combine(numbers(1), Arbitraries.of(false, true), numbers(1), numbers(1))
@@ -154,7 +156,13 @@ class SelectorPropertiesIT {
     private static Arbitrary<Meaning> values(int depth) {
         return Arbitraries.oneOf(
                 numbers(depth),
-                Arbitraries.of("x", "y", "it's").map(s -> new Meaning("'" + s.replace("'", "''") + "'", _ -> s)),
+                Arbitraries.of("x", "y", "it's").map(s -> new Meaning("'" + s.replace("'", "''") + "'", _ -> s)));
+    }
+
+    /** A boolean literal cannot be compared with a literal of another type. */
+    private static Arbitrary<Meaning> booleans() {
+        return Arbitraries.oneOf(
+                names().map(name -> new Meaning(name, p -> p.get(name))),
                 Arbitraries.of(true, false).map(b -> new Meaning(b.toString(), _ -> b)));
     }
 

@@ -371,7 +371,8 @@ class OpenWireConnectionIT {
         assertThat(client.step(COMMIT_ONE_PHASE)).containsExactly(OK);
         assertThat(client.step(COMMIT_ONE_PHASE)).containsExactly(ROLLED_BACK);
         client.transaction = xa("a");
-        for (var step : List.of(END, PREPARE, COMMIT_ONE_PHASE, COMMIT_TWO_PHASE)) {
+        assertThat(client.step(END)).as("the client resets its consumers only after an END").containsExactly(OK);
+        for (var step : List.of(PREPARE, COMMIT_ONE_PHASE, COMMIT_TWO_PHASE)) {
             assertThat(client.step(step)).as("%s", step).containsExactly(error("XAException"));
         }
         client.send("q", "b");
