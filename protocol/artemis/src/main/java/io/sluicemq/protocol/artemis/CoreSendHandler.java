@@ -6,6 +6,7 @@ import io.sluicemq.api.Completion;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.producer.PublishRefusal;
 import io.sluicemq.api.topology.PublishDestination;
+import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.protocol.artemis.codec.MalformedPacketException;
 import io.sluicemq.protocol.artemis.codec.PacketReader;
@@ -19,6 +20,7 @@ import java.util.Collection;
 import java.util.LinkedHashMap;
 import java.util.Map;
 import java.util.Objects;
+import java.util.concurrent.TimeUnit;
 import java.util.function.BiConsumer;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
@@ -33,6 +35,9 @@ final class CoreSendHandler {
 
     /** An upper bound, because a ledger that overestimates the client's credit would delay its messages. */
     private static final int MAX_CONTINUATION_OVERHEAD_BYTES = 48;
+
+    /** A send to a full address can wait for ever, and must not stop the session that would consume from it. */
+    private static final long MAX_RESPONSE_WAIT_NANOS = TimeUnit.SECONDS.toNanos(1);
 
     private final CoreSession session;
     private final CoreConnection connection;
@@ -57,6 +62,12 @@ final class CoreSendHandler {
     private int addedProducers;
     private int incompleteSends;
     private @Nullable Runnable onComplete;
+
+    /** The incomplete sends that get a response for which the client does not block. Their calls are not negative. */
+    private int asynchronousCalls;
+
+    private Loop.@Nullable Timer responseTimer;
+    private boolean responsesOverdue;
 
     CoreSendHandler(CoreSession session) {
         this.session = session;
@@ -282,7 +293,31 @@ final class CoreSendHandler {
         return incompleteSends == 0 && producers().stream().allMatch(producer -> producer.parkedMessages() == 0);
     }
 
+    boolean hasAsynchronousCalls() {
+        return asynchronousCalls > 0;
+    }
+
+    /** Resumes the session after the last asynchronous response. Returns false if it has already waited too long. */
+    boolean awaitResponses() {
+        if (responseTimer == null && !responsesOverdue) {
+            responseTimer = connection.loop().schedule(MAX_RESPONSE_WAIT_NANOS, () -> endResponseWait(true));
+        }
+        return !responsesOverdue;
+    }
+
+    private void endResponseWait(boolean overdue) {
+        responsesOverdue = overdue;
+        if (responseTimer != null) {
+            responseTimer.cancel();
+            responseTimer = null;
+            if (session.isOpen()) {
+                connection.loop().execute(session::resume);
+            }
+        }
+    }
+
     void release() {
+        endResponseWait(true);
         forgetLargeHeader();
         largeBody.body.release();
         regularBody.body.release();
@@ -303,6 +338,9 @@ final class CoreSendHandler {
             this.producer = producer;
             this.call = call;
             incompleteSends++;
+            if (call >= 0) {
+                asynchronousCalls++;
+            }
         }
 
         void start(IncomingCoreMessage message, StoredBody body, @Nullable CoreError refusal) {
@@ -343,6 +381,9 @@ final class CoreSendHandler {
         @Override
         protected void complete(@Nullable BrokerError error) {
             incompleteSends--;
+            if (call >= 0 && --asynchronousCalls == 0) {
+                endResponseWait(false);
+            }
             if (!session.isOpen()) {
                 return;
             }

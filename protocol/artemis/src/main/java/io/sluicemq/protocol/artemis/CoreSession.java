@@ -71,7 +71,7 @@ final class CoreSession implements ProtocolChannel, CommandQueue.Handler<CoreSes
         if (!open) {
             return;
         }
-        if (commands.mustWait()) {
+        if (commands.mustWait() || followsSends(type)) {
             commands.park(new ParkedPacket(type, in.bytes(in.remaining()), false));
         } else {
             execute(type, in);
@@ -217,7 +217,22 @@ final class CoreSession implements ProtocolChannel, CommandQueue.Handler<CoreSes
     /** An alarm withholds credit instead of blocking sends, which would time out. */
     @Override
     public boolean isBlocked(ParkedPacket packet) {
-        return false;
+        return !packet.bodyPart() && followsSends(packet.type());
+    }
+
+    /**
+     * Whether a packet must wait for the responses to earlier sends. The client keeps only the latest response, so one
+     * that closely follows the response to a blocking call replaces it, and that call times out.
+     */
+    private boolean followsSends(byte type) {
+        return sends.hasAsynchronousCalls() && switch (type) {
+            case PacketType.SEND, PacketType.SEND_LARGE, PacketType.SEND_CONTINUATION, PacketType.REQUEST_CREDITS,
+                    PacketType.CREATE_PRODUCER, PacketType.REMOVE_PRODUCER, PacketType.CONSUMER_CREDITS,
+                    PacketType.FORCE_DELIVERY, PacketType.ACKNOWLEDGE, PacketType.INDIVIDUAL_ACKNOWLEDGE,
+                    PacketType.EXPIRED, PacketType.START, PacketType.CLOSE ->
+                false;
+            default -> sends.awaitResponses();
+        };
     }
 
     // ---- responses

@@ -14,12 +14,16 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.concurrent.atomic.AtomicInteger;
 import javax.transaction.xa.XAResource;
 import javax.transaction.xa.Xid;
 import org.apache.activemq.artemis.api.core.QueueConfiguration;
 import org.apache.activemq.artemis.api.core.RoutingType;
+import org.apache.activemq.artemis.api.core.SimpleString;
+import org.apache.activemq.artemis.api.core.client.ClientProducer;
 import org.apache.activemq.artemis.api.core.client.ClientSession;
 import org.apache.activemq.artemis.api.core.client.ServerLocator;
+import org.apache.activemq.artemis.core.protocol.core.impl.PacketImpl;
 import org.apache.activemq.artemis.core.transaction.impl.XidImpl;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -71,6 +75,36 @@ class CoreApiTest extends CoreTestBase {
         assertThat(drain(session, "none")).isEmpty();
         call(session, "deleteQueue", "b");
         assertThatThrownBy(() -> drain(session, "b")).hasMessageContaining("no queue 'b'");
+    }
+
+    /** The client keeps only the latest response, so the response to a send must not follow that to a later call. */
+    @Test
+    void shouldRespondToAsynchronousSendsBeforeALaterBlockingCall() throws Exception {
+        start("");
+        ServerLocator locator = (ServerLocator) call(
+                CoreClient.ARTEMIS.factory(server.amqpPort(), Map.of()), "getServerLocator");
+        resources.add(locator);
+        ClientSession session = locator.setConfirmationWindowSize(65_536)
+                .setBlockOnDurableSend(false)
+                .setCallTimeout(TIMEOUT_MILLIS)
+                .createSessionFactory()
+                .createSession(USER, USER, false, true, true, false, 0);
+        session.createQueue(QueueConfiguration.of("a"));
+        ClientProducer producer = session.createProducer("a");
+        AtomicInteger confirmed = new AtomicInteger();
+        locator.addIncomingInterceptor((packet, _) -> {
+            confirmed.addAndGet(packet.getType() == PacketImpl.NULL_RESPONSE ? 1 : 0);
+            return true;
+        });
+        int ordered = 0;
+
+        for (int sent = 1; sent <= 20; sent++) {
+            producer.send(session.createMessage(true));
+            session.addressQuery(SimpleString.of("a"));
+            ordered += confirmed.get() == sent ? 1 : 0;
+        }
+
+        assertThat(ordered).as("the broker stops waiting if the disk stalls").isGreaterThanOrEqualTo(15);
     }
 
     /** The large message uses up credit that the queue has already been granted for small ones. */
