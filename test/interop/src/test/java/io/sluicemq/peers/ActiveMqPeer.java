@@ -4,6 +4,7 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.function.Consumer;
 import org.apache.activemq.broker.BrokerPlugin;
 import org.apache.activemq.broker.BrokerService;
 import org.apache.activemq.broker.region.policy.PolicyEntry;
@@ -17,6 +18,11 @@ final class ActiveMqPeer implements PeerBroker {
     private final int port;
 
     ActiveMqPeer(Path directory) throws Exception {
+        this(directory, "amqp", ActiveMqPeer::limitQueue);
+    }
+
+    /** @param scheme the scheme of the transport connector */
+    ActiveMqPeer(Path directory, String scheme, Consumer<BrokerService> configuration) throws Exception {
         broker.setDataDirectoryFile(directory.toFile());
         broker.setPersistent(false);
         broker.setUseJmx(false);
@@ -25,6 +31,13 @@ final class ActiveMqPeer implements PeerBroker {
         authentication.setUserPasswords(Map.of("guest", "guest"));
         authentication.setUserGroups(Map.of("guest", Set.of()));
         broker.setPlugins(new BrokerPlugin[] {authentication});
+        configuration.accept(broker);
+        var connector = broker.addConnector(scheme + "://127.0.0.1:0");
+        broker.start();
+        port = connector.getConnectUri().getPort();
+    }
+
+    private static void limitQueue(BrokerService broker) {
         PolicyEntry limited = new PolicyEntry();
         limited.setQueue(LIMITED_QUEUE);
         limited.setMemoryLimit(LIMIT * 1024L);
@@ -32,9 +45,6 @@ final class ActiveMqPeer implements PeerBroker {
         policies.setPolicyEntries(List.of(limited));
         broker.setDestinationPolicy(policies);
         broker.getSystemUsage().setSendFailIfNoSpace(true);
-        var connector = broker.addConnector("amqp://127.0.0.1:0");
-        broker.start();
-        port = connector.getConnectUri().getPort();
     }
 
     @Override

@@ -3,12 +3,14 @@ package io.sluicemq.peers;
 import java.nio.file.Path;
 import java.util.Set;
 import org.apache.activemq.artemis.core.config.impl.ConfigurationImpl;
+import org.apache.activemq.artemis.core.deployers.impl.FileConfigurationParser;
 import org.apache.activemq.artemis.core.security.CheckType;
 import org.apache.activemq.artemis.core.security.Role;
 import org.apache.activemq.artemis.core.server.embedded.EmbeddedActiveMQ;
 import org.apache.activemq.artemis.core.settings.impl.AddressFullMessagePolicy;
 import org.apache.activemq.artemis.core.settings.impl.AddressSettings;
 import org.apache.activemq.artemis.spi.core.security.ActiveMQSecurityManager;
+import org.apache.activemq.artemis.utils.XMLUtil;
 
 /** Apache Artemis, in memory. */
 final class ArtemisPeer implements PeerBroker {
@@ -16,7 +18,13 @@ final class ArtemisPeer implements PeerBroker {
     private final EmbeddedActiveMQ broker = new EmbeddedActiveMQ();
 
     ArtemisPeer(Path directory) throws Exception {
+        this(directory, "<core/>");
+    }
+
+    /** @param core the {@code core} element of a {@code broker.xml} */
+    ArtemisPeer(Path directory, String core) throws Exception {
         ConfigurationImpl config = new ConfigurationImpl();
+        new FileConfigurationParser().parseMainConfig(XMLUtil.stringToElement(core), config);
         config.setBrokerInstance(directory.toFile());
         config.setPersistenceEnabled(false)
                 .setJMXManagementEnabled(false)
@@ -24,7 +32,8 @@ final class ArtemisPeer implements PeerBroker {
                 .addAddressSetting(LIMITED_QUEUE, new AddressSettings()
                         .setMaxSizeMessages(LIMIT)
                         .setAddressFullMessagePolicy(AddressFullMessagePolicy.FAIL))
-                .addAcceptorConfiguration("amqp", "tcp://127.0.0.1:0?protocols=AMQP;amqpMinLargeMessageSize=-1");
+                .addAcceptorConfiguration("amqp",
+                        "tcp://127.0.0.1:0?protocols=AMQP,CORE;amqpMinLargeMessageSize=-1");
         broker.setConfiguration(config).setSecurityManager(new GuestOnly()).start();
     }
 

@@ -12,7 +12,7 @@ import org.apache.qpid.server.model.Queue;
 import org.apache.qpid.server.model.SystemConfig;
 import org.apache.qpid.server.model.VirtualHostNode;
 
-/** Apache Qpid Broker-J, in memory. It offers only SCRAM without TLS. */
+/** Apache Qpid Broker-J, in memory. By default, it offers only SCRAM without TLS. */
 final class BrokerJPeer implements PeerBroker {
 
     private static final String CONFIGURATION = """
@@ -20,7 +20,8 @@ final class BrokerJPeer implements PeerBroker {
               "name": "peer",
               "modelVersion": "9.0",
               "authenticationproviders": [{
-                "name": "plain", "type": "Plain", "users": [{"name": "guest", "type": "managed", "password": "guest"}]
+                "name": "plain", "type": "Plain", %s
+                "users": [{"name": "guest", "type": "managed", "password": "guest"}]
               }],
               "ports": [{
                 "name": "AMQP", "port": 0, "bindingAddress": "127.0.0.1", "authenticationProvider": "plain",
@@ -41,6 +42,10 @@ final class BrokerJPeer implements PeerBroker {
     private final Broker<?> broker;
 
     BrokerJPeer(Path directory) throws Exception {
+        this(directory, false);
+    }
+
+    BrokerJPeer(Path directory, boolean offersPlain) throws Exception {
         System.setProperty("qpid.tests.mms.messagestore.persistence", "true"); // accept durable messages
         List<SystemConfig<?>> resolved = new ArrayList<>();
         launcher = new SystemLauncher(new SystemLauncherListener.DefaultSystemLauncherListener() {
@@ -49,7 +54,8 @@ final class BrokerJPeer implements PeerBroker {
                 resolved.add(config);
             }
         });
-        Path file = Files.writeString(directory.resolve("broker.json"), CONFIGURATION);
+        Path file = Files.writeString(directory.resolve("broker.json"),
+                CONFIGURATION.formatted(offersPlain ? "\"secureOnlyMechanisms\": []," : ""));
         launcher.startup(Map.of(
                 "type", "Memory",
                 "initialConfigurationLocation", file.toUri().toString(),
@@ -70,9 +76,12 @@ final class BrokerJPeer implements PeerBroker {
 
     @Override
     public void declare(String queue) {
-        Map<String, Object> attributes = queue.equals(LIMITED_QUEUE)
+        declare(queue.equals(LIMITED_QUEUE)
                 ? Map.of("name", queue, "maximumQueueDepthMessages", LIMIT, "overflowPolicy", "REJECT")
-                : Map.of("name", queue);
+                : Map.of("name", queue));
+    }
+
+    void declare(Map<String, Object> attributes) {
         VirtualHostNode<?> node = broker.findDefautVirtualHostNode();
         node.getVirtualHost().createChild(Queue.class, attributes);
     }

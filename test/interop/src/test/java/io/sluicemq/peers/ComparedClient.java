@@ -1,0 +1,140 @@
+package io.sluicemq.peers;
+
+import io.sluicemq.clients.JavaxJmsAdapter;
+import io.sluicemq.interop.qpid.QpidClient;
+import io.sluicemq.peers.JmsProgram.Mode;
+import io.sluicemq.peers.JmsProgram.Target;
+import io.sluicemq.peers.JmsProgram.Trait;
+import jakarta.jms.Connection;
+import jakarta.jms.JMSException;
+import jakarta.jms.Queue;
+import jakarta.jms.Session;
+import jakarta.jms.Topic;
+import java.util.List;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+import org.apache.activemq.ActiveMQConnectionFactory;
+import org.apache.activemq.ActiveMQXAConnectionFactory;
+import org.apache.qpid.client.AMQConnectionFactory;
+import org.apache.qpid.jms.JmsConnectionFactory;
+
+/** A JMS client, the broker with which it is compared, and the features that its programs use. */
+enum ComparedClient {
+    CORE(ComparedBroker.ARTEMIS, "consumerWindowSize=0|consumerWindowSize=2000", "blockOnAcknowledge=true",
+            "transactionBatchSize=1", "dupsOKBatchSize=1", "compressLargeMessage=true", "cacheDestinations=true",
+            "confirmationWindowSize=65536", "producerWindowSize=-1|producerWindowSize=1024"),
+    AMQP10(ComparedBroker.ARTEMIS, "jms.prefetchPolicy.all=0|jms.prefetchPolicy.all=1|jms.prefetchPolicy.all=3",
+            "jms.localMessagePriority=true", "jms.forceSyncSend=true", "jms.forceAsyncAcks=true",
+            "jms.populateJMSXUserID=true"),
+    OPENWIRE(ComparedBroker.ACTIVEMQ, "jms.prefetchPolicy.all=0|jms.prefetchPolicy.all=1|jms.prefetchPolicy.all=3",
+            "jms.messagePrioritySupported=true", "jms.optimizeAcknowledge=true", "jms.useCompression=true",
+            "jms.alwaysSyncSend=true", "jms.dispatchAsync=false", "jms.sendAcksAsync=false",
+            "jms.redeliveryPolicy.maximumRedeliveries=1|jms.redeliveryPolicy.maximumRedeliveries=-1",
+            "jms.watchTopicAdvisories=false", "wireFormat.tightEncodingEnabled=false"),
+    AMQP010(ComparedBroker.BROKER_J, "maxprefetch='100'", "sync_ack='true'"),
+    AMQP091(ComparedBroker.BROKER_J, "maxprefetch='100'", "rejectbehaviour='server'");
+
+    private static final String USER = "guest";
+
+    final ComparedBroker broker;
+    private final String[] options;
+
+    ComparedClient(ComparedBroker broker, String... options) {
+        this.broker = broker;
+        this.options = options;
+    }
+
+    /** Returns the URL options, with {@code |} between alternatives. */
+    List<String> options() {
+        return List.of(options);
+    }
+
+    List<Mode> modes() {
+        return Stream.of(Mode.AUTO, Mode.DUPS_OK, Mode.CLIENT, Mode.CLIENT, Mode.INDIVIDUAL, Mode.TRANSACTED,
+                Mode.TRANSACTED, Mode.XA, Mode.XA)
+                .filter(mode -> mode != Mode.XA || (this != AMQP10 && this != AMQP091))
+                .filter(mode -> mode != Mode.INDIVIDUAL || !isLegacyQpid()).toList();
+    }
+
+    List<Target> targets() {
+        return Stream.of(Target.values())
+                .filter(target -> target != Target.SHARED_DURABLE || broker == ComparedBroker.ARTEMIS).toList();
+    }
+
+    List<Trait> traits() {
+        return Stream.of(Trait.values()).filter(trait -> trait != Trait.SCHEDULED || !isLegacyQpid()).toList();
+    }
+
+    boolean isLegacyQpid() {
+        return broker == ComparedBroker.BROKER_J;
+    }
+
+    int acknowledgeMode(Mode mode) {
+        return switch (mode) {
+            case AUTO -> Session.AUTO_ACKNOWLEDGE;
+            case DUPS_OK -> Session.DUPS_OK_ACKNOWLEDGE;
+            case CLIENT -> Session.CLIENT_ACKNOWLEDGE;
+            case INDIVIDUAL -> this == OPENWIRE ? 4 : 101;
+            case TRANSACTED, XA -> Session.SESSION_TRANSACTED;
+        };
+    }
+
+    /** Returns a started connection, whose persistent sends wait for their confirms. */
+    Connection connect(int port, String clientId, List<String> urlOptions, boolean xa) throws Exception {
+        String address = "://127.0.0.1:" + port;
+        String query = urlOptions.stream().map(option -> "&" + option).collect(Collectors.joining());
+        Connection connection = switch (this) {
+            case CORE -> {
+                var factory = new org.apache.activemq.artemis.jms.client.ActiveMQXAConnectionFactory(
+                        "tcp" + address + "?callTimeout=120000" + query);
+                yield xa ? factory.createXAConnection(USER, USER) : factory.createConnection(USER, USER);
+            }
+            case AMQP10 -> new JmsConnectionFactory("amqp" + address + "?amqp.saslMechanisms=PLAIN" + query)
+                    .createConnection(USER, USER);
+            case OPENWIRE -> {
+                String url = "tcp" + address + "?jms.redeliveryPolicy.initialRedeliveryDelay=0"
+                        + "&jms.redeliveryPolicy.redeliveryDelay=0" + query;
+                yield xa
+                        ? new ActiveMQXAConnectionFactory(url).createXAConnection(USER, USER)
+                        : new ActiveMQConnectionFactory(url).createConnection(USER, USER);
+            }
+            case AMQP010, AMQP091 -> connectLegacyQpid("amqp://guest:guest@" + clientId + "/?sync_publish='all'" + query
+                    + "&failover='nofailover'&brokerlist='tcp" + address + "?sasl_mechs='PLAIN''", xa);
+        };
+        if (!isLegacyQpid()) {
+            connection.setClientID(clientId);
+        }
+        connection.start();
+        return connection;
+    }
+
+    private Connection connectLegacyQpid(String url, boolean xa) throws Exception {
+        if (!xa) {
+            return JavaxJmsAdapter.adapt(QpidClient.openUrl(url, this == AMQP010 ? "0-10" : "0-91"));
+        }
+        synchronized (QpidClient.class) { // while no other version is selected, the client uses AMQP 0-10
+            return JavaxJmsAdapter.adapt(new AMQConnectionFactory(url).createXAConnection());
+        }
+    }
+
+    Queue queue(Session session, String name) throws JMSException {
+        return session.createQueue(switch (this) {
+            case AMQP091 -> "BURL:direct://amq.direct//" + name + "?durable='true'";
+            case AMQP010 -> "ADDR:" + name + "; {create: always, node: {durable: true, x-declare: {arguments: "
+                    + "{'x-qpid-priorities': 10, 'qpid.group_header_key': JMSXGroupID}}}}";
+            default -> name;
+        });
+    }
+
+    Queue deadLetterQueue(Session session, String name) throws JMSException {
+        return this == AMQP010 ? session.createQueue("ADDR:" + name) : queue(session, name);
+    }
+
+    Topic topic(Session session, String name) throws JMSException {
+        return session.createTopic(switch (this) {
+            case AMQP091 -> "BURL:topic://amq.topic/" + name + "/";
+            case AMQP010 -> "ADDR:amq.topic/" + name;
+            default -> name;
+        });
+    }
+}

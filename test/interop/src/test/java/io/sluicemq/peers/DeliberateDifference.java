@@ -1,0 +1,109 @@
+package io.sluicemq.peers;
+
+import static io.sluicemq.peers.ComparedBroker.ACTIVEMQ;
+import static io.sluicemq.peers.ComparedBroker.ARTEMIS;
+import static io.sluicemq.peers.ComparedBroker.BROKER_J;
+
+import io.sluicemq.peers.JmsProgram.Action;
+import io.sluicemq.peers.JmsProgram.Step;
+import io.sluicemq.peers.JmsProgram.Target;
+import io.sluicemq.peers.JmsProgram.Trait;
+import io.sluicemq.peers.JmsProgramRun.Observation;
+import io.sluicemq.peers.JmsProgramRun.Outcome;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.function.BiPredicate;
+import java.util.function.UnaryOperator;
+
+/**
+ * A difference that SluiceMQ has on purpose. It explains a program if it is recognized in the outcomes, or if the brokers
+ * agree once the program avoids it. It never explains a lost message. {@code DifferentialTest} keeps this list equal to
+ * the migration guides.
+ *
+ * @param area the first column of its row in the guide
+ * @param avoid returns the program without the feature that differs
+ * @param recognize takes the outcomes of SluiceMQ and of the other broker
+ */
+record DeliberateDifference(ComparedBroker broker, String area, UnaryOperator<JmsProgram> avoid,
+        BiPredicate<Outcome, Outcome> recognize) {
+
+    private static final List<DeliberateDifference> ALL = List.of(
+            avoided(ARTEMIS, "Expired messages", withDefaults(step -> step.without(Trait.EXPIRING))),
+            avoided(ACTIVEMQ, "Expired persistent messages", withDefaults(step -> step.without(Trait.EXPIRING))),
+            avoided(ACTIVEMQ, "Priorities", withDefaults(Step::withDefaultPriority)),
+            avoided(ACTIVEMQ, "XA rollback beside a prepared branch", DeliberateDifference::committingBeforeRollbacks),
+            recognized(ACTIVEMQ, "Dead letters", DeliberateDifference::keepsMoreDeadLetters),
+            recognized(ACTIVEMQ, "Message order", DeliberateDifference::isOvertaken),
+            avoided(BROKER_J, "Expired messages",
+                    program -> program.configured() ? program.map(step -> step.without(Trait.EXPIRING)) : program),
+            avoided(BROKER_J, "Delivery attempts over AMQP 0-9-1", DeliberateDifference::withoutDeliveryLimit));
+
+    static List<DeliberateDifference> of(ComparedBroker broker) {
+        return ALL.stream().filter(difference -> difference.broker == broker).toList();
+    }
+
+    private static DeliberateDifference avoided(ComparedBroker broker, String area, UnaryOperator<JmsProgram> avoid) {
+        return new DeliberateDifference(broker, area, avoid, (_, _) -> false);
+    }
+
+    private static DeliberateDifference recognized(ComparedBroker broker, String area,
+            BiPredicate<Outcome, Outcome> recognize) {
+        return new DeliberateDifference(broker, area, UnaryOperator.identity(), recognize);
+    }
+
+    /** For a difference that an imported configuration removes. */
+    private static UnaryOperator<JmsProgram> withDefaults(UnaryOperator<Step> change) {
+        return program -> program.configured() ? program : program.map(change);
+    }
+
+    /** Commits a prepared branch at once if its session later rolls back another one. */
+    private static JmsProgram committingBeforeRollbacks(JmsProgram program) {
+        List<Step> steps = new ArrayList<>(program.steps());
+        for (int i = 0; i < steps.size(); i++) {
+            Step step = steps.get(i);
+            if (step.action() == Action.PREPARE && steps.stream().skip(i + 2L)
+                    .anyMatch(later -> later.session() == step.session()
+                            && (later.action() == Action.ROLL_BACK || later.action() == Action.ROLL_BACK_PREPARED))) {
+                steps.set(i, new Step(Action.ACKNOWLEDGE, step.session(), step.target(), 0, step.traits()));
+            }
+        }
+        return program.withSteps(steps);
+    }
+
+    /** Only the first queue of a configured Broker-J has a delivery limit. */
+    private static JmsProgram withoutDeliveryLimit(JmsProgram program) {
+        if (program.client() != ComparedClient.AMQP091 || !program.configured()) {
+            return program;
+        }
+        return program.map(step -> step.target() == Target.QUEUE_A
+                ? new Step(step.action(), step.session(), Target.QUEUE_B, step.number(), step.traits())
+                : step);
+    }
+
+    private static boolean keepsMoreDeadLetters(Outcome actual, Outcome expected) {
+        return actual.trace().equals(expected.trace()) && !actual.deadLetters().equals(expected.deadLetters())
+                && actual.deadLetters().containsAll(expected.deadLetters());
+    }
+
+    /** Whether the first difference is that the other broker postpones a message that SluiceMQ delivers in order. */
+    private static boolean isOvertaken(Outcome actual, Outcome expected) {
+        int common = Math.min(actual.trace().size(), expected.trace().size());
+        int line = 0;
+        while (line < common && actual.trace().get(line).equals(expected.trace().get(line))) {
+            line++;
+        }
+        if (line == common || !actual.trace().get(line).subject().equals(expected.trace().get(line).subject())) {
+            return false;
+        }
+        List<Integer> ours = actual.trace().get(line).ids();
+        List<Integer> theirs = expected.trace().get(line).ids();
+        for (int i = 0; i < Math.min(ours.size(), theirs.size()); i++) {
+            Integer id = ours.get(i);
+            if (!id.equals(theirs.get(i))) {
+                return actual.order().contains(id) && actual.order().indexOf(id) < actual.order().indexOf(theirs.get(i))
+                        && expected.trace().stream().skip(line).map(Observation::ids).anyMatch(ids -> ids.contains(id));
+            }
+        }
+        return false;
+    }
+}

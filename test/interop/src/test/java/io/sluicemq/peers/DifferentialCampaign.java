@@ -1,0 +1,174 @@
+package io.sluicemq.peers;
+
+import ch.qos.logback.classic.Level;
+import ch.qos.logback.classic.Logger;
+import io.sluicemq.peers.JmsProgramRun.Outcome;
+import io.sluicemq.peers.ProgramComparison.Result;
+import io.sluicemq.peers.ProgramComparison.Verdict;
+import io.sluicemq.server.SluiceMQ;
+import io.sluicemq.testkit.FileTrees;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import java.util.concurrent.Callable;
+import java.util.concurrent.ConcurrentSkipListMap;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
+import java.util.concurrent.Future;
+import java.util.concurrent.FutureTask;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.stream.LongStream;
+import org.slf4j.LoggerFactory;
+import picocli.CommandLine;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Option;
+
+/** {@code test/run differential}: compares seeded {@link JmsProgram}s on SluiceMQ and on each client's own broker. */
+@Command(name = "test/run differential", mixinStandardHelpOptions = true, showDefaultValues = true,
+        description = "Runs random JMS programs on SluiceMQ and on Artemis, ActiveMQ or Broker-J, and compares what the"
+                + " consumers receive and what remains in the queues. Odd seeds use a converted configuration. Exits"
+                + " with 1 if a message is lost or a difference is not listed in the migration guide.")
+public final class DifferentialCampaign implements Callable<Integer> {
+
+    /** Programs leave their queues behind, so the brokers are replaced after this many. */
+    private static final int PROGRAMS_PER_BROKER = 250;
+    private static final AtomicLong RUNS = new AtomicLong();
+
+    @Option(names = "--clients", paramLabel = "CLIENT", split = ",", description = "The clients to compare.")
+    private List<ComparedClient> clients = List.of(ComparedClient.values());
+
+    @Option(names = "--seed", paramLabel = "S", description = "The first seed.")
+    private long firstSeed = 1;
+
+    @Option(names = "--programs", paramLabel = "N", description = "The number of consecutive seeds for each client.")
+    private int programs = 2000;
+
+    @Option(names = "--threads", paramLabel = "N", description = "The number of programs that run at the same time.")
+    private int threads = 8;
+
+    @Option(names = "--timeout", paramLabel = "SECONDS", description = "The longest wait for a message that must arrive.")
+    private int timeoutSeconds = 30;
+
+    @Option(names = "--minimize", paramLabel = "N", description = "The number of programs to minimize for each client.")
+    private int minimized = 5;
+
+    @Option(names = "--verbose", description = "Also print the programs that depend on timing or fail on the other"
+            + " broker, and the warnings of brokers and clients.")
+    private boolean verbose;
+
+    public static void main(String[] arguments) {
+        DifferentialCampaign campaign = new DifferentialCampaign();
+        System.exit(commandLine(campaign).setExecutionStrategy(parsed -> {
+            ((Logger) LoggerFactory.getLogger(Logger.ROOT_LOGGER_NAME))
+                    .setLevel(campaign.verbose ? Level.WARN : Level.OFF);
+            return new CommandLine.RunLast().execute(parsed);
+        }).execute(arguments));
+    }
+
+    static CommandLine commandLine(DifferentialCampaign campaign) {
+        return new CommandLine(campaign).setCaseInsensitiveEnumValuesAllowed(true);
+    }
+
+    @Override
+    public Integer call() throws Exception {
+        boolean passed = true;
+        for (ComparedClient client : clients) {
+            Tally tally = new Tally(new ConcurrentSkipListMap<>(), new AtomicInteger());
+            for (long seed = firstSeed; seed < firstSeed + programs; seed += 2 * PROGRAMS_PER_BROKER) {
+                long end = Math.min(seed + 2 * PROGRAMS_PER_BROKER, firstSeed + programs);
+                for (long first = seed; first < Math.min(seed + 2, end); first++) {
+                    compare(client, LongStream.iterate(first, each -> each < end, each -> each + 2).boxed().toList(), tally);
+                }
+            }
+            System.out.println(client + " and " + client.broker + ", " + programs + " programs: " + tally.verdicts);
+            // A campaign in which many programs have no usable outcome shows nothing.
+            int inconclusive = tally.count(Verdict.PEER_FAILED) + tally.count(Verdict.TIMING);
+            passed &= tally.failures.get() == 0 && inconclusive <= 2 + programs / 10;
+        }
+        System.out.println(passed ? "passed" : "FAILED");
+        return passed ? 0 : 1;
+    }
+
+    private record Tally(Map<String, Integer> verdicts, AtomicInteger failures) {
+
+        void add(Verdict verdict, String area) {
+            verdicts.merge(verdict + (area.isEmpty() ? "" : " (" + area + ")"), 1, Integer::sum);
+        }
+
+        int count(Verdict verdict) {
+            return verdicts.getOrDefault(verdict.name(), 0);
+        }
+    }
+
+    /** Runs seeds that are all odd or all even on a new pair of brokers. */
+    private void compare(ComparedClient client, List<Long> seeds, Tally tally) throws Exception {
+        boolean configured = JmsProgram.generate(client, seeds.getFirst()).configured();
+        Path directory = Files.createTempDirectory("sluicemq-differential");
+        Path config = Files.writeString(directory.resolve("sluicemq.yaml"),
+                configured ? client.broker.convert(directory) : "{}");
+        PeerBroker peer = client.broker.start(directory, configured);
+        try (SluiceMQ broker = SluiceMQ.builder().config(config).port(0).start();
+                ExecutorService executor = Executors.newFixedThreadPool(threads)) {
+            ProgramComparison comparison = new ProgramComparison(
+                    program -> run(program, broker.amqpPort(), "run" + RUNS.incrementAndGet()), program -> {
+                        String name = "run" + RUNS.incrementAndGet();
+                        if (configured) {
+                            ComparedBroker.declare(peer, client, name);
+                        }
+                        return run(program, peer.port(), name);
+                    });
+            List<Future<?>> tasks = new ArrayList<>();
+            seeds.forEach(seed -> tasks.add(executor.submit(() -> judge(comparison, client, seed, tally))));
+            for (Future<?> task : tasks) {
+                task.get();
+            }
+            if (broker.failedTasks() > 0) {
+                tally.failures.incrementAndGet();
+                System.out.println("SluiceMQ had " + broker.failedTasks() + " internal errors; --verbose prints them");
+            }
+        } finally {
+            peer.stop();
+            FileTrees.delete(directory);
+        }
+    }
+
+    private void judge(ProgramComparison comparison, ComparedClient client, long seed, Tally tally) {
+        Result result = comparison.judge(JmsProgram.generate(client, seed));
+        Verdict verdict = result.verdict();
+        tally.add(verdict, result.area());
+        String heading = verdict + ": test/run differential --clients " + client.name().toLowerCase(Locale.ROOT)
+                + " --programs 1 --seed " + seed;
+        if (verdict.fails()) {
+            if (tally.failures.incrementAndGet() <= minimized) {
+                result = comparison.minimize(result, Duration.ofSeconds(2L * timeoutSeconds));
+            }
+            System.out.println(heading + "\n" + result);
+        } else if (verbose && (verdict == Verdict.TIMING || verdict == Verdict.PEER_FAILED)) {
+            System.out.println(heading + "\n" + result);
+        }
+    }
+
+    /** Uses a thread of its own, because some calls of the clients have no timeout. */
+    private Outcome run(JmsProgram program, int port, String name) {
+        FutureTask<Outcome> task =
+                new FutureTask<>(new JmsProgramRun(program, port, name, Duration.ofSeconds(timeoutSeconds))::execute);
+        Thread thread = Thread.ofPlatform().daemon().name(name).start(task);
+        try {
+            return task.get(4L * timeoutSeconds, TimeUnit.SECONDS);
+        } catch (TimeoutException e) {
+            String stack = List.of(thread.getStackTrace()).toString();
+            task.cancel(true);
+            return Outcome.failed("a call did not return: " + stack);
+        } catch (ExecutionException | InterruptedException e) {
+            throw new IllegalStateException(e);
+        }
+    }
+}

@@ -1,0 +1,86 @@
+package io.sluicemq.peers;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.sluicemq.peers.JmsProgram.Action;
+import io.sluicemq.peers.JmsProgramRun.Observation;
+import io.sluicemq.peers.JmsProgramRun.Outcome;
+import io.sluicemq.peers.ProgramComparison.Result;
+import io.sluicemq.peers.ProgramComparison.Verdict;
+import io.sluicemq.testkit.Checkout;
+import java.nio.file.Files;
+import java.time.Duration;
+import java.util.List;
+import java.util.Set;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.EnumSource;
+
+/** The short form of {@code test/run differential}, and tests of its verdicts. */
+class DifferentialTest {
+
+    private static final String HEADING = "## Differences in delivery\n";
+    private static final JmsProgram PROGRAM = new JmsProgram(ComparedClient.OPENWIRE, true, false, List.of(),
+            List.of(JmsProgram.Mode.AUTO, JmsProgram.Mode.AUTO), JmsProgram.generate(ComparedClient.OPENWIRE, 1).steps());
+
+    @Tag("extended")
+    @ParameterizedTest
+    @EnumSource
+    void shouldBehaveLikeTheClientsOwnBroker(ComparedClient client) {
+        int status = DifferentialCampaign.commandLine(new DifferentialCampaign())
+                .execute("--clients", client.name(), "--programs", "20", "--seed", "4");
+
+        assertThat(status).isZero();
+    }
+
+    @ParameterizedTest
+    @EnumSource
+    void shouldListExactlyTheDeliberateDifferencesInTheMigrationGuide(ComparedBroker broker) throws Exception {
+        String guide = Files.readString(Checkout.root().resolve("docs/migration").resolve(broker.guide));
+        assertThat(guide).contains(HEADING);
+        List<String> areas = guide.substring(guide.indexOf(HEADING) + HEADING.length()).lines()
+                .takeWhile(line -> !line.startsWith("#")).filter(line -> line.startsWith("|")).skip(2)
+                .map(row -> row.split("\\|")[1].strip()).toList();
+
+        assertThat(areas).isEqualTo(DeliberateDifference.of(broker).stream().map(DeliberateDifference::area).toList());
+    }
+
+    @Test
+    void shouldExcuseOnlyTheOtherBrokerForAnotherOrder() {
+        Outcome ordered = outcome(Set.of(), 1, 2);
+        Outcome reversed = outcome(Set.of(), 2, 1);
+
+        assertThat(verdict(ordered, ordered)).isEqualTo(Verdict.EQUAL);
+        assertThat(verdict(ordered, reversed)).isEqualTo(Verdict.DELIBERATE);
+        assertThat(verdict(reversed, ordered)).isEqualTo(Verdict.DIFFERENT);
+    }
+
+    @Test
+    void shouldNeverExcuseALostMessage() {
+        assertThat(verdict(outcome(Set.of("3"), 1, 2), outcome(Set.of(), 2, 1, 3))).isEqualTo(Verdict.LOST);
+    }
+
+    @Test
+    void shouldMinimizeAProgramToTheStepThatDiffers() {
+        ProgramComparison comparison = new ProgramComparison(
+                program -> program.steps().stream().anyMatch(step -> step.action() == Action.SEND)
+                        ? outcome(Set.of(), 1)
+                        : outcome(Set.of()),
+                _ -> outcome(Set.of()));
+
+        Result minimized = comparison.minimize(comparison.judge(PROGRAM), Duration.ofHours(1));
+
+        assertThat(minimized.program().steps()).singleElement().extracting(JmsProgram.Step::action)
+                .isEqualTo(Action.SEND);
+    }
+
+    private static Verdict verdict(Outcome actual, Outcome expected) {
+        return new ProgramComparison(_ -> actual, _ -> expected).judge(PROGRAM).verdict();
+    }
+
+    private static Outcome outcome(Set<String> lost, Integer... received) {
+        return new Outcome(List.of(new Observation("received", List.of(received))), List.of(1, 2, 3), Set.of(), lost,
+                Set.of(), Set.of(), "");
+    }
+}
