@@ -31,6 +31,7 @@ import org.slf4j.LoggerFactory;
 final class MembershipOperations {
     private static final Logger LOG = LoggerFactory.getLogger(MembershipOperations.class);
     private static final long REBUILD_BACK_OFF_NANOS = TimeUnit.SECONDS.toNanos(5);
+    private static final int MAX_TRANSFER_ATTEMPTS = 3;
 
     enum Operation {
         ADD,
@@ -327,11 +328,17 @@ final class MembershipOperations {
         if (!peer.votesAs(id)) {
             throw new IllegalStateException("node " + ClusterStatusView.describe(target, peer, local.report()));
         }
-        try {
-            leadership.transfer(raft, id, "an operator requested a transfer to node " + target);
-        } catch (IOException e) {
-            // The election may still succeed. Ratis also lets the timer of an earlier transfer fail this one.
-            changes.await(() -> target.equals(raft.leader()), electionWait, NodePayload.describe(e));
+        for (int attempt = 1; !target.equals(raft.leader()); attempt++) {
+            try {
+                leadership.transfer(raft, id, "an operator requested a transfer to node " + target);
+                return;
+            } catch (IOException e) {
+                // The election may still succeed. Ratis also lets the timer of an earlier transfer fail this one.
+                // The target loses if a write in flight is appended after Ratis has found the target up to date.
+                boolean mayRepeat = attempt < MAX_TRANSFER_ATTEMPTS;
+                changes.await(() -> target.equals(raft.leader()) || mayRepeat && raft.isReadyLeader(), electionWait,
+                        NodePayload.describe(e));
+            }
         }
     }
 
