@@ -12,6 +12,7 @@ import io.sluicemq.peers.JmsProgramRun.Observation;
 import io.sluicemq.peers.JmsProgramRun.Outcome;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Optional;
 import java.util.function.BiPredicate;
 import java.util.function.UnaryOperator;
 
@@ -29,10 +30,13 @@ record DeliberateDifference(ComparedBroker broker, String area, UnaryOperator<Jm
 
     private static final List<DeliberateDifference> ALL = List.of(
             avoided(ARTEMIS, "Expired messages", withDefaults(step -> step.without(Trait.EXPIRING))),
-            avoided(ACTIVEMQ, "Expired persistent messages", withDefaults(step -> step.without(Trait.EXPIRING))),
+            avoided(ACTIVEMQ, "Expired persistent messages", program -> program
+                    .map(step -> program.configured() && step.target().isQueue() ? step : step.without(Trait.EXPIRING))),
             avoided(ACTIVEMQ, "Priorities", withDefaults(Step::withDefaultPriority)),
             avoided(ACTIVEMQ, "XA rollback beside a prepared branch", DeliberateDifference::committingBeforeRollbacks),
             recognized(ACTIVEMQ, "Dead letters", DeliberateDifference::keepsMoreDeadLetters),
+            recognized(ACTIVEMQ, "Redelivery count", DeliberateDifference::countsMoreRedeliveries),
+            recognized(ACTIVEMQ, "Transacted sends to a topic", DeliberateDifference::isRoutedAtCommit),
             recognized(ACTIVEMQ, "Message order", DeliberateDifference::isOvertaken),
             avoided(BROKER_J, "Expired messages",
                     program -> program.configured() ? program.map(step -> step.without(Trait.EXPIRING)) : program),
@@ -85,25 +89,47 @@ record DeliberateDifference(ComparedBroker broker, String area, UnaryOperator<Jm
                 && actual.deadLetters().containsAll(expected.deadLetters());
     }
 
-    /** Whether the first difference is that the other broker postpones a message that SluiceMQ delivers in order. */
+    private static boolean countsMoreRedeliveries(Outcome actual, Outcome expected) {
+        return actual.unmarked().isEmpty() && !expected.unmarked().isEmpty() && Divergence.of(actual, expected)
+                .filter(first -> actual.deadLetters().stream().anyMatch(letter -> letter.startsWith(first.expected + " ")))
+                .isPresent();
+    }
+
+    private static boolean isRoutedAtCommit(Outcome actual, Outcome expected) {
+        return Divergence.of(actual, expected).filter(first -> expected.preceding().contains(first.expected)).isPresent();
+    }
+
+    /** Whether the other broker postpones a message that SluiceMQ delivers in order. */
     private static boolean isOvertaken(Outcome actual, Outcome expected) {
-        int common = Math.min(actual.trace().size(), expected.trace().size());
-        int line = 0;
-        while (line < common && actual.trace().get(line).equals(expected.trace().get(line))) {
-            line++;
-        }
-        if (line == common || !actual.trace().get(line).subject().equals(expected.trace().get(line).subject())) {
-            return false;
-        }
-        List<Integer> ours = actual.trace().get(line).ids();
-        List<Integer> theirs = expected.trace().get(line).ids();
-        for (int i = 0; i < Math.min(ours.size(), theirs.size()); i++) {
-            Integer id = ours.get(i);
-            if (!id.equals(theirs.get(i))) {
-                return actual.order().contains(id) && actual.order().indexOf(id) < actual.order().indexOf(theirs.get(i))
-                        && expected.trace().stream().skip(line).map(Observation::ids).anyMatch(ids -> ids.contains(id));
+        List<Integer> order = actual.order();
+        return Divergence.of(actual, expected)
+                .filter(first -> order.contains(first.actual) && order.indexOf(first.actual) < order.indexOf(first.expected))
+                .filter(first -> expected.trace().stream().skip(first.line).map(Observation::ids)
+                        .anyMatch(ids -> ids.contains(first.actual)))
+                .isPresent();
+    }
+
+    /** The first place at which two traces have different messages. An ID is -1 if its trace has no message there. */
+    private record Divergence(int line, int actual, int expected) {
+
+        static Optional<Divergence> of(Outcome actual, Outcome expected) {
+            for (int line = 0; line < Math.min(actual.trace().size(), expected.trace().size()); line++) {
+                Observation ours = actual.trace().get(line);
+                Observation theirs = expected.trace().get(line);
+                if (!ours.subject().equals(theirs.subject())) {
+                    break;
+                }
+                for (int i = 0; i < Math.max(ours.ids().size(), theirs.ids().size()); i++) {
+                    if (idAt(ours, i) != idAt(theirs, i)) {
+                        return Optional.of(new Divergence(line, idAt(ours, i), idAt(theirs, i)));
+                    }
+                }
             }
+            return Optional.empty();
         }
-        return false;
+
+        private static int idAt(Observation observation, int index) {
+            return index < observation.ids().size() ? observation.ids().get(index) : -1;
+        }
     }
 }

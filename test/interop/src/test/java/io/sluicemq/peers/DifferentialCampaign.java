@@ -52,7 +52,7 @@ public final class DifferentialCampaign implements Callable<Integer> {
     private int programs = 2000;
 
     @Option(names = "--threads", paramLabel = "N", description = "The number of programs that run at the same time.")
-    private int threads = 8;
+    private int threads = 16;
 
     @Option(names = "--timeout", paramLabel = "SECONDS", description = "The longest wait for a message that must arrive.")
     private int timeoutSeconds = 30;

@@ -80,7 +80,7 @@ class DifferentialTest {
     }
 
     private static Outcome outcome(Set<String> lost, Integer... received) {
-        return new Outcome(List.of(new Observation("received", List.of(received))), List.of(1, 2, 3), Set.of(), lost,
-                Set.of(), Set.of(), "");
+        return new Outcome(List.of(new Observation("received", List.of(received))), List.of(1, 2, 3), Set.of(),
+                Set.of(), lost, Set.of(), Set.of(), "");
     }
 }

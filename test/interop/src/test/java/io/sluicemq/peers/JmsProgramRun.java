@@ -33,6 +33,8 @@ import java.util.Map;
 import java.util.Set;
 import java.util.TreeSet;
 import java.util.concurrent.TimeoutException;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import javax.transaction.xa.XAException;
 import javax.transaction.xa.XAResource;
 import javax.transaction.xa.Xid;
@@ -46,16 +48,17 @@ final class JmsProgramRun {
     /**
      * @param trace what each step observed, and what remained in each queue
      * @param order the IDs of the confirmed messages, by descending priority and then by the time of their confirm
+     * @param preceding the messages that were sent before a subscription was created, and committed afterwards
      * @param lost the confirmed messages that the program did not acknowledge and that are in no queue
      * @param duplicated the messages that were delivered again after their acknowledgement
      * @param unmarked the repeated deliveries without {@code JMSRedelivered}
      * @param failure the exception that ended the program, or an empty string
      */
-    record Outcome(List<Observation> trace, List<Integer> order, Set<String> deadLetters, Set<String> lost,
-            Set<String> duplicated, Set<String> unmarked, String failure) {
+    record Outcome(List<Observation> trace, List<Integer> order, Set<Integer> preceding, Set<String> deadLetters,
+            Set<String> lost, Set<String> duplicated, Set<String> unmarked, String failure) {
 
         static Outcome failed(String failure) {
-            return new Outcome(List.of(), List.of(), Set.of(), Set.of(), Set.of(), Set.of(), failure);
+            return new Outcome(List.of(), List.of(), Set.of(), Set.of(), Set.of(), Set.of(), Set.of(), failure);
         }
     }
 
@@ -92,7 +95,8 @@ final class JmsProgramRun {
         }
     }
 
-    private record Branch(Xid xid, Work work, Actor actor, XAResource resource) {}
+    /** @param readOnly whether the broker completed the branch when it prepared it */
+    private record Branch(Xid xid, Work work, Actor actor, XAResource resource, boolean readOnly) {}
 
     private record BranchId(String name) implements Xid {
 
@@ -129,6 +133,7 @@ final class JmsProgramRun {
     private final Map<Target, Step> subscriptions = new EnumMap<>(Target.class);
     private final List<Branch> prepared = new ArrayList<>();
     private final Set<Copy> owed = new HashSet<>();
+    private final Set<Copy> preceding = new HashSet<>();
     private final Set<Copy> seen = new HashSet<>();
     private final Set<Copy> acknowledged = new HashSet<>();
     private final Set<String> duplicated = new TreeSet<>();
@@ -180,7 +185,8 @@ final class JmsProgramRun {
         Set<String> lost = new TreeSet<>();
         owed.forEach(copy -> lost.add(copy.toString()));
         order.sort(Comparator.comparing(priorities::get, Comparator.reverseOrder()));
-        return new Outcome(trace, order, deadLetters, lost, duplicated, unmarked, failure);
+        return new Outcome(trace, order, preceding.stream().map(Copy::id).collect(Collectors.toSet()), deadLetters,
+                lost, duplicated, unmarked, failure);
     }
 
     private void perform(int index, Step step) throws Exception {
@@ -269,7 +275,8 @@ final class JmsProgramRun {
             return;
         }
         subscriptions.forEach((target, subscription) -> {
-            if (step.has(Trait.SELECTED) || !subscription.has(Trait.SELECTED)) {
+            if ((step.has(Trait.SELECTED) || !subscription.has(Trait.SELECTED))
+                    && !preceding.contains(new Copy(target, id))) {
                 owed.add(new Copy(target, id));
             }
         });
@@ -291,17 +298,29 @@ final class JmsProgramRun {
         }
         Actor actor = actors.get(target.isDurableSubscription() ? 0 : step.session()); // it has the client ID
         Step definition = step;
+        boolean subscribes = target == Target.TOPIC;
         if (target.isDurableSubscription()) {
             // Only an explicit step changes the selector, which replaces the subscription.
             Step previous = subscriptions.get(target);
             if (previous != null && (step.action() == Action.RECEIVE || isInTransaction(target))) {
                 definition = previous;
-            } else if (previous != null && previous.has(Trait.SELECTED) != step.has(Trait.SELECTED)) {
-                owed.removeIf(copy -> copy.target == target);
+            } else if (previous == null || previous.has(Trait.SELECTED) != step.has(Trait.SELECTED)) {
+                subscribes = true;
+                discardMessages(target);
             }
             subscriptions.put(target, definition);
         }
+        if (subscribes) {
+            Stream.concat(actors.stream().map(each -> each.work), prepared.stream().map(Branch::work))
+                    .flatMap(work -> work.sent.stream()).filter(id -> !program.steps().get(id).target().isQueue())
+                    .forEach(id -> preceding.add(new Copy(target, id)));
+        }
         readers.put(target, new Reader(actor, consumer(actor.session(), target, definition)));
+    }
+
+    private void discardMessages(Target target) {
+        observe("discards", owed.stream().filter(copy -> copy.target == target).map(Copy::id).sorted().toList());
+        owed.removeIf(copy -> copy.target == target);
     }
 
     private boolean isInTransaction(Target target) {
@@ -359,8 +378,14 @@ final class JmsProgramRun {
         if (acknowledged.contains(copy)) {
             duplicated.add(copy.toString());
         }
-        if (!seen.add(copy) && !message.getJMSRedelivered()) {
-            unmarked.add(position + ": " + copy);
+        if (!seen.add(copy)) {
+            if (!message.getJMSRedelivered()) {
+                unmarked.add(position + ": " + copy);
+            }
+            // The ActiveMQ client may now give up on the message, and both brokers discard it unless it is persistent.
+            if (client == ComparedClient.OPENWIRE && message.getJMSDeliveryMode() == DeliveryMode.NON_PERSISTENT) {
+                owed.remove(copy);
+            }
         }
         String body = program.steps().get(copy.id).has(Trait.LARGE) ? LARGE_BODY : "small";
         if (!body.equals(((TextMessage) message).getText())) {
@@ -376,6 +401,9 @@ final class JmsProgramRun {
     private void browse(Actor actor, Target target) throws Exception {
         if (!target.isQueue() || readers.containsKey(target) || actor.mode.isTransacted()) {
             return;
+        }
+        if (client == ComparedClient.AMQP10 && program.steps().stream().anyMatch(step -> step.has(Trait.LARGE))) {
+            return; // such a browser can wait for ever on Artemis
         }
         List<Integer> ids = new ArrayList<>();
         QueueBrowser browser = actor.session().createBrowser((Queue) destination(target));
@@ -403,22 +431,29 @@ final class JmsProgramRun {
         closeConsumer(target);
         if (!readers.containsKey(target) && !isInTransaction(target) && subscriptions.remove(target) != null) {
             actors.getFirst().session().unsubscribe(target.name());
-            owed.removeIf(copy -> copy.target == target);
+            discardMessages(target);
         }
     }
 
     private void complete(Branch branch, boolean commit, boolean recovered) throws Exception {
+        if (commit) {
+            apply(branch.work);
+        }
+        if (branch.readOnly) {
+            return;
+        }
         XAResource resource = branch.resource;
         if (recovered || resource != branch.actor.resource || branch.actor.xid != null) {
             recovery.session();
             resource = recovery.resource;
             boolean listed = Arrays.stream(resource.recover(XAResource.TMSTARTRSCAN))
                     .anyMatch(xid -> Arrays.equals(xid.getGlobalTransactionId(), branch.xid.getGlobalTransactionId()));
-            observe(listed ? "the branch is in doubt" : "the branch is unknown", List.of());
+            if (!listed) {
+                observe("recovery does not list the branch", List.of());
+            }
         }
         if (commit) {
             resource.commit(branch.xid, false);
-            apply(branch.work);
         } else {
             resource.rollback(branch.xid);
         }
@@ -650,15 +685,10 @@ final class JmsProgramRun {
             if (xid == null) {
                 return false;
             }
-            Branch branch = new Branch(end(), work, this, resource);
-            boolean inDoubt = resource.prepare(branch.xid) == XAResource.XA_OK;
-            if (inDoubt) {
-                prepared.add(branch);
-            } else {
-                apply(work);
-            }
+            Xid ended = end();
+            prepared.add(new Branch(ended, work, this, resource, resource.prepare(ended) == XAResource.XA_RDONLY));
             settled();
-            return inDoubt;
+            return true;
         }
 
         private Xid end() throws XAException {

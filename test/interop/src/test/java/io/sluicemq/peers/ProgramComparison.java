@@ -19,7 +19,7 @@ final class ProgramComparison {
         DELIBERATE,
         /** A broker disagrees with itself, and the two brokers have an outcome in common. */
         TIMING,
-        /** The program fails on the other broker, so there is nothing to compare with. */
+        /** The other broker fails or duplicates a message, so there is nothing to compare with. */
         PEER_FAILED,
         DIFFERENT,
         LOST;
@@ -108,6 +108,10 @@ final class ProgramComparison {
                         && difference.recognize().test(actual, expected)) {
                     return new Result(Verdict.DELIBERATE, difference.area(), program, actual, expected);
                 }
+            }
+            if (verdict == Verdict.DIFFERENT && actual.failure().isEmpty() && actual.duplicated().isEmpty()
+                    && !expected.duplicated().isEmpty()) {
+                verdict = Verdict.PEER_FAILED;
             }
             if (verdict != Verdict.DIFFERENT || --runs == 0) {
                 return new Result(verdict, "", program, actual, expected);
