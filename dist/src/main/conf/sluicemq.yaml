@@ -167,7 +167,7 @@ limits:
   # two intervals is disconnected. For AMQP 1.0 this is the idle timeout.
   #heartbeat: 60s
   # Maximum size of a message body. Without a data directory, a body must also fit in 45% of the heap.
-  #max-message-size: 1GiB
+  #max-message-size: 1100MiB
   # Maximum total size of the messages published in one transaction. A larger one fails at commit.
   #max-transaction-size: 2GiB
   # Maximum time that a transaction with publishes or acknowledgements may be idle before it is rolled back.

@@ -72,7 +72,7 @@ public final class LimitConfigKeys {
             OptionType.SIZE,
             "Maximum size of a message body. Without a data directory, a body must also fit in 45% of the heap.")
             .between(1L, (long) BodyStore.MAX_BYTES)
-            .defaultsTo(1L << 30);
+            .defaultsTo(1100L << 20); // a payload of 1 GiB must fit together with its AMQP 1.0 sections
 
     public static final Option<Long> MAX_TRANSACTION_SIZE = Option.of(
             "max-transaction-size",
