@@ -100,7 +100,9 @@ final class CorePermissionClient extends PermissionClient {
 
     void createQueue(String address, String name, boolean temporary, RoutingType type) throws ActiveMQException {
         String topic = address.split("::")[0];
-        String queue = name.substring(name.contains("::") ? name.indexOf("::") + 2 : 0);
+        // The client replaces the name with the queue of a fully qualified address.
+        String sent = QueueConfiguration.of(name).setAddress(address).getName().toString();
+        String queue = sent.substring(sent.contains("::") ? sent.indexOf("::") + 2 : 0);
         boolean allowed;
         if (topic.equals(queue) && (temporary || type == RoutingType.ANYCAST)) {
             allowed = user.configures(queue) || round.isTemporary(queue);
