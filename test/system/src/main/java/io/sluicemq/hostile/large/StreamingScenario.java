@@ -6,6 +6,7 @@ import static org.awaitility.Awaitility.await;
 
 import io.sluicemq.hostile.large.GeneratedBody.Checksum;
 import io.sluicemq.process.BrokerProcess;
+import java.io.File;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.ServerSocket;
@@ -105,10 +106,14 @@ final class StreamingScenario implements AutoCloseable {
         return sent;
     }
 
-    private long diskBytes(int node) throws IOException {
-        try (Stream<Path> files = Files.walk(data(node))) {
-            return files.mapToLong(file -> file.toFile().length()).sum();
-        }
+    private long diskBytes(int node) {
+        return bytesIn(data(node).toFile());
+    }
+
+    /** Unlike {@code Files.walk}, this tolerates the files that the broker deletes meanwhile. */
+    private static long bytesIn(File file) {
+        File[] children = file.listFiles();
+        return children == null ? file.length() : Stream.of(children).mapToLong(StreamingScenario::bytesIn).sum();
     }
 
     private String cluster() throws Exception {
