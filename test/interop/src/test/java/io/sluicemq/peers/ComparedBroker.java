@@ -115,8 +115,9 @@ enum ComparedBroker {
     /** Creates the queue {@code a.RUN} on a configured Broker-J, which has no settings by pattern. */
     static void declare(PeerBroker peer, ComparedClient client, String run) {
         if (peer instanceof BrokerJPeer brokerJ) {
-            brokerJ.declare(Map.of("name", "a." + run, "type", client == ComparedClient.AMQP010 ? "priority" : "standard",
-                    "maximumDeliveryAttempts", 3, "alternateBinding", Map.of("destination", "failed")));
+            brokerJ.declare(
+                    Map.of("name", "a." + run, "type", client == ComparedClient.AMQP010 ? "priority" : "standard",
+                            "maximumDeliveryAttempts", 3, "alternateBinding", Map.of("destination", "failed")));
         }
     }
 

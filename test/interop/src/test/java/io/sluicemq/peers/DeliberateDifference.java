@@ -31,7 +31,9 @@ record DeliberateDifference(ComparedBroker broker, String area, UnaryOperator<Jm
     private static final List<DeliberateDifference> ALL = List.of(
             avoided(ARTEMIS, "Expired messages", withDefaults(step -> step.without(Trait.EXPIRING))),
             avoided(ACTIVEMQ, "Expired persistent messages", program -> program
-                    .map(step -> program.configured() && step.target().isQueue() ? step : step.without(Trait.EXPIRING))),
+                    .map(step -> program.configured() && step.target().isQueue()
+                            ? step
+                            : step.without(Trait.EXPIRING))),
             avoided(ACTIVEMQ, "Priorities", withDefaults(Step::withDefaultPriority)),
             avoided(ACTIVEMQ, "XA rollback beside a prepared branch", DeliberateDifference::committingBeforeRollbacks),
             recognized(ACTIVEMQ, "Dead letters", DeliberateDifference::keepsMoreDeadLetters),
@@ -91,19 +93,22 @@ record DeliberateDifference(ComparedBroker broker, String area, UnaryOperator<Jm
 
     private static boolean countsMoreRedeliveries(Outcome actual, Outcome expected) {
         return actual.unmarked().isEmpty() && !expected.unmarked().isEmpty() && Divergence.of(actual, expected)
-                .filter(first -> actual.deadLetters().stream().anyMatch(letter -> letter.startsWith(first.expected + " ")))
+                .filter(first -> actual.deadLetters().stream()
+                        .anyMatch(letter -> letter.startsWith(first.expected + " ")))
                 .isPresent();
     }
 
     private static boolean isRoutedAtCommit(Outcome actual, Outcome expected) {
-        return Divergence.of(actual, expected).filter(first -> expected.preceding().contains(first.expected)).isPresent();
+        return Divergence.of(actual, expected).filter(first -> expected.preceding().contains(first.expected))
+                .isPresent();
     }
 
     /** Whether the other broker postpones a message that SluiceMQ delivers in order. */
     private static boolean isOvertaken(Outcome actual, Outcome expected) {
         List<Integer> order = actual.order();
         return Divergence.of(actual, expected)
-                .filter(first -> order.contains(first.actual) && order.indexOf(first.actual) < order.indexOf(first.expected))
+                .filter(first -> order.contains(first.actual)
+                        && order.indexOf(first.actual) < order.indexOf(first.expected))
                 .filter(first -> expected.trace().stream().skip(first.line).map(Observation::ids)
                         .anyMatch(ids -> ids.contains(first.actual)))
                 .isPresent();

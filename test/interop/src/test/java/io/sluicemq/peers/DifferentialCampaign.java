@@ -54,7 +54,8 @@ public final class DifferentialCampaign implements Callable<Integer> {
     @Option(names = "--threads", paramLabel = "N", description = "The number of programs that run at the same time.")
     private int threads = 16;
 
-    @Option(names = "--timeout", paramLabel = "SECONDS", description = "The longest wait for a message that must arrive.")
+    @Option(names = "--timeout", paramLabel = "SECONDS",
+            description = "The longest wait for a message that must arrive.")
     private int timeoutSeconds = 30;
 
     @Option(names = "--minimize", paramLabel = "N", description = "The number of programs to minimize for each client.")
@@ -85,7 +86,8 @@ public final class DifferentialCampaign implements Callable<Integer> {
             for (long seed = firstSeed; seed < firstSeed + programs; seed += 2 * PROGRAMS_PER_BROKER) {
                 long end = Math.min(seed + 2 * PROGRAMS_PER_BROKER, firstSeed + programs);
                 for (long first = seed; first < Math.min(seed + 2, end); first++) {
-                    compare(client, LongStream.iterate(first, each -> each < end, each -> each + 2).boxed().toList(), tally);
+                    compare(client, LongStream.iterate(first, each -> each < end, each -> each + 2).boxed().toList(),
+                            tally);
                 }
             }
             System.out.println(client + " and " + client.broker + ", " + programs + " programs: " + tally.verdicts);

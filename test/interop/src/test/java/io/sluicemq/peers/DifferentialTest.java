@@ -22,7 +22,8 @@ class DifferentialTest {
 
     private static final String HEADING = "## Differences in delivery\n";
     private static final JmsProgram PROGRAM = new JmsProgram(ComparedClient.OPENWIRE, true, false, List.of(),
-            List.of(JmsProgram.Mode.AUTO, JmsProgram.Mode.AUTO), JmsProgram.generate(ComparedClient.OPENWIRE, 1).steps());
+            List.of(JmsProgram.Mode.AUTO, JmsProgram.Mode.AUTO),
+            JmsProgram.generate(ComparedClient.OPENWIRE, 1).steps());
 
     @Tag("extended")
     @ParameterizedTest

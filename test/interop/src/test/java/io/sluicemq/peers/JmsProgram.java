@@ -237,7 +237,8 @@ record JmsProgram(ComparedClient client, boolean configured, boolean racing, Lis
         private void settle(int session) {
             List<Action> actions = new ArrayList<>(List.of(Action.ACKNOWLEDGE, Action.ACKNOWLEDGE, Action.ROLL_BACK));
             if (modes.get(session) == Mode.XA) {
-                actions.addAll(List.of(Action.PREPARE, Action.PREPARE, Action.COMMIT_PREPARED, Action.ROLL_BACK_PREPARED));
+                actions.addAll(
+                        List.of(Action.PREPARE, Action.PREPARE, Action.COMMIT_PREPARED, Action.ROLL_BACK_PREPARED));
             } else if (modes.get(session) == Mode.CLIENT && client == ComparedClient.AMQP10) {
                 actions.add(Action.REJECT);
             }

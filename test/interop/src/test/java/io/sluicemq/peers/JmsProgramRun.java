@@ -586,7 +586,8 @@ final class JmsProgramRun {
         }
 
         boolean hasBranch() {
-            return xid != null || (resource != null && prepared.stream().anyMatch(branch -> branch.resource == resource));
+            return xid != null
+                    || (resource != null && prepared.stream().anyMatch(branch -> branch.resource == resource));
         }
 
         Session session() throws Exception {
