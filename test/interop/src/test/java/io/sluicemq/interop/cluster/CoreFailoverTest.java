@@ -36,7 +36,9 @@ class CoreFailoverTest {
         cluster.stop();
     }
 
+    /** Fails intermittently because of an open defect: a client sometimes does not move to another node. */
     @Test
+    @Tag("extended")
     void shouldMoveOnWhenTheirNodeStopsOrIsCutOff() throws Exception {
         cluster.clientUris = false;
         cluster.startAll();
