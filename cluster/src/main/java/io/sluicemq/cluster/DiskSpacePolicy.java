@@ -4,7 +4,7 @@ import java.util.Comparator;
 import java.util.List;
 
 /**
- * What the members' free disk space allows. The journal needs space on the leader and on a majority, so a minority
+ * The rules for members with low disk space. The journal needs space on the leader and on a majority, so a minority
  * that runs out of space does not block publishers.
  *
  * @param limitBytes the journal's own limit, which applies on top of the reserve

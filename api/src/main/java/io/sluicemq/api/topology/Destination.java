@@ -3,7 +3,7 @@ package io.sluicemq.api.topology;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What a client named, without the syntax of its protocol.
+ * A destination that a client named, without the syntax of its protocol.
  *
  * @param name an address or, unless it is {@link Lookup#EXACT}, {@code address::queue}
  * @param type null if the client did not specify one

@@ -11,7 +11,7 @@ public enum Budget {
     CONNECTIONS,
     /** XA branches, including the messages that ended and prepared branches keep in memory. */
     XA,
-    /** What large open transactions cannot page out. */
+    /** The memory of large open transactions that cannot be paged out. */
     TRANSACTIONS,
     /** The entries of unacknowledged messages, beyond the minimum of each connection. */
     UNACKNOWLEDGED,

@@ -29,7 +29,7 @@ public final class InputBudget {
 
     private static final int MIN_READ_BYTES = 2048;
     private static final long MIN_SHARE_BYTES = 4096;
-    /** What a connection needs to complete one message or chunk: a frame, and the buffer of a body. */
+    /** The memory that a connection needs to complete one message or chunk: a frame and a body buffer. */
     private static final long TURN_BYTES = 256 << 10;
     private static final long SWEEP_DELAY_NANOS = TimeUnit.MILLISECONDS.toNanos(20);
 

@@ -282,7 +282,7 @@ final class PublishSpool {
         return dropped;
     }
 
-    /** What consecutive publishes share. */
+    /** The state that consecutive publishes share. */
     private record Destination(RoutingResult route, @Nullable MulticastAccounts exchange, Message address) {
 
         boolean matches(Message message, RoutingResult other, @Nullable MulticastAccounts accounts) {

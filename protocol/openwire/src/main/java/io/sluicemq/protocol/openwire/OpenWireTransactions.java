@@ -35,7 +35,7 @@ import org.jspecify.annotations.Nullable;
 final class OpenWireTransactions {
     private static final int TRANSACTION_BYTES = 1024;
 
-    /** What the client knows of a rollback. It redelivers the messages only if it has seen the rollback. */
+    /** The client's view of a rollback. The client redelivers the messages only if it has seen the rollback. */
     enum Rollback {
         KNOWN,
         /** An unprepared branch. The client may learn of it much later, for example after a timeout. */

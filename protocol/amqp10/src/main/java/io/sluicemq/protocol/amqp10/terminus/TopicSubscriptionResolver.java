@@ -279,7 +279,7 @@ final class TopicSubscriptionResolver {
                 Callback.of(count -> callback.onSuccess(null), error -> {
                     boolean possiblyShared =
                             error instanceof BrokerError.InUse && source.lifetime() != QueueLifetime.LOOKED_UP;
-                    // A shared subscription that is not durable is deleted with its last consumer, whoever owns it.
+                    // A shared non-durable subscription is deleted with its last consumer, regardless of its owner.
                     boolean ownedByOther = error instanceof BrokerError.AccessRefused
                             && source.lifetime() == QueueLifetime.SHARED_VOLATILE;
                     if (possiblyShared || ownedByOther || error instanceof BrokerError.NotFound) {
