@@ -22,6 +22,8 @@
     <module>protocol/artemis</module>
     <module>protocol/amqp010</module>
     <module>protocol/openwire</module>
+    <module>protocol/stomp</module>
+    <module>protocol/mqtt</module>
     <module>protocol/amqp10</module>
     <module>bridge</module>
     <module>security</module>
@@ -91,6 +93,7 @@
     <jetty.version>12.1.15</jetty.version>
     <ratis.version>3.3.0</ratis.version>
     <protonj2.version>1.5.0</protonj2.version>
+    <paho.version>1.2.5</paho.version>
     <amqp-client.version>5.38.0</amqp-client.version>
 
     <rabbitmq-amqp10-client.version>1.7.0</rabbitmq-amqp10-client.version>
@@ -304,6 +307,16 @@
       <dependency>
         <groupId>io.sluicemq</groupId>
         <artifactId>sluicemq-protocol-openwire</artifactId>
+        <version>${project.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>io.sluicemq</groupId>
+        <artifactId>sluicemq-protocol-stomp</artifactId>
+        <version>${project.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>io.sluicemq</groupId>
+        <artifactId>sluicemq-protocol-mqtt</artifactId>
         <version>${project.version}</version>
       </dependency>
       <dependency>
