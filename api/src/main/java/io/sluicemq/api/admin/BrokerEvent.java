@@ -1,13 +1,22 @@
 package io.sluicemq.api.admin;
 
+import java.util.Map;
+
 /**
- * An entry in the broker's history of recent events.
+ * Something that happened in the broker. The history and the event messages for clients both derive from it.
  *
  * @param atMillis the time in epoch milliseconds
  * @param virtualHost empty if the event does not concern a virtual host
  * @param subject the name of the affected queue, connection or file
+ * @param text a description for operators; may be empty unless the kind is {@linkplain Kind#inHistory in the history}
+ * @param fields the details that apply to the event; the history need not keep them
  */
-public record BrokerEvent(long atMillis, Kind kind, String virtualHost, String subject, String text) {
+public record BrokerEvent(
+        long atMillis, Kind kind, String virtualHost, String subject, String text, Map<Field, Object> fields) {
+
+    public BrokerEvent(long atMillis, Kind kind, String virtualHost, String subject, String text) {
+        this(atMillis, kind, virtualHost, subject, text, Map.of());
+    }
 
     /** Event types, whose names appear in the HTTP API. Each has its own history, so none can evict another. */
     public enum Kind {
@@ -24,6 +33,53 @@ public record BrokerEvent(long atMillis, Kind kind, String virtualHost, String s
         /** The configuration was reloaded or partly changed. */
         RELOADED,
         /** An operator performed an admin action. */
-        ADMIN_ACTION
+        ADMIN_ACTION,
+
+        // The history omits the following kinds, so they are emitted only while a client subscribes to events.
+        QUEUE_CREATED,
+        QUEUE_DELETED,
+        TOPIC_CREATED,
+        TOPIC_DELETED,
+        EXCHANGE_CREATED,
+        EXCHANGE_DELETED,
+        CONSUMER_CREATED,
+        CONSUMER_CLOSED,
+        PRODUCER_BLOCKED,
+        PRODUCER_UNBLOCKED,
+        MESSAGE_EXPIRED,
+        MESSAGE_DEAD_LETTERED,
+        LOGIN_FAILED,
+        LINK_CONNECTED,
+        LINK_DISCONNECTED;
+
+        public boolean inHistory() {
+            return compareTo(ADMIN_ACTION) <= 0;
+        }
+    }
+
+    /** The details of an event. A value is a String unless stated otherwise. */
+    public enum Field {
+        CONNECTION,
+        USER,
+        PROTOCOL,
+        CLIENT_ID,
+        QUEUE,
+        ADDRESS,
+        /** {@code anycast} or {@code multicast}. */
+        ROUTING_TYPE,
+        /** A Boolean. */
+        DURABLE,
+        /** A Boolean. */
+        TEMPORARY,
+        CONSUMER_TAG,
+        /** An Integer: the consumers of the queue or the topic after the event. */
+        CONSUMER_COUNT,
+        SELECTOR,
+        /** The channel, link or session of a producer. */
+        PRODUCER,
+        MESSAGE_ID,
+        REASON,
+        /** A Boolean: whether an alarm was raised rather than cleared. */
+        ACTIVE
     }
 }

@@ -13,6 +13,7 @@ import io.sluicemq.broker.capacity.AddressState.QueueState;
 import io.sluicemq.broker.capacity.BlockedProducerGate;
 import io.sluicemq.broker.capacity.CapacityAccount;
 import io.sluicemq.broker.capacity.CapacityRequest;
+import io.sluicemq.broker.event.EventSource;
 import io.sluicemq.broker.eventloop.LoopContext;
 import io.sluicemq.broker.memory.ResourceAlarmMonitor;
 import io.sluicemq.broker.session.SessionRegistry;
@@ -78,17 +79,23 @@ public final class BlockingEpisodeRecorder implements BlockedProducerGate.Listen
         });
         episodesOf(account).addProducer(subject, account.virtualHost(),
                 () -> ticket.requester().producer() + " of " + ticket.requester().connection());
+        EventSource events = contexts[account.home().index()].metrics.events;
+        if (!ticket.internal() && events.isObserved(account.virtualHost())) {
+            events.onBlocked(account, account.virtualHost(), account.name(), ticket.requester().connection(),
+                    ticket.requester().producer(), account.blockedBy());
+        }
     }
 
     @Override
     public void onUnblocked(CapacityAccount account) {
         episodesOf(account).onUnblocked(subjectOf(account));
+        contexts[account.home().index()].metrics.events.onUnblocked(account);
     }
 
     @Override
     public void onLogged(CapacityRequest ticket) {
         CapacityAccount account = ticket.account();
-        contexts[account.home().index()].metrics.events.add(
+        contexts[account.home().index()].metrics.events.emit(
                 BrokerEvent.Kind.LIMIT_REACHED, account.virtualHost(), account.name(),
                 ticket.requester().connection() + ", " + ticket.requester().producer() + " is blocked on "
                         + account.kind().label() + " '" + account.name() + "': " + account.blockedBy());
@@ -141,6 +148,7 @@ public final class BlockingEpisodeRecorder implements BlockedProducerGate.Listen
     private void update(Subject alarm, boolean active) {
         if (!active) {
             contexts[0].metrics.episodes.onUnblocked(alarm);
+            contexts[0].metrics.events.onUnblocked(alarm);
             return;
         }
         ResourceAlarmMonitor alarms = contexts[0].alarms;
@@ -165,7 +173,15 @@ public final class BlockingEpisodeRecorder implements BlockedProducerGate.Listen
 
     @Override
     public void onSessionBlocked(Loop loop, boolean byDisk, String virtualHost, String connection) {
-        loop.send(contexts[0].loop,
-                () -> contexts[0].metrics.episodes.addProducer(byDisk ? DISK : MEMORY, virtualHost, () -> connection));
+        LoopContext first = contexts[0];
+        Subject alarm = byDisk ? DISK : MEMORY;
+        loop.send(first.loop, () -> {
+            first.metrics.episodes.addProducer(alarm, virtualHost, () -> connection);
+            boolean active = byDisk ? first.alarms.hasDiskAlarm() : first.alarms.hasMemoryAlarm();
+            if (active && first.metrics.events.isObserved(virtualHost)) {
+                first.metrics.events.onBlocked(alarm, virtualHost, "", connection, "",
+                        String.valueOf(byDisk ? first.alarms.reason() : first.alarms.memoryReason()));
+            }
+        });
     }
 }

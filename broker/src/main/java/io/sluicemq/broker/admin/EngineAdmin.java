@@ -329,7 +329,7 @@ public final class EngineAdmin implements BrokerAdmin {
 
     @Override
     public CompletableFuture<List<BrokerEvent>> events() {
-        return BatchedLoopQuery.onLoops(contexts, context -> context.metrics.events.all()).thenApply(all -> all.stream()
+        return BatchedLoopQuery.onLoops(contexts, each -> each.metrics.recentEvents.all()).thenApply(all -> all.stream()
                 .flatMap(List::stream)
                 .sorted(Comparator.comparingLong(BrokerEvent::atMillis).reversed())
                 .toList());
@@ -381,7 +381,7 @@ public final class EngineAdmin implements BrokerAdmin {
 
     @Override
     public void recordEvent(BrokerEvent.Kind kind, String virtualHost, String subject, String text) {
-        contexts[0].loop.execute(() -> contexts[0].metrics.events.add(kind, virtualHost, subject, text));
+        contexts[0].loop.execute(() -> contexts[0].metrics.events.emit(kind, virtualHost, subject, text));
     }
 
     // ---- actions

@@ -117,7 +117,7 @@ public final class CapacityRequest {
         return limits;
     }
 
-    boolean internal() {
+    public boolean internal() {
         return internal;
     }
 

@@ -1,10 +1,12 @@
 package io.sluicemq.broker.memory;
 
 import io.sluicemq.api.admin.BrokerEvent;
+import io.sluicemq.api.admin.BrokerEvent.Field;
 import io.sluicemq.api.admin.ResourceAlarmView;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
-import io.sluicemq.broker.metrics.RecentEventBuffer;
+import io.sluicemq.broker.event.EventSource;
+import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
@@ -26,7 +28,7 @@ public final class ResourceAlarmMonitor {
 
     private final Loop loop;
     private final Observer observer;
-    private final RecentEventBuffer events;
+    private final EventSource events;
     private Runnable listener = () -> {};
     private String diskReason = "";
     private @Nullable String memoryReason;
@@ -36,7 +38,7 @@ public final class ResourceAlarmMonitor {
     private long sinceNanos;
     private long pastNanos;
 
-    public ResourceAlarmMonitor(Loop loop, RecentEventBuffer events, Observer observer) {
+    public ResourceAlarmMonitor(Loop loop, EventSource events, Observer observer) {
         this.observer = observer;
         this.loop = loop;
         this.events = events;
@@ -76,9 +78,10 @@ public final class ResourceAlarmMonitor {
             sinceNanos = loop.nanoTime();
             active = !active;
             if (loop.index() == 0) { // one event for the whole broker
-                events.add(
+                events.emit(
                         BrokerEvent.Kind.RESOURCE_ALARM, "", "",
-                        active ? blockedProducers() + " blocked: " + reason : "resource alarm cleared");
+                        active ? blockedProducers() + " blocked: " + reason : "resource alarm cleared",
+                        Map.of(Field.ACTIVE, active));
             }
         }
         if (loop.index() == 0) {

@@ -11,6 +11,7 @@ import io.sluicemq.base.Histogram;
 import io.sluicemq.base.LogEvent;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
+import io.sluicemq.broker.event.EventSource;
 import io.sluicemq.broker.history.TrafficHistory;
 import io.sluicemq.broker.queue.pending.RateMeter;
 import java.util.HashMap;
@@ -20,7 +21,8 @@ import java.util.Map;
 @LoopOwned
 public final class LoopMetrics {
 
-    public final RecentEventBuffer events;
+    public final EventSource events;
+    public final RecentEventBuffer recentEvents;
     public final BlockingEpisodeBuffer episodes;
     public final TrafficHistory history;
     public final ConfirmMetrics confirmMetrics;
@@ -40,7 +42,8 @@ public final class LoopMetrics {
         this.loop = loop;
         this.counters = counters;
         this.traffic = new RateMeter(loop.nanoTime());
-        this.events = new RecentEventBuffer(loop);
+        this.recentEvents = new RecentEventBuffer(loop);
+        this.events = new EventSource(loop, recentEvents::add);
         this.episodes = new BlockingEpisodeBuffer(loop, BlockingEpisodeBuffer.LIMIT_BYTES / loops);
         this.history = new TrafficHistory(loop, TrafficHistory.LIMIT_BYTES / loops, () -> new int[] {
             (int) counters.get(Counter.PUBLISHED), (int) counters.get(Counter.DELIVERED),
@@ -69,7 +72,7 @@ public final class LoopMetrics {
 
     /** Forgets the past of a deleted virtual host, whose name another tenant may reuse. */
     public void removeVirtualHost(String name) {
-        events.removeVirtualHost(name);
+        recentEvents.removeVirtualHost(name);
         episodes.removeVirtualHost(name);
         history.removeVirtualHost(name);
         unrouted.removeVirtualHost(name);

@@ -22,13 +22,13 @@ public final class RecentEventBuffer {
         this.loop = loop;
     }
 
-    public void add(BrokerEvent.Kind kind, String virtualHost, String subject, String text) {
+    void add(BrokerEvent event) {
         loop.assertCurrent();
-        ArrayDeque<BrokerEvent> ofKind = events.computeIfAbsent(kind, each -> new ArrayDeque<>());
+        ArrayDeque<BrokerEvent> ofKind = events.computeIfAbsent(event.kind(), each -> new ArrayDeque<>());
         if (ofKind.size() == MAX_PER_KIND) {
             ofKind.removeFirst();
         }
-        ofKind.addLast(new BrokerEvent(loop.currentTimeMillis(), kind, virtualHost, subject, text));
+        ofKind.addLast(event);
     }
 
     void removeVirtualHost(String name) {

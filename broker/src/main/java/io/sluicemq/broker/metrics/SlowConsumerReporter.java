@@ -1,16 +1,20 @@
 package io.sluicemq.broker.metrics;
 
 import io.sluicemq.api.admin.BrokerEvent;
+import io.sluicemq.api.admin.BrokerEvent.Field;
 import io.sluicemq.api.admin.Counter;
 import io.sluicemq.base.LogEvent;
 import io.sluicemq.base.LogRateLimiter;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
+import io.sluicemq.broker.event.EventSource;
 import io.sluicemq.broker.queue.pending.QueueState;
 import io.sluicemq.broker.queue.slowconsumer.SlowConsumerEvent;
 import io.sluicemq.broker.queue.slowconsumer.SlowConsumerListener;
 import io.sluicemq.broker.settings.SlowConsumerSettings;
 import java.util.Locale;
+import java.util.Map;
+import java.util.Objects;
 import java.util.concurrent.TimeUnit;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -23,13 +27,13 @@ public final class SlowConsumerReporter implements SlowConsumerListener {
 
     private final Loop loop;
     private final LoopCounters counters;
-    private final RecentEventBuffer events;
+    private final EventSource events;
     private final long[] byAction = new long[SlowConsumerEvent.Action.values().length];
     private final LogRateLimiter found = new LogRateLimiter(TimeUnit.SECONDS.toNanos(10), 50);
     private final LogRateLimiter ended = new LogRateLimiter(TimeUnit.SECONDS.toNanos(10), 50);
     private final LogRateLimiter cycled = new LogRateLimiter(TimeUnit.SECONDS.toNanos(10), 10);
 
-    SlowConsumerReporter(Loop loop, LoopCounters counters, RecentEventBuffer events) {
+    SlowConsumerReporter(Loop loop, LoopCounters counters, EventSource events) {
         this.loop = loop;
         this.counters = counters;
         this.events = events;
@@ -48,10 +52,12 @@ public final class SlowConsumerReporter implements SlowConsumerListener {
         if (action == SlowConsumerEvent.Action.DISCONNECT || action == SlowConsumerEvent.Action.DISCONNECT_AND_KEEP) {
             counters.increment(Counter.CONSUMERS_DISCONNECTED);
         }
-        events.add(
+        events.emit(
                 BrokerEvent.Kind.SLOW_CONSUMER, consumer.virtualHost(), consumer.queue(),
                 subject(consumer) + " is too slow: " + String.join(", ", consumer.exceeded()) + "; "
-                        + describe(action));
+                        + describe(action),
+                Map.of(Field.QUEUE, consumer.queue(), Field.CONSUMER_TAG, consumer.tag(),
+                        Field.CONNECTION, Objects.toString(consumer.client(), "")));
         LogEvent.CONSUMER_SLOW.log(LOG, found, loop.nanoTime(),
                 "Slow consumer detected: {} is too slow for {} ms: {}; backlog: {} messages, {} bytes{}{}{}; {}",
                 subject(consumer), consumer.sinceMillis(), String.join(", ", consumer.exceeded()),

@@ -4,6 +4,7 @@ import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.Callback;
 import io.sluicemq.api.Completion;
 import io.sluicemq.api.admin.BrokerEvent;
+import io.sluicemq.api.admin.BrokerEvent.Field;
 import io.sluicemq.api.admin.ConnectionView;
 import io.sluicemq.api.admin.Counter;
 import io.sluicemq.api.auth.UserPrincipal;
@@ -39,6 +40,7 @@ import io.sluicemq.broker.vhost.VirtualHost;
 import java.lang.ref.WeakReference;
 import java.util.LinkedHashSet;
 import java.util.List;
+import java.util.Map;
 import java.util.Set;
 import java.util.function.BiConsumer;
 import java.util.function.Consumer;
@@ -363,11 +365,18 @@ public final class ServerSession implements BridgeSession, UnsentMessageBudget.R
         if (!admin) {
             context.counters.add(Counter.CONNECTIONS, delta);
             protocol.connections += delta;
-            context.metrics.events.add(kind, host.name(), spec.name(), description() + event);
+            context.metrics.events.emit(event(kind, description() + event));
         }
     }
 
-    boolean isAdmin() {
+    /** Returns an event about this connection. */
+    public BrokerEvent event(BrokerEvent.Kind kind, String text) {
+        return new BrokerEvent(context.loop.currentTimeMillis(), kind, host.name(), spec.name(), text, Map.of(
+                Field.CONNECTION, spec.name(), Field.USER, user(), Field.PROTOCOL, spec.protocol(),
+                Field.CLIENT_ID, clientId));
+    }
+
+    public boolean isAdmin() {
         return admin;
     }
 

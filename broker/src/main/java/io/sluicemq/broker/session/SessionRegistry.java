@@ -177,7 +177,7 @@ public final class SessionRegistry {
     public boolean forceClose(String name, AdminCaller actor, String reason) {
         for (ServerSession session : sessions) {
             if (session.isConnection(name)) {
-                context.metrics.events.add(
+                context.metrics.events.emit(
                         BrokerEvent.Kind.CONNECTION_FORCED, session.virtualHost(), name,
                         actor.user().name() + " (" + actor.peer() + ") closed the connection: " + reason);
                 session.requestClose(reason);

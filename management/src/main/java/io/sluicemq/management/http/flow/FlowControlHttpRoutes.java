@@ -190,7 +190,7 @@ public record FlowControlHttpRoutes(
         String kind = call.query("kind");
         int count = call.number("count", 1, 10_000, 200);
         if (kind != null && java.util.Arrays.stream(BrokerEvent.Kind.values()).noneMatch(
-                each -> CommonJsonFields.lowerCase(each).equals(kind))) {
+                each -> each.inHistory() && CommonJsonFields.lowerCase(each).equals(kind))) {
             throw ApiException.badRequest("unknown event kind '" + kind + "'");
         }
         ArrayNode all = ApiJson.array();

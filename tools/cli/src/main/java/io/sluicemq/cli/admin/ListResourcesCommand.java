@@ -39,8 +39,10 @@ import tools.jackson.databind.node.ArrayNode;
         })
 public final class ListResourcesCommand extends BrokerCommand {
 
-    private static final List<String> EVENTS =
-            Stream.of(BrokerEvent.Kind.values()).map(kind -> kind.name().toLowerCase(Locale.ROOT)).toList();
+    private static final List<String> EVENTS = Stream.of(BrokerEvent.Kind.values())
+            .filter(BrokerEvent.Kind::inHistory)
+            .map(kind -> kind.name().toLowerCase(Locale.ROOT))
+            .toList();
     private static final String EXPECTED = "expected one of ";
 
     /** The short names of the sort keys of queues, which {@code top} also accepts. */
