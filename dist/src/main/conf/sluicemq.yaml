@@ -89,7 +89,7 @@ http:
 # Users that only this file can change; see [security](../guides/security.md). Without users or a users file,
 # `guest` can log in from loopback with the password `guest`.
 users:
-  # User name.
+  # Name of the user or group.
   #- name: ann
     # Plain-text password. Quote it if it contains `#`, `:` or quotes.
     #password: "change me"
@@ -104,15 +104,19 @@ users:
     # Allow another SluiceMQ broker to run [bridges and federations](../guides/links.md) as this user, and to
     # forward messages with other users' IDs. The user's permissions still apply.
     #link: false
+    # Groups whose permissions, role and limits the user has in addition.
+    #groups: []
     # Admin role. `monitor`: read-only. `operator`: also manages queues and connections. `administrator`: also
     # manages users and permissions. If unset, the user has no admin access.
     #role: monitor
-    # Permissions by virtual host; unlisted hosts allow nothing. If unset, full access to `virtual-hosts`.
+    # Permissions by virtual host; unlisted hosts allow nothing. If unset, a user without `groups` has full
+    # access to `virtual-hosts`.
     #permissions:
       # Virtual host that the permissions apply to.
       #- virtual-host: /
         # Queues and exchanges the user may create and delete. Patterns are dot-separated words (`*` matches
-        # one, `#` zero or more) or `regex:` and a regular expression. An empty list allows nothing.
+        # one, `#` zero or more) or `regex:` and a regular expression, and may contain `{user}` and
+        # `{client-id}`. An empty list allows nothing.
         #configure: []
         # Addresses and exchanges the user may publish to, and queues and exchanges the user may bind.
         # Patterns as in `configure`.
@@ -120,6 +124,58 @@ users:
         # Queues the user may consume from, and exchanges and topics the user may bind from or subscribe to.
         # Patterns as in `configure`.
         #read: []
+        # RabbitMQ's topic permissions, which restrict `write` and `read` on an exchange to certain keys.
+        #topics:
+          # Exchange whose keys are restricted, or `#` for all others.
+          #- exchange: amq.topic
+            # Routing keys to publish with. Patterns as in `configure`.
+            #write: []
+            # Binding keys to subscribe with. Patterns as in `configure`.
+            #read: []
+    # Maximum connections of the user, across all virtual hosts.
+    #max-connections: none
+    # Maximum channels (AMQP 1.0: sessions) across the user's connections.
+    #max-channels: none
+    # Maximum queues declared by the user, across all virtual hosts.
+    #max-queues: none
+    # Maximum size of a message the user publishes. `limits.max-message-size` also applies.
+    #max-message-size: none
+    # Maximum detached AMQP 1.0 links of the user whose deliveries are retained for link resumption.
+    #max-suspended-links: none
+
+# [Groups](../guides/security.md#groups) that only this file can change. The keys apply to each member.
+groups:
+  # Name of the user or group.
+  #- name: ann
+    # Allow another SluiceMQ broker to run [bridges and federations](../guides/links.md) as this user, and to
+    # forward messages with other users' IDs. The user's permissions still apply.
+    #link: false
+    # Admin role. `monitor`: read-only. `operator`: also manages queues and connections. `administrator`: also
+    # manages users and permissions. If unset, the user has no admin access.
+    #role: monitor
+    # Permissions by virtual host; unlisted hosts allow nothing. If unset, a user without `groups` has full
+    # access to `virtual-hosts`.
+    #permissions:
+      # Virtual host that the permissions apply to.
+      #- virtual-host: /
+        # Queues and exchanges the user may create and delete. Patterns are dot-separated words (`*` matches
+        # one, `#` zero or more) or `regex:` and a regular expression, and may contain `{user}` and
+        # `{client-id}`. An empty list allows nothing.
+        #configure: []
+        # Addresses and exchanges the user may publish to, and queues and exchanges the user may bind.
+        # Patterns as in `configure`.
+        #write: []
+        # Queues the user may consume from, and exchanges and topics the user may bind from or subscribe to.
+        # Patterns as in `configure`.
+        #read: []
+        # RabbitMQ's topic permissions, which restrict `write` and `read` on an exchange to certain keys.
+        #topics:
+          # Exchange whose keys are restricted, or `#` for all others.
+          #- exchange: amq.topic
+            # Routing keys to publish with. Patterns as in `configure`.
+            #write: []
+            # Binding keys to subscribe with. Patterns as in `configure`.
+            #read: []
     # Maximum connections of the user, across all virtual hosts.
     #max-connections: none
     # Maximum channels (AMQP 1.0: sessions) across the user's connections.

@@ -362,6 +362,8 @@ public enum LogEvent {
     USERS_FILE_INVALID(7205, Level.ERROR,
             "Changing a user failed because the users file is invalid. One line is logged per error.",
             "Fix the file or restore a backup."),
+    UNKNOWN_GROUP(7206, Level.WARN, "A user belongs to a group that does not exist, and gains nothing from it.",
+            "Correct the name, or create the [group](../guides/security.md#groups)."),
 
     // ---- 8: bridges and federation
 

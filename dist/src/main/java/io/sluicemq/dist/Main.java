@@ -57,7 +57,8 @@ public final class Main implements Runnable {
 
     /** In help order. */
     private static final List<String> COMMANDS = List.of(
-            "serve", "user", "status", "get", "describe", "top", "why", "declare", "delete", "send",
+            "serve", "user", "group",
+            "status", "get", "describe", "top", "why", "declare", "delete", "send",
             "receive", "browse", "purge", "move", "retry", "pause", "resume", "close", "limit", "link", "xa", "cluster",
             "reload",
             "bench", "config", "import", "backup", "journal", "aot-cache", "completion", "help", "version");
@@ -106,6 +107,7 @@ public final class Main implements Runnable {
         return switch (name) {
             case "serve" -> new ServeCommand();
             case "user" -> new UserCommand();
+            case "group" -> new GroupCommand();
             case "status" -> new StatusCommand();
             case "get" -> new ListResourcesCommand();
             case "describe" -> new DescribeCommand();

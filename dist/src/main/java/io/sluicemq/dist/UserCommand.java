@@ -1,5 +1,6 @@
 package io.sluicemq.dist;
 
+import io.sluicemq.api.users.AccountKind;
 import io.sluicemq.api.users.AdminRole;
 import io.sluicemq.api.users.PermissionPatterns;
 import io.sluicemq.api.users.UserChange;
@@ -91,7 +92,8 @@ final class UserCommand extends CommandGroup {
         private @Nullable Path usersFile;
 
         int edit(ToIntFunction<UsersFileEditor> edit) {
-            UsersFileEditor editor = UsersFileEditor.of(
+            boolean group = spec.parent().userObject() instanceof GroupCommand;
+            UsersFileEditor editor = UsersFileEditor.of(group ? AccountKind.GROUP : AccountKind.USER,
                     usersFile, config, data, spec.commandLine().getOut(), spec.commandLine().getErr());
             return editor == null ? UsersFileEditor.EXIT_USAGE : edit.applyAsInt(editor);
         }
@@ -166,6 +168,9 @@ final class UserCommand extends CommandGroup {
         @Option(names = "--link", description = "Allow another broker to run bridges and federations as this user.")
         private boolean link;
 
+        @Option(names = "--group", paramLabel = "GROUP", description = "A group that the user belongs to.")
+        private @Nullable List<String> groups;
+
         @Option(names = "--no-password", description = "Allow only client certificate logins.")
         private boolean noPassword;
 
@@ -179,7 +184,8 @@ final class UserCommand extends CommandGroup {
         public Integer call() {
             Optional<String> password = noPassword ? Optional.empty() : Optional.of(secret.read());
             return location.edit(editor -> editor.add(
-                    name, new UserChange(password, Optional.ofNullable(role), loopbackOnly).withLink(link),
+                    name, new UserChange(password, Optional.ofNullable(role), loopbackOnly).withLink(link)
+                            .withGroups(groups),
                     all == null ? List.of() : all));
         }
     }
@@ -204,15 +210,21 @@ final class UserCommand extends CommandGroup {
     }
 
     @Command(name = "alter", mixinStandardHelpOptions = true,
-            description = "Change a user's role, loopback restriction or limits.")
+            description = "Change the role or limits, or a user's groups or loopback restriction.")
     static final class AlterUser implements Callable<Integer> {
 
-        @Parameters(paramLabel = "NAME", description = "User name.")
+        @Parameters(paramLabel = "NAME", description = "Name of the user or group.")
         private String name;
 
         @Option(names = "--role", paramLabel = "ROLE", completionCandidates = RoleCandidates.class,
                 description = "monitor, operator or administrator.")
         private @Nullable AdminRole role;
+
+        @Option(names = "--group", paramLabel = "GROUP", description = "Replace a user's groups; repeat it for each.")
+        private @Nullable List<String> groups;
+
+        @Option(names = "--no-groups", description = "Remove a user from all groups.")
+        private boolean noGroups;
 
         @Option(names = "--no-role", description = "Remove the role.")
         private boolean noRole;
@@ -249,7 +261,9 @@ final class UserCommand extends CommandGroup {
         public Integer call() {
             Optional<AdminRole> changed = noRole ? Optional.empty() : role == null ? null : Optional.of(role);
             return location.edit(editor -> editor.alter(
-                    name, new UserChange(null, changed, loopbackOnly).withLink(link), limits()));
+                    name, new UserChange(null, changed, loopbackOnly).withLink(link)
+                            .withGroups(noGroups ? List.of() : groups),
+                    limits()));
         }
 
         private Map<UserLimit, String> limits() {
@@ -265,7 +279,7 @@ final class UserCommand extends CommandGroup {
     }
 
     @Command(name = "list", mixinStandardHelpOptions = true,
-            description = "List the stored users and their permissions.")
+            description = "List the stored entries and their permissions.")
     static final class ListUsers implements Callable<Integer> {
 
         @Mixin
@@ -278,17 +292,17 @@ final class UserCommand extends CommandGroup {
     }
 
     @Command(name = "grant", mixinStandardHelpOptions = true,
-            description = "Replace a user's permissions in a virtual host.",
+            description = "Replace the permissions in a virtual host.",
             footer = {
                 "",
                 "PATTERN is dot-separated words (* matches one, # zero or more) or regex:EXPRESSION.",
-                "An omitted permission is denied.",
+                "It may contain {user} and {client-id}. An omitted permission is denied.",
                 "",
                 "  sluicemq user grant app --write 'orders.#' --read 'orders.#'"
             })
     static final class GrantPermissions implements Callable<Integer> {
 
-        @Parameters(paramLabel = "NAME", description = "User name.")
+        @Parameters(paramLabel = "NAME", description = "Name of the user or group.")
         private String name;
 
         @Option(names = "--vhost", paramLabel = "VHOST", defaultValue = "/",
@@ -304,41 +318,52 @@ final class UserCommand extends CommandGroup {
         @Option(names = "--read", paramLabel = "PATTERN", description = "Queues and topics to consume from.")
         private List<String> read = List.of();
 
+        @Option(names = "--topics-of", paramLabel = "EXCHANGE",
+                description = "Instead, restrict the routing keys (--write) and binding keys (--read) of an exchange.")
+        private @Nullable String exchange;
+
         @Mixin
         private UsersFileMixin location;
 
         @Override
         public Integer call() {
+            if (exchange != null && !configure.isEmpty()) {
+                throw new ParameterException(location.spec.commandLine(), "--topics-of takes only --write and --read");
+            }
             return location.edit(
-                    editor -> editor.grant(name, virtualHost, new PermissionPatterns(configure, write, read)));
+                    editor -> editor.grant(name, virtualHost, exchange, new PermissionPatterns(configure, write, read)));
         }
     }
 
     @Command(name = "revoke", mixinStandardHelpOptions = true,
-            description = "Revoke all of a user's permissions in a virtual host.")
+            description = "Revoke all permissions in a virtual host.")
     static final class RevokePermissions implements Callable<Integer> {
 
-        @Parameters(paramLabel = "NAME", description = "User name.")
+        @Parameters(paramLabel = "NAME", description = "Name of the user or group.")
         private String name;
 
         @Option(names = "--vhost", paramLabel = "VHOST", defaultValue = "/",
                 description = "Virtual host (default: ${DEFAULT-VALUE}).")
         private String virtualHost;
 
+        @Option(names = "--topics-of", paramLabel = "EXCHANGE",
+                description = "Instead, remove the restriction of an exchange's keys.")
+        private @Nullable String exchange;
+
         @Mixin
         private UsersFileMixin location;
 
         @Override
         public Integer call() {
-            return location.edit(editor -> editor.revoke(name, virtualHost));
+            return location.edit(editor -> editor.revoke(name, virtualHost, exchange));
         }
     }
 
     @Command(name = "remove", mixinStandardHelpOptions = true,
-            description = "Remove a user and close the user's connections.")
+            description = "Remove the entry. Connections lose its permissions.")
     static final class RemoveUser implements Callable<Integer> {
 
-        @Parameters(paramLabel = "NAME", description = "User name.")
+        @Parameters(paramLabel = "NAME", description = "Name of the user or group.")
         private String name;
 
         @Mixin

@@ -3,12 +3,12 @@ package io.sluicemq.dist;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.sluicemq.api.auth.Authenticator.Peer;
 import io.sluicemq.api.users.UserLimit;
 import io.sluicemq.api.users.UserView;
 import io.sluicemq.server.SluiceMQ;
 import java.io.PrintWriter;
 import java.io.StringWriter;
+import java.net.InetSocketAddress;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -68,7 +68,7 @@ class UserCommandIT {
                 """);
         try (SluiceMQ broker = SluiceMQ.builder().port(0).data(data).start()) {
             assertThat(broker.users().list()).extracting(UserView::name).containsExactly("ann", "app");
-            assertThat(broker.users().login("ann", "correct horse".getBytes(UTF_8), new Peer("192.0.2.7:1", false)))
+            assertThat(broker.users().login("ann", "correct horse".getBytes(UTF_8), new InetSocketAddress("192.0.2.7", 1)))
                     .succeedsWithin(Duration.ofSeconds(20)).matches(user -> user.isPresent());
         }
     }
@@ -115,7 +115,7 @@ class UserCommandIT {
 
             assertThat(user("list")).isZero();
             assertThat(out.toString()).isEqualTo("ann: no role, may run links\n  in /: configure #, write #, read #\n");
-            assertThat(broker.users().login("ann", "correct horse".getBytes(UTF_8), new Peer("192.0.2.7:1", false)))
+            assertThat(broker.users().login("ann", "correct horse".getBytes(UTF_8), new InetSocketAddress("192.0.2.7", 1)))
                     .succeedsWithin(Duration.ofSeconds(20)).matches(user -> user.isPresent());
         }
     }

@@ -1,30 +1,79 @@
 package io.sluicemq.security;
 
+import io.sluicemq.api.auth.PatternVariables;
 import io.sluicemq.api.auth.Permission;
 import io.sluicemq.api.auth.VirtualHostPermissions;
+import io.sluicemq.api.users.PermissionPatterns;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
+import java.util.function.Function;
+import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
 
-/** A user's permissions in a virtual host. A permission applies to names that match any of its patterns. */
+/**
+ * The permissions of one user or group in a virtual host. A permission applies to names that match any of its patterns.
+ *
+ * @param topics RabbitMQ's topic permissions by exchange, or {@link #ANY_EXCHANGE}. They restrict this grant alone.
+ */
 public record PermissionGrant(List<ResourceNamePattern> configure, List<ResourceNamePattern> write,
-        List<ResourceNamePattern> read)
+        List<ResourceNamePattern> read, Map<String, PermissionGrant> topics)
         implements VirtualHostPermissions {
+
+    /** The key in {@code topics} for all exchanges that have no entry. */
+    public static final String ANY_EXCHANGE = "#";
+
+    public static final PermissionGrant EMPTY = of(List.of(), List.of(), List.of());
 
     public PermissionGrant {
         configure = List.copyOf(configure);
         write = List.copyOf(write);
         read = List.copyOf(read);
+        topics = Map.copyOf(topics);
     }
 
     /** Compiles the patterns, or throws {@link IllegalArgumentException} describing the invalid one. */
     public static PermissionGrant of(List<String> configure, List<String> write, List<String> read) {
-        return new PermissionGrant(patterns(configure), patterns(write), patterns(read));
+        return of(new PermissionPatterns(configure, write, read));
     }
 
-    private static List<ResourceNamePattern> patterns(List<String> texts) {
-        return texts.stream().map(ResourceNamePattern::of).toList();
+    /** Compiles the patterns, or throws {@link IllegalArgumentException} describing the invalid one. */
+    public static PermissionGrant of(PermissionPatterns patterns) {
+        return new PermissionGrant(map(patterns.configure(), ResourceNamePattern::of),
+                map(patterns.write(), ResourceNamePattern::of), map(patterns.read(), ResourceNamePattern::of),
+                mapValues(patterns.topics(), PermissionGrant::of));
     }
 
-    private List<ResourceNamePattern> of(Permission permission) {
+    public PermissionPatterns patterns() {
+        return new PermissionPatterns(map(configure, Object::toString), map(write, Object::toString),
+                map(read, Object::toString), mapValues(topics, PermissionGrant::patterns));
+    }
+
+    /** Returns a copy with the topic permission for an exchange replaced, or removed if {@code keys} is null. */
+    public PermissionGrant withTopic(String exchange, @Nullable PermissionGrant keys) {
+        Map<String, PermissionGrant> all = new HashMap<>(topics);
+        all.compute(exchange, (_, _) -> keys);
+        return new PermissionGrant(configure, write, read, all);
+    }
+
+    @Override
+    public PermissionGrant with(PatternVariables variables) {
+        Function<ResourceNamePattern, ResourceNamePattern> bind = pattern -> pattern.with(variables);
+        PermissionGrant bound = new PermissionGrant(map(configure, bind), map(write, bind), map(read, bind),
+                mapValues(topics, keys -> keys.with(variables)));
+        return bound.equals(this) ? this : bound; // connections share a grant without variables
+    }
+
+    private static <A, B> List<B> map(List<A> list, Function<A, B> function) {
+        return list.stream().map(function).toList();
+    }
+
+    private static <A, B> Map<String, B> mapValues(Map<String, A> map, Function<A, B> function) {
+        return map.entrySet().stream()
+                .collect(Collectors.toMap(Map.Entry::getKey, entry -> function.apply(entry.getValue())));
+    }
+
+    List<ResourceNamePattern> patternsOf(Permission permission) {
         return switch (permission) {
             case CONFIGURE -> configure;
             case WRITE -> write;
@@ -34,7 +83,7 @@ public record PermissionGrant(List<ResourceNamePattern> configure, List<Resource
 
     @Override
     public boolean allows(Permission permission, String name) {
-        for (ResourceNamePattern pattern : of(permission)) {
+        for (ResourceNamePattern pattern : patternsOf(permission)) {
             if (pattern.matches(name)) {
                 return true;
             }
@@ -44,11 +93,31 @@ public record PermissionGrant(List<ResourceNamePattern> configure, List<Resource
 
     @Override
     public boolean allowsAllMatching(Permission permission, String bindingKey) {
-        for (ResourceNamePattern pattern : of(permission)) {
+        for (ResourceNamePattern pattern : patternsOf(permission)) {
             if (pattern.matchesAllOf(bindingKey)) {
                 return true;
             }
         }
         return false;
+    }
+
+    @Override
+    public boolean allowsKey(Permission permission, String exchange, @Nullable String key) {
+        if (!VirtualHostPermissions.super.allowsKey(permission, exchange, key)) {
+            return false;
+        }
+        PermissionGrant keys = topicsOf(exchange);
+        if (keys == null || key == null) {
+            return keys == null || keys.allowsAllMatching(permission, "#");
+        }
+        return permission == Permission.READ
+                ? keys.read.stream().anyMatch(pattern -> pattern.matchesBindingKey(key))
+                : keys.allows(permission, key);
+    }
+
+    /** Returns null if all keys are allowed. */
+    @Nullable
+    PermissionGrant topicsOf(String exchange) {
+        return topics.isEmpty() ? null : topics.getOrDefault(exchange, topics.get(ANY_EXCHANGE));
     }
 }

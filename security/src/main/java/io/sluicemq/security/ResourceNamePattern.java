@@ -1,7 +1,9 @@
 package io.sluicemq.security;
 
+import com.google.re2j.Matcher;
 import com.google.re2j.Pattern;
 import com.google.re2j.PatternSyntaxException;
+import io.sluicemq.api.auth.PatternVariables;
 import io.sluicemq.base.RegexComplexity;
 import io.sluicemq.base.WildcardPattern;
 import java.util.List;
@@ -15,6 +17,8 @@ import org.jspecify.annotations.Nullable;
  * <li>dot-separated words that match the entire name, where {@code *} is one word and {@code #} is zero or more;
  * <li>{@value #REGEX} followed by an RE2 expression, which is unanchored by default as in RabbitMQ.
  * </ul>
+ *
+ * <p>Both forms may contain the {@linkplain #with variables} {@code {user}}, {@code {client-id}} and {@code {vhost}}.
  *
  * <p>Matching time is bounded by the size of the compiled pattern times the name length.
  */
@@ -31,7 +35,11 @@ public final class ResourceNamePattern {
     /** Bounds the work per character of a name. */
     private static final int MAX_PROGRAM_SIZE = 4_000;
 
+    /** RabbitMQ spells the first two {@code {username}} and {@code {client_id}}. */
+    private static final Pattern VARIABLE = Pattern.compile("\\{(user|username|client-id|client_id|vhost)\\}");
+
     private final String text;
+    private final boolean hasVariables;
     /** Unused for a regular expression. */
     private final WildcardPattern wildcards;
     /** Null for a wildcard pattern. */
@@ -40,6 +48,7 @@ public final class ResourceNamePattern {
 
     private ResourceNamePattern(String text, @Nullable Pattern regex) {
         this.text = text;
+        this.hasVariables = text.indexOf('{') >= 0 && VARIABLE.matcher(text).find();
         this.wildcards = WildcardPattern.of(regex == null ? text : "");
         this.regex = regex;
         this.matchesAll = regex == null ? WildcardPattern.normalize(text).equals("#") : isMatchAll(regex.pattern());
@@ -83,9 +92,41 @@ public final class ResourceNamePattern {
         throw new IllegalArgumentException("'" + text + "' is too complex: use smaller repetition counts");
     }
 
+    /**
+     * Replaces the variables by literal text. The result matches nothing if a value is empty or has a wildcard, which
+     * would widen a binding key, or if it would add words to a wildcard pattern: under {@code devices.{client-id}.#},
+     * the client {@code a.b} would otherwise own a part of the names of client {@code a}.
+     */
+    ResourceNamePattern with(PatternVariables variables) {
+        if (!hasVariables) {
+            return this;
+        }
+        StringBuilder result = new StringBuilder();
+        int end = 0;
+        for (Matcher found = VARIABLE.matcher(text); found.find(); end = found.end()) {
+            String value = switch (found.group(1)) {
+                case "user", "username" -> variables.user();
+                case "vhost" -> variables.virtualHost();
+                default -> variables.clientId();
+            };
+            if (value.isEmpty() || WildcardPattern.hasWildcardCharacter(value)
+                    || regex == null && value.contains(".")) {
+                return this;
+            }
+            result.append(text, end, found.start()).append(regex == null ? value : Pattern.quote(value));
+        }
+        String bound = result.append(text, end, text.length()).toString();
+        try {
+            // A value must not turn a wildcard pattern into a regular expression.
+            return regex == null ? new ResourceNamePattern(bound, null) : of(bound);
+        } catch (IllegalArgumentException tooLong) {
+            return this;
+        }
+    }
+
     public boolean matches(String name) {
-        if (matchesAll) {
-            return true;
+        if (matchesAll || hasVariables) {
+            return matchesAll;
         }
         // RabbitMQ's idiom for no access must not match the empty routing key of a topic.
         return regex == null
@@ -95,7 +136,12 @@ public final class ResourceNamePattern {
 
     /** Returns whether this covers every name that a binding key matches. False for any regex but match-all. */
     boolean matchesAllOf(String bindingKey) {
-        return matchesAll || regex == null && wildcards.covers(WildcardPattern.of(bindingKey));
+        return matchesAll || regex == null && !hasVariables && wildcards.covers(WildcardPattern.of(bindingKey));
+    }
+
+    /** Like {@link #matchesAllOf}, but a regular expression is applied to the key's text, as in RabbitMQ. */
+    boolean matchesBindingKey(String key) {
+        return regex == null ? matchesAllOf(key) : matches(key);
     }
 
     /** Returns an equivalent regular expression, for the RabbitMQ-compatible HTTP API. */
@@ -137,7 +183,7 @@ public final class ResourceNamePattern {
     private static String quoted(String word) {
         StringBuilder quoted = new StringBuilder();
         for (char c : word.toCharArray()) {
-            if ("\\^$|?*+()[]{}".indexOf(c) >= 0) {
+            if ("\\^$|?*+()[]".indexOf(c) >= 0 || (c == '{' || c == '}') && !VARIABLE.matcher(word).find()) {
                 quoted.append('\\');
             }
             quoted.append(c);

@@ -124,7 +124,7 @@ public final class SaslAuthenticator implements Authenticator, AutoCloseable {
     @Override
     public boolean isLinkAccessRevoked(String user) {
         User found = users.get().find(user);
-        return found == null || !found.access().link();
+        return found == null || !users.get().accessOf(found).link();
     }
 
     private SaslMechanism mechanism(String name, Peer peer) {

@@ -4,9 +4,8 @@ import io.sluicemq.api.auth.Authenticator.Peer;
 import io.sluicemq.api.auth.ResourceQuotas;
 import io.sluicemq.api.auth.UserAccess;
 import io.sluicemq.api.auth.UserPrincipal;
-import io.sluicemq.api.users.UserLimit;
-import io.sluicemq.api.users.UserLimits;
 import io.sluicemq.base.SnapshotRef;
+import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /** A user account. Immutable except for its live permissions and quotas. No method reveals the password. */
@@ -22,15 +21,15 @@ public final class User {
     private final UserAccess access;
     /** The permissions seen by open sessions; carried over on reload. */
     private final SnapshotRef<UserAccess> accessRef;
-    /** Also carried over on reload. {@link #apply} copies {@link #limits} into it. */
+    /** Also carried over on reload. {@link #apply} copies the limits into it. */
     private final ResourceQuotas quotas;
-    private final UserLimits limits;
+    private final List<String> groups;
 
     private User(
             String name, @Nullable ConfiguredPassword password, @Nullable HashedPassword stored, boolean loopbackOnly,
-            UserAccess access, SnapshotRef<UserAccess> accessRef, ResourceQuotas quotas, UserLimits limits) {
+            UserAccess access, SnapshotRef<UserAccess> accessRef, ResourceQuotas quotas, List<String> groups) {
         this.quotas = quotas;
-        this.limits = limits;
+        this.groups = groups;
         this.name = name;
         this.preparedName = SaslPrep.prepare(name);
         this.password = password;
@@ -47,7 +46,7 @@ public final class User {
      */
     public User(String name, String password, boolean loopbackOnly, UserAccess access) {
         this(name, passwordOf(name, password), null, loopbackOnly, access, new SnapshotRef<>(access),
-                new ResourceQuotas(), UserLimits.NONE);
+                new ResourceQuotas(), List.of());
     }
 
     private static ConfiguredPassword passwordOf(String name, String password) {
@@ -71,30 +70,26 @@ public final class User {
             String name, @Nullable HashedPassword password, boolean loopbackOnly, UserAccess access) {
         checkName(name);
         return new User(name, null, password, loopbackOnly, access, new SnapshotRef<>(access),
-                new ResourceQuotas(), UserLimits.NONE);
+                new ResourceQuotas(), List.of());
     }
 
-    /** Returns a copy with new limits, which are enforced after {@link UserAccountsSnapshot#apply}. */
-    public User withLimits(UserLimits newLimits) {
-        return new User(name, password, stored, loopbackOnly, access, accessRef, quotas, newLimits);
+    /** Returns a copy that belongs to the groups, whose permissions it gains in {@link UserAccountsSnapshot#apply}. */
+    public User inGroups(List<String> names) {
+        return new User(name, password, stored, loopbackOnly, access, accessRef, quotas, List.copyOf(names));
     }
 
     /** Returns a copy that shares the live state of the user's previous version. */
     User inheritingFrom(User previous) {
         boolean samePassword = stored != null && stored.equals(previous.stored);
         return new User(name, password, samePassword ? previous.stored : stored, loopbackOnly, access,
-                previous.accessRef, previous.quotas, limits);
+                previous.accessRef, previous.quotas, groups);
     }
 
     /** Applies the limits and permissions to open sessions. */
-    void apply() {
-        quotas.connections().limit(limits.max(UserLimit.CONNECTIONS));
-        quotas.channels().limit(limits.max(UserLimit.CHANNELS));
-        quotas.queues().limit(limits.max(UserLimit.QUEUES));
-        quotas.messageBytes().set(limits.max(UserLimit.MESSAGE_BYTES));
-        quotas.suspendedLinks().set(limits.max(UserLimit.SUSPENDED_LINKS));
-        if (!access.equals(accessRef.get())) {
-            accessRef.publish(access);
+    void apply(UserAccess effective) {
+        quotas.apply(effective.limits());
+        if (!effective.equals(accessRef.get())) {
+            accessRef.publish(effective);
         }
     }
 
@@ -107,8 +102,13 @@ public final class User {
         return name;
     }
 
+    /** Returns what the user may do without groups. */
     public UserAccess access() {
         return access;
+    }
+
+    List<String> groups() {
+        return groups;
     }
 
     @Nullable

@@ -2,13 +2,15 @@ package io.sluicemq.security;
 
 import io.sluicemq.api.auth.Authenticator.Peer;
 import io.sluicemq.api.auth.SaslStep;
+import io.sluicemq.api.auth.UserAccess;
 import java.util.Arrays;
 import java.util.Collection;
 import java.util.HashMap;
 import java.util.Map;
+import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
-/** An immutable snapshot of all user accounts. */
+/** An immutable snapshot of all users and groups. */
 public final class UserAccountsSnapshot {
 
     private final Map<String, User> byName;
@@ -19,9 +21,11 @@ public final class UserAccountsSnapshot {
     private final ConfiguredPassword decoyPassword = ConfiguredPassword.random();
 
     private final DecoyScramKeyGenerator decoys;
+    private final Map<String, UserAccess> groups;
 
     private UserAccountsSnapshot(Map<String, User> byName, Map<String, User> byPreparedName,
-            DecoyScramKeyGenerator decoys) {
+            DecoyScramKeyGenerator decoys, Map<String, UserAccess> groups) {
+        this.groups = Map.copyOf(groups);
         this.byName = Map.copyOf(byName);
         this.byPreparedName = Map.copyOf(byPreparedName);
         this.decoys = decoys;
@@ -50,7 +54,25 @@ public final class UserAccountsSnapshot {
         }
         boolean slow = users.stream().anyMatch(user -> user.storedPassword() != null);
         return new UserAccountsSnapshot(byName, byPreparedName,
-                slow ? new DecoyScramKeyGenerator(decoySecret, true) : ConfiguredPassword.decoys());
+                slow ? new DecoyScramKeyGenerator(decoySecret, true) : ConfiguredPassword.decoys(), Map.of());
+    }
+
+    /** Returns a copy with the given groups, by name. */
+    public UserAccountsSnapshot withGroups(Map<String, UserAccess> byGroupName) {
+        return new UserAccountsSnapshot(byName, byPreparedName, decoys, byGroupName);
+    }
+
+    /**
+     * Adds the permissions and roles of groups to a user's own; unknown groups add nothing. The user's own limits take
+     * precedence over those of the groups.
+     */
+    public UserAccess resolve(UserAccess own, Collection<String> groupNames) {
+        UserAccess all = groupNames.stream().map(groups::get).filter(Objects::nonNull).reduce(own, UserAccess::union);
+        return all.withLimits(all.limits().with(own.limits().limits()));
+    }
+
+    UserAccess accessOf(User user) {
+        return resolve(user.access(), user.groups());
     }
 
     public static byte[] newDecoySecret() {
@@ -69,12 +91,12 @@ public final class UserAccountsSnapshot {
                 prepared.put(user.preparedName(), updated);
             }
         });
-        return new UserAccountsSnapshot(all, prepared, decoys);
+        return new UserAccountsSnapshot(all, prepared, decoys, groups);
     }
 
     /** Applies this snapshot to open sessions, and revokes access for users that exist only in {@code previous}. */
     public void apply(UserAccountsSnapshot previous) {
-        byName.values().forEach(User::apply);
+        byName.values().forEach(user -> user.apply(accessOf(user)));
         previous.byName.values().stream().filter(user -> !byName.containsKey(user.name())).forEach(User::revokeAccess);
     }
 

@@ -19,10 +19,8 @@ import io.sluicemq.api.admin.VirtualHostMetadata;
 import io.sluicemq.api.auth.Authenticator;
 import io.sluicemq.api.auth.Authenticator.Peer;
 import io.sluicemq.api.auth.SaslStep;
-import io.sluicemq.api.auth.UserPrincipal;
 import io.sluicemq.api.blocking.BlockingHistory;
 import io.sluicemq.api.bridge.BridgeAdmin;
-import io.sluicemq.api.users.AdminRole;
 import io.sluicemq.api.users.PermissionPatterns;
 import io.sluicemq.api.users.UserDirectory;
 import io.sluicemq.api.users.UserView;
@@ -134,7 +132,7 @@ final class LocalServerAdmin implements ServerAdmin {
             @Override
             public void onSuccess(SaslStep step) {
                 if (step instanceof SaslStep.Success success) {
-                    login.complete(new AdminLogin(success.user(), role(success.user())));
+                    login.complete(new AdminLogin(success.user(), success.user().access().get().role()));
                 } else {
                     login.completeExceptionally(new IllegalStateException("unexpected SASL PLAIN challenge"));
                 }
@@ -146,10 +144,6 @@ final class LocalServerAdmin implements ServerAdmin {
             }
         }));
         return login;
-    }
-
-    private Optional<AdminRole> role(UserPrincipal user) {
-        return user.anonymous() ? Optional.empty() : broker.users().find(user.name()).flatMap(UserView::role);
     }
 
     @Override

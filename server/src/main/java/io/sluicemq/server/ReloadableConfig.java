@@ -122,7 +122,7 @@ record ReloadableConfig(@Nullable Path file, ConfigLocation location, List<Confi
     private static UserAccountsSnapshot users(ConfigValues settings, ServerConfig config,
             @Nullable UsersFileContents stored) throws ConfigException {
         try {
-            return UserRegistry.assemble(config.users(), stored);
+            return UserRegistry.assemble(config.accounts(), stored);
         } catch (IllegalArgumentException e) {
             throw new ConfigException(List.of(ConfigProblem.of(
                     settings.location(UserConfigKeys.USERS), UserConfigKeys.USERS.key(),

@@ -20,6 +20,7 @@ import io.sluicemq.server.config.format.ConfigException;
 import io.sluicemq.server.config.stored.SettingOverrides;
 import io.sluicemq.server.config.stored.SharedConfiguration;
 import io.sluicemq.server.config.stored.StoredSettings;
+import io.sluicemq.server.users.UsersFile;
 import io.sluicemq.store.disk.RecordVersion;
 import io.sluicemq.store.replica.Epoch;
 import java.io.IOException;
@@ -92,7 +93,12 @@ final class SharedSettings {
                     + e.getMessage() + "; correct the file or restore a backup", e);
         }
         if (started.cluster() != null) {
-            runtime.users().replicateWith(text -> documents.put(SettingsDocuments.USERS, text));
+            runtime.users().replicateWith(users -> {
+                if (!documents.canWrite(RecordVersion.V2)) {
+                    refuseVersion2(users.version2Settings());
+                }
+                documents.put(SettingsDocuments.USERS, UsersFile.text(users));
+            });
         }
     }
 
@@ -143,7 +149,8 @@ final class SharedSettings {
         replicated = true;
         byte[] users = all.get(SettingsDocuments.USERS);
         runtime.users().load(
-                state.base().users(), Optional.ofNullable(users).map(each -> new String(each, StandardCharsets.UTF_8)));
+                state.base().accounts(),
+                Optional.ofNullable(users).map(each -> new String(each, StandardCharsets.UTF_8)));
         documents.mirror(SettingsDocuments.SETTINGS, settings);
         documents.mirror(SettingsDocuments.USERS, users);
         if (reconfigured) {
@@ -164,7 +171,7 @@ final class SharedSettings {
     }
 
     private ServerConfig reloadablePartOf(ServerConfig next) {
-        return started.config().withShared(next.virtualHosts(), next.users(), started.config().limits(),
+        return started.config().withShared(next.virtualHosts(), next.accounts(), started.config().limits(),
                 next.addressSettings(), next.virtualHostLimits(), next.hostLimits(), next.declarations());
     }
 

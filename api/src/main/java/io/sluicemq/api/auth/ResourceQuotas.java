@@ -1,5 +1,7 @@
 package io.sluicemq.api.auth;
 
+import io.sluicemq.api.users.UserLimit;
+import io.sluicemq.api.users.UserLimits;
 import io.sluicemq.base.MutableLimit;
 import io.sluicemq.base.Quota;
 
@@ -17,5 +19,13 @@ public record ResourceQuotas(Quota connections, Quota channels, Quota queues, Mu
     /** Creates quotas without limits. */
     public ResourceQuotas() {
         this(new Quota(), new Quota(), new Quota(), new MutableLimit(), new MutableLimit());
+    }
+
+    public void apply(UserLimits limits) {
+        connections.limit(limits.max(UserLimit.CONNECTIONS));
+        channels.limit(limits.max(UserLimit.CHANNELS));
+        queues.limit(limits.max(UserLimit.QUEUES));
+        messageBytes.set(limits.max(UserLimit.MESSAGE_BYTES));
+        suspendedLinks.set(limits.max(UserLimit.SUSPENDED_LINKS));
     }
 }

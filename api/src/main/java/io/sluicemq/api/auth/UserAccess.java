@@ -1,20 +1,27 @@
 package io.sluicemq.api.auth;
 
+import io.sluicemq.api.users.AdminRole;
+import io.sluicemq.api.users.UserLimit;
+import io.sluicemq.api.users.UserLimits;
+import java.util.Comparator;
+import java.util.HashMap;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Set;
 import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * An immutable snapshot of a user's permissions in all virtual hosts.
+ * An immutable snapshot of what a user or a group may do.
  *
  * @param fallback the permissions in unlisted virtual hosts; null denies access to them
  * @param link whether the user may act as a broker: send link policies, message paths and other users' IDs
- * @param monitor whether the user has an admin role, and may therefore learn about other users' consumers
+ * @param role empty if the user has no admin access
  */
 public record UserAccess(
         Map<String, VirtualHostPermissions> byVirtualHost, @Nullable VirtualHostPermissions fallback, boolean link,
-        boolean monitor) {
+        Optional<AdminRole> role, UserLimits limits) {
 
     public static final UserAccess ALL = new UserAccess(Map.of(), VirtualHostPermissions.ALL);
 
@@ -25,15 +32,37 @@ public record UserAccess(
     }
 
     public UserAccess(Map<String, VirtualHostPermissions> byVirtualHost, @Nullable VirtualHostPermissions fallback) {
-        this(byVirtualHost, fallback, false, false);
+        this(byVirtualHost, fallback, false, Optional.empty(), UserLimits.NONE);
     }
 
     public UserAccess withLink(boolean allowed) {
-        return new UserAccess(byVirtualHost, fallback, allowed, monitor);
+        return new UserAccess(byVirtualHost, fallback, allowed, role, limits);
     }
 
-    public UserAccess withMonitor(boolean allowed) {
-        return new UserAccess(byVirtualHost, fallback, link, allowed);
+    public UserAccess withRole(Optional<AdminRole> other) {
+        return new UserAccess(byVirtualHost, fallback, link, other, limits);
+    }
+
+    public UserAccess withLimits(UserLimits other) {
+        return new UserAccess(byVirtualHost, fallback, link, role, other);
+    }
+
+    /** Returns whether the user has an admin role, and may therefore learn about other users' consumers. */
+    public boolean monitor() {
+        return role.isPresent();
+    }
+
+    /** Allows what either allows, with the higher role. Of a limit that both set, the higher one applies. */
+    public UserAccess union(UserAccess other) {
+        Map<String, VirtualHostPermissions> hosts = new HashMap<>();
+        Stream.concat(byVirtualHost.keySet().stream(), other.byVirtualHost.keySet().stream()).forEach(
+                host -> hosts.computeIfAbsent(
+                        host, _ -> PermissionUnion.of(permissionsIn(host), other.permissionsIn(host))));
+        Map<UserLimit, Long> highest = new HashMap<>(limits.limits());
+        other.limits.limits().forEach((limit, max) -> highest.merge(limit, max, Math::max));
+        return new UserAccess(hosts, PermissionUnion.of(fallback, other.fallback), link || other.link,
+                Stream.concat(role.stream(), other.role.stream()).max(Comparator.naturalOrder()),
+                new UserLimits(highest));
     }
 
     /** Grants all permissions in the given virtual hosts and denies access to all others. */

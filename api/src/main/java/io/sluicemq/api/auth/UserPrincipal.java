@@ -24,6 +24,14 @@ public record UserPrincipal(String name, boolean anonymous, SnapshotRef<UserAcce
         return access.get().permissionsIn(virtualHost) != null;
     }
 
+    /** Returns the current permissions of a connection. It may compile patterns, so callers keep the result. */
+    public VirtualHostPermissions permissionsIn(String virtualHost, String clientId) {
+        VirtualHostPermissions granted = access.get().permissionsIn(virtualHost);
+        return granted == null
+                ? VirtualHostPermissions.NONE
+                : granted.with(new PatternVariables(name, clientId, virtualHost));
+    }
+
     /** Returns whether this user may send a message with the given user ID. */
     public boolean maySendAs(String userId) {
         return name.equals(userId);

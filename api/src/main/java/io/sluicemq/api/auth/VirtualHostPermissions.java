@@ -1,5 +1,7 @@
 package io.sluicemq.api.auth;
 
+import org.jspecify.annotations.Nullable;
+
 /**
  * A user's permissions in one virtual host. Immutable, so a cached decision is valid while the user has the same
  * instance. The time a check takes is bounded by the lengths of the name and the patterns.
@@ -47,4 +49,20 @@ public interface VirtualHostPermissions {
      * {@code #} any number of words). Returns false if that cannot be determined.
      */
     boolean allowsAllMatching(Permission permission, String bindingKey);
+
+    /**
+     * Returns whether the user may publish to an exchange with a routing key ({@link Permission#WRITE}), or bind from it
+     * with a binding key ({@link Permission#READ}). For {@code amq.topic}, permission on the key as a name suffices.
+     *
+     * @param key null to require permission for all keys
+     */
+    default boolean allowsKey(Permission permission, String exchange, @Nullable String key) {
+        return allows(permission, exchange) || exchange.equals("amq.topic") && key != null
+                && (permission == Permission.READ ? allowsAllMatching(permission, key) : allows(permission, key));
+    }
+
+    /** Returns the permissions of one connection. A pattern with a variable matches nothing until it has its value. */
+    default VirtualHostPermissions with(PatternVariables variables) {
+        return this;
+    }
 }

@@ -4,9 +4,10 @@ import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A user to create or update in an import.
+ * A user or group to create or update in an import.
  *
  * @param change null if the user must exist already
  * @param permissions by virtual host; the permissions in other virtual hosts are unchanged
  */
-public record UserDefinition(String name, @Nullable UserChange change, Map<String, PermissionPatterns> permissions) {}
+public record UserDefinition(
+        AccountKind kind, String name, @Nullable UserChange change, Map<String, PermissionPatterns> permissions) {}

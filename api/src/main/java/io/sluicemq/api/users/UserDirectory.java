@@ -1,6 +1,6 @@
 package io.sluicemq.api.users;
 
-import io.sluicemq.api.auth.Authenticator.Peer;
+import java.net.InetSocketAddress;
 import java.util.Collection;
 import java.util.List;
 import java.util.Map;
@@ -8,27 +8,10 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 
-/**
- * Manages the users of a running broker. When a method returns, the change is on disk, is in the audit log and applies
- * to new logins; it reaches open connections within a second. Updates block on disk I/O and password hashing, so do not
- * call them on an event loop.
- */
-public interface UserDirectory {
+/** Manages the users of a running broker. */
+public interface UserDirectory extends AccountDirectory {
 
-    /** Returns all users, sorted by name. May be called on an event loop. */
-    List<UserView> list();
-
-    /** Looks up a user. May be called on an event loop. */
-    Optional<UserView> find(String name);
-
-    /**
-     * Creates or updates a user. Hashing a password takes up to a second.
-     *
-     * @param name non-empty, at most 255 bytes, without control characters
-     * @param changedBy the requester, for the audit log
-     * @throws UserChangeException if the change is rejected; nothing is changed
-     */
-    void put(String name, UserChange change, String changedBy);
+    AccountDirectory groups();
 
     /** Returns the names of the users in the configuration file, which the built-in guest is not. */
     Set<String> configuredNames();
@@ -46,7 +29,7 @@ public interface UserDirectory {
     List<String> check(List<UserDefinition> definitions);
 
     /**
-     * Creates or updates users in one change.
+     * Creates or updates users and groups in one change.
      *
      * @throws UserChangeException if the change is rejected; nothing is changed
      */
@@ -56,33 +39,12 @@ public interface UserDirectory {
     Map<String, String> passwordHashes();
 
     /**
-     * Removes a user and closes the user's connections.
-     *
-     * @throws UserChangeException if the user does not exist or cannot be removed
-     */
-    void remove(String name, String changedBy);
-
-    /**
-     * Replaces a user's permissions in a virtual host.
-     *
-     * @throws UserChangeException if the user does not exist or a pattern is invalid
-     */
-    void grant(String name, String virtualHost, PermissionPatterns patterns, String changedBy);
-
-    /**
-     * Removes a user's access to a virtual host.
-     *
-     * @throws UserChangeException if the user does not exist
-     */
-    void revoke(String name, String virtualHost, String changedBy);
-
-    /**
      * Verifies credentials like a PLAIN login: failures are throttled, and hashing runs on another thread.
      *
      * @param password in UTF-8
      * @return the user, or empty if authentication fails; the reason is logged
      */
-    CompletableFuture<Optional<UserView>> login(String name, byte[] password, Peer peer);
+    CompletableFuture<Optional<UserView>> login(String name, byte[] password, InetSocketAddress from);
 
     /** Converts patterns to one RabbitMQ-style regular expression, which matches no name if the list is empty. */
     String regex(List<String> patterns);

@@ -5,7 +5,7 @@ import java.util.Map;
 import java.util.Optional;
 
 /**
- * A user as shown by the admin API.
+ * A user or group as shown by the admin API. A user's values do not include those of the user's groups.
  *
  * @param role empty if the user has no admin access
  * @param changeable false for users defined in the configuration file
@@ -15,4 +15,5 @@ import java.util.Optional;
  */
 public record UserView(
         String name, Optional<AdminRole> role, boolean loopbackOnly, boolean hasPassword, boolean changeable,
-        Optional<Map<String, PermissionPatterns>> permissions, UserLimits limits, boolean link, List<String> tags) {}
+        Optional<Map<String, PermissionPatterns>> permissions, UserLimits limits, boolean link, List<String> tags,
+        List<String> groups) {}

@@ -5,7 +5,6 @@ import static java.util.Objects.requireNonNull;
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.Callback;
 import io.sluicemq.api.auth.Permission;
-import io.sluicemq.api.auth.VirtualHostPermissions;
 import io.sluicemq.api.bridge.BridgeInterest;
 import io.sluicemq.api.bridge.BridgeQueueSpec;
 import io.sluicemq.api.topology.Ownership;
@@ -165,11 +164,9 @@ final class BridgeQueue {
     }
 
     private boolean authorize(Binding binding) {
-        VirtualHostPermissions granted = Objects.requireNonNullElse(
-                session().principal().access().get().permissionsIn(host.name()), VirtualHostPermissions.NONE);
         boolean byKey = BridgeBindings.isTopicExchange(binding.source());
-        if (granted.allows(Permission.READ, binding.source())
-                || byKey && granted.allowsAllMatching(Permission.READ, binding.routingKey())) {
+        if (session().principal().permissionsIn(host.name(), "")
+                .allowsKey(Permission.READ, binding.source(), byKey ? binding.routingKey() : null)) {
             return true;
         }
         String topic = byKey ? binding.routingKey() : binding.source();

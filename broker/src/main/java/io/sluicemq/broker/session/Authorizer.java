@@ -57,6 +57,7 @@ final class Authorizer {
     private final ServerSession session;
 
     private @Nullable UserAccess cachedAccess;
+    private String cachedClientId = "";
     private VirtualHostPermissions permissions = VirtualHostPermissions.NONE;
 
     Authorizer(UserPrincipal user, VirtualHost host, LoopMetrics metrics, ServerSession session) {
@@ -66,13 +67,13 @@ final class Authorizer {
         this.session = session;
     }
 
-    /** Returns the same instance until the user's permissions change. */
+    /** Returns the same instance until the user's permissions or the client ID change. */
     VirtualHostPermissions permissions() {
         UserAccess now = user.access().get();
-        if (now != cachedAccess) {
+        if (now != cachedAccess || !cachedClientId.equals(session.clientId())) {
             cachedAccess = now;
-            VirtualHostPermissions granted = now.permissionsIn(host.name());
-            permissions = granted == null ? VirtualHostPermissions.NONE : granted;
+            cachedClientId = session.clientId();
+            permissions = user.permissionsIn(host.name(), cachedClientId);
         }
         return permissions;
     }
@@ -112,7 +113,7 @@ final class Authorizer {
     BrokerError bind(BindingSpec binding) {
         String destination = binding.destination();
         boolean writes = binding.toExchange()
-                ? permissions().allows(Permission.WRITE, destination) || ownsTopic(destination)
+                ? permissions().allowsKey(Permission.WRITE, destination, null) || ownsTopic(destination)
                 : (permissions().allows(Permission.WRITE, destination) && !isInternal(destination))
                         || ownsTemporaryQueue(destination);
         return writes
@@ -311,8 +312,7 @@ final class Authorizer {
                     ? granted.allowsAllMatching(Permission.WRITE, ALL_NAMES)
                     : granted.allows(Permission.WRITE, key);
         }
-        return granted.allows(Permission.WRITE, exchange)
-                || exchange.equals(TOPIC_EXCHANGE) && key != null && granted.allows(Permission.WRITE, key);
+        return granted.allowsKey(Permission.WRITE, exchange, key);
     }
 
     /** A temporary queue with a binding or an address is a subscriber, which relies on where its messages come from. */
@@ -328,10 +328,7 @@ final class Authorizer {
 
     /** @param key the binding key, or null to require permission for all keys */
     private boolean mayReadFrom(String exchange, @Nullable String key) {
-        return permissions().allows(Permission.READ, exchange)
-                || ownsTopic(exchange)
-                || exchange.equals(TOPIC_EXCHANGE) && key != null
-                        && permissions().allowsAllMatching(Permission.READ, key);
+        return permissions().allowsKey(Permission.READ, exchange, key) || ownsTopic(exchange);
     }
 
     // ---- recorded facts

@@ -91,7 +91,7 @@ public final class HttpApi {
         List<HttpRoute> routes = new ArrayList<>();
         routes.addAll(new BrokerHttpRoutes(broker, snapshots, server).routes());
         routes.addAll(new NodeHttpRoutes(broker, server).routes());
-        UserHttpRoutes users = new UserHttpRoutes(broker, server.users(), authenticator::clearCache);
+        UserHttpRoutes users = new UserHttpRoutes(broker, server.users(), server.users(), authenticator::clearCache);
         routes.addAll(users.routes());
         routes.addAll(new DefinitionsHttpRoutes(broker, server, users).routes());
         routes.addAll(new PolicyHttpRoutes(server, false).routes());

@@ -8,14 +8,11 @@ import io.sluicemq.base.option.ConfigProblem;
 import io.sluicemq.base.option.ConfigValues;
 import io.sluicemq.base.option.HostPort;
 import io.sluicemq.base.option.OptionType;
-import io.sluicemq.base.option.SpellingSuggester;
 import io.sluicemq.broker.config.VirtualHostQuotas;
 import io.sluicemq.broker.routing.RoutingRules;
 import io.sluicemq.broker.settings.AddressConfigKeys;
 import io.sluicemq.broker.settings.AddressLimits;
 import io.sluicemq.broker.settings.AddressSettings;
-import io.sluicemq.security.HashedPassword;
-import io.sluicemq.security.PermissionGrant;
 import io.sluicemq.server.config.address.AddressSettingsReader;
 import io.sluicemq.server.config.address.RoutingRuleConfig;
 import io.sluicemq.server.config.address.VhostConfigKeys;
@@ -27,7 +24,7 @@ import io.sluicemq.server.config.listener.HttpConfigKeys;
 import io.sluicemq.server.config.listener.ListenerConfig;
 import io.sluicemq.server.config.listener.ListenerConfigKeys;
 import io.sluicemq.server.config.listener.TlsConfig;
-import io.sluicemq.server.config.user.PermissionsReader;
+import io.sluicemq.server.config.user.ConfiguredAccounts;
 import io.sluicemq.server.config.user.UserConfig;
 import io.sluicemq.server.config.user.UserConfigKeys;
 import io.sluicemq.transport.TlsServerContext;
@@ -48,7 +45,6 @@ import org.jspecify.annotations.Nullable;
  * @param data the data directory, or null for an in-memory broker
  * @param listeners at least one
  * @param virtualHosts at least one, without duplicates
- * @param users the users in the configuration; names are unique
  * @param usersFile the file of stored users, or null
  * @param virtualHostLimits size and message limits of the virtual hosts that have any
  * @param hostLimits connection, queue and message size limits of the virtual hosts that have any
@@ -60,7 +56,7 @@ public record ServerConfig(
         boolean anonymousLogin,
         List<ListenerConfig> listeners,
         List<String> virtualHosts,
-        List<UserConfig> users,
+        ConfiguredAccounts accounts,
         @Nullable Path usersFile,
         boolean usersFileRequired,
         LimitsConfig limits,
@@ -75,12 +71,11 @@ public record ServerConfig(
     /** The default user: loopback only, and present only while no other user is defined. */
     public static final UserConfig GUEST =
             new UserConfig("guest", "guest", null, true, Optional.of(AdminRole.ADMINISTRATOR), null,
-                    UserLimits.NONE, true, null);
+                    UserLimits.NONE, true, null, List.of());
 
     public ServerConfig {
         listeners = List.copyOf(listeners);
         virtualHosts = List.copyOf(virtualHosts);
-        users = List.copyOf(users);
         virtualHostLimits = Map.copyOf(virtualHostLimits);
         hostLimits = Map.copyOf(hostLimits);
     }
@@ -101,11 +96,15 @@ public record ServerConfig(
     }
 
     /** Returns a copy with the settings that can change at run time or that a cluster replicates. */
-    public ServerConfig withShared(List<String> hosts, List<UserConfig> configuredUsers, LimitsConfig sharedLimits,
+    public ServerConfig withShared(List<String> hosts, ConfiguredAccounts configured, LimitsConfig sharedLimits,
             AddressSettings addresses, Map<String, AddressLimits> sizes, Map<String, VirtualHostQuotas> quotas,
             List<DeclaredTopology> declared) {
-        return new ServerConfig(data, ioThreads, maxReadDelay, anonymousLogin, listeners, hosts, configuredUsers,
+        return new ServerConfig(data, ioThreads, maxReadDelay, anonymousLogin, listeners, hosts, configured,
                 usersFile, usersFileRequired, sharedLimits, storage, amqp10, http, addresses, sizes, quotas, declared);
+    }
+
+    public List<UserConfig> users() {
+        return accounts.users();
     }
 
     /** The policies in {@code declarations}. */
@@ -126,7 +125,7 @@ public record ServerConfig(
                 settings.get(ServerConfigKeys.ANONYMOUS_LOGIN),
                 listeners(settings, problems),
                 virtualHosts,
-                users(settings, virtualHosts, problems),
+                ConfiguredAccounts.read(settings, virtualHosts, problems),
                 settings.find(UserConfigKeys.USERS_FILE)
                         .or(() -> settings.find(ServerConfigKeys.DATA)
                                 .map(data -> data.resolve(UserConfigKeys.DEFAULT_USERS_FILE)))
@@ -221,84 +220,5 @@ public record ServerConfig(
                             + " required"));
         }
         return TlsConfig.of(section, clientCa, clientAuth);
-    }
-
-    private static List<UserConfig> users(ConfigValues settings, List<String> virtualHosts,
-            List<ConfigProblem> problems) {
-        List<UserConfig> users = new ArrayList<>();
-        for (ConfigValues section : settings.list(UserConfigKeys.USERS)) {
-            Optional<String> name = section.find(UserConfigKeys.USER_NAME);
-            Optional<String> password = section.find(UserConfigKeys.USER_PASSWORD);
-            Optional<List<String>> allowed = section.find(UserConfigKeys.USER_VIRTUAL_HOSTS);
-            ConfigLocation location = section.location(UserConfigKeys.USER_VIRTUAL_HOSTS);
-            for (String virtualHost : allowed.orElse(List.of())) {
-                if (!virtualHosts.contains(virtualHost)) {
-                    String hint = SpellingSuggester.suggest(virtualHost, virtualHosts)
-                            .map(nearest -> "did you mean '" + nearest + "'?")
-                            .orElse("expected one of virtual-hosts: " + String.join(", ", virtualHosts));
-                    problems.add(ConfigProblem.of(
-                            location,
-                            UserConfigKeys.USERS.key(),
-                            "user " + name.orElse("") + " refers to unknown virtual host '" + virtualHost + "': "
-                                    + hint));
-                }
-            }
-            HashedPassword hash = passwordHash(section, problems);
-            // A missing name was already reported by the YAML reader.
-            if (name.isPresent() && (password.isPresent() || hash != null)) {
-                users.add(new UserConfig(
-                        name.get(),
-                        password.orElse(null),
-                        allowed.map(Set::copyOf).orElse(null),
-                        section.get(UserConfigKeys.USER_LOOPBACK_ONLY),
-                        section.find(UserConfigKeys.USER_ROLE),
-                        permissions(section, name.get(), virtualHosts, problems),
-                        PermissionsReader.limits(section),
-                        section.get(UserConfigKeys.USER_LINK),
-                        hash));
-            }
-        }
-        return users;
-    }
-
-    /** Returns null if the user has no valid {@code password-hash}. */
-    private static @Nullable HashedPassword passwordHash(ConfigValues user, List<ConfigProblem> problems) {
-        String key = UserConfigKeys.USERS.key();
-        String subject = "user " + user.find(UserConfigKeys.USER_NAME).orElse("");
-        if (user.has(UserConfigKeys.USER_PASSWORD) == user.has(UserConfigKeys.USER_PASSWORD_HASH)) {
-            // An invalid password is unset, and has been reported.
-            if (problems.stream().noneMatch(each -> each.key().contains("password"))) {
-                problems.add(ConfigProblem.of(user.location(), key,
-                        subject + " needs either 'password' or 'password-hash'"));
-            }
-            return null;
-        }
-        try {
-            return user.find(UserConfigKeys.USER_PASSWORD_HASH)
-                    .map(hash -> HashedPassword
-                            .importedConfigured(user.get(UserConfigKeys.USER_HASHING_ALGORITHM) + ":" + hash))
-                    .orElse(null);
-        } catch (IllegalArgumentException e) {
-            problems.add(ConfigProblem.of(user.location(UserConfigKeys.USER_PASSWORD_HASH), key,
-                    subject + " has an invalid password-hash: " + e.getMessage()));
-            return null;
-        }
-    }
-
-    /** Returns null if the user has no {@code permissions} key. */
-    private static @Nullable Map<String, PermissionGrant> permissions(
-            ConfigValues user, String name, List<String> virtualHosts, List<ConfigProblem> problems) {
-        if (!user.has(UserConfigKeys.USER_PERMISSIONS)) {
-            return null;
-        }
-        ConfigLocation location = user.location(UserConfigKeys.USER_PERMISSIONS);
-        Map<String, PermissionGrant> grants = PermissionsReader.read(user);
-        List<String> allowed = user.find(UserConfigKeys.USER_VIRTUAL_HOSTS).orElse(virtualHosts);
-        grants.keySet().stream().filter(host -> !allowed.contains(host)).forEach(host -> problems.add(ConfigProblem.of(
-                location, UserConfigKeys.USERS.key(),
-                "user " + name + " has permissions in '" + host + "', which is not among "
-                        + (user.has(UserConfigKeys.USER_VIRTUAL_HOSTS) ? "their " : "") + "virtual-hosts: "
-                        + String.join(", ", allowed))));
-        return grants;
     }
 }

@@ -70,6 +70,7 @@ public final class ServerConfigKeys {
             HttpConfigKeys.HTTP,
             VIRTUAL_HOSTS,
             UserConfigKeys.USERS,
+            UserConfigKeys.GROUPS,
             UserConfigKeys.USERS_FILE,
             ANONYMOUS_LOGIN,
             IO_THREADS,
@@ -90,7 +91,8 @@ public final class ServerConfigKeys {
     public static final List<ConfigEntry> RELOADABLE =
             List.of(VIRTUAL_HOSTS, AddressConfigKeys.ADDRESS_SETTINGS, AddressConfigKeys.TOPICS,
                     RoutingRuleConfig.DIVERTS, RoutingRuleConfig.VIRTUAL_TOPICS,
-                    VhostConfigKeys.VIRTUAL_HOST_LIMITS, UserConfigKeys.USERS, UserConfigKeys.USERS_FILE,
+                    VhostConfigKeys.VIRTUAL_HOST_LIMITS, UserConfigKeys.USERS, UserConfigKeys.GROUPS,
+                    UserConfigKeys.USERS_FILE,
                     DeclarationConfigKeys.DECLARATIONS, BridgeConfigKeys.BRIDGES, BridgeConfigKeys.FEDERATIONS);
 
     private ServerConfigKeys() {}

@@ -1,5 +1,6 @@
 package io.sluicemq.server.users;
 
+import io.sluicemq.api.users.AccountKind;
 import io.sluicemq.security.HashedPassword;
 import io.sluicemq.security.PermissionGrant;
 import io.sluicemq.server.config.ServerConfig;
@@ -26,13 +27,13 @@ final class DefaultGuest {
     /** Adds guest to the empty contents of a new users file if {@link #KEPT_IN} is bound. */
     static UsersFileContents addIfKept(UsersFileContents users) {
         return KEPT_IN.isBound() && users.users().isEmpty()
-                ? users.with(stored(HashedPassword.ofConfigured(PASSWORD), KEPT_IN.get()))
+                ? users.with(AccountKind.USER, List.of(stored(HashedPassword.ofConfigured(PASSWORD), KEPT_IN.get())))
                 : users;
     }
 
     /** Whether the users contain guest as {@link #addIfKept} stored it, in any virtual hosts. May hash a password. */
     static boolean isIn(UsersFileContents users) {
-        return users.find(GUEST.name())
+        return users.find(AccountKind.USER, GUEST.name())
                 .filter(user -> user.equals(stored(user.password(), user.permissions().keySet())))
                 .filter(user -> user.password() != null && user.password().isHashOf(PASSWORD))
                 .isPresent();
@@ -41,6 +42,6 @@ final class DefaultGuest {
     private static StoredUser stored(@Nullable HashedPassword password, Collection<String> virtualHosts) {
         return new StoredUser(GUEST.name(), password, GUEST.role(), GUEST.loopbackOnly(),
                 virtualHosts.stream().collect(Collectors.toMap(Function.identity(), _ -> ALL)), GUEST.limits(),
-                GUEST.link(), List.of());
+                GUEST.link(), List.of(), List.of());
     }
 }

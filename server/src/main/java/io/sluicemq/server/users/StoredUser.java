@@ -7,9 +7,8 @@ import io.sluicemq.api.users.UserLimits;
 import io.sluicemq.api.users.UserView;
 import io.sluicemq.security.HashedPassword;
 import io.sluicemq.security.PermissionGrant;
-import io.sluicemq.security.ResourceNamePattern;
 import io.sluicemq.security.User;
-import java.util.LinkedHashMap;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -17,7 +16,7 @@ import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
 /**
- * An entry of the users file.
+ * An entry of the users file: a user, or a group, which has neither credentials nor groups.
  *
  * @param password null for certificate-only login
  * @param permissions grants by virtual host, with no access elsewhere
@@ -25,48 +24,62 @@ import org.jspecify.annotations.Nullable;
  */
 public record StoredUser(
         String name, @Nullable HashedPassword password, Optional<AdminRole> role, boolean loopbackOnly,
-        Map<String, PermissionGrant> permissions, UserLimits limits, boolean link, List<String> tags) {
+        Map<String, PermissionGrant> permissions, UserLimits limits, boolean link, List<String> tags,
+        List<String> groups) {
 
     public StoredUser {
         permissions = Map.copyOf(permissions);
     }
 
     StoredUser withPassword(HashedPassword other) {
-        return new StoredUser(name, other, role, loopbackOnly, permissions, limits, link, tags);
+        return new StoredUser(name, other, role, loopbackOnly, permissions, limits, link, tags, groups);
     }
 
-    /** @param grant null revokes access to the virtual host */
+    StoredUser withoutGroup(String group) {
+        return new StoredUser(name, password, role, loopbackOnly, permissions, limits, link, tags,
+                groups.stream().filter(each -> !each.equals(group)).toList());
+    }
+
+    /** @param keys null removes the topic permission */
+    StoredUser withTopic(String virtualHost, String exchange, @Nullable PermissionGrant keys) {
+        PermissionGrant grant = permissions.getOrDefault(virtualHost, keys == null ? null : PermissionGrant.EMPTY);
+        return replacing(virtualHost, grant == null ? null : grant.withTopic(exchange, keys));
+    }
+
+    /** Keeps the topic permissions for other exchanges. A null grant revokes the access to the virtual host. */
     StoredUser withPermissions(String virtualHost, @Nullable PermissionGrant grant) {
-        Map<String, PermissionGrant> all = new LinkedHashMap<>(permissions);
         if (grant == null) {
-            all.remove(virtualHost);
-        } else {
-            all.put(virtualHost, grant);
+            return replacing(virtualHost, null);
         }
-        return new StoredUser(name, password, role, loopbackOnly, all, limits, link, tags);
+        Map<String, PermissionGrant> topics =
+                new HashMap<>(permissions.getOrDefault(virtualHost, PermissionGrant.EMPTY).topics());
+        topics.putAll(grant.topics());
+        return replacing(virtualHost, new PermissionGrant(grant.configure(), grant.write(), grant.read(), topics));
+    }
+
+    private StoredUser replacing(String virtualHost, @Nullable PermissionGrant grant) {
+        Map<String, PermissionGrant> all = new HashMap<>(permissions);
+        all.compute(virtualHost, (_, _) -> grant);
+        return new StoredUser(name, password, role, loopbackOnly, all, limits, link, tags, groups);
+    }
+
+    UserAccess access() {
+        return new UserAccess(Map.copyOf(permissions), null, link, role, limits);
     }
 
     User toUser() {
-        return User
-                .stored(name, password, loopbackOnly,
-                        new UserAccess(Map.copyOf(permissions), null, link, role.isPresent()))
-                .withLimits(limits);
+        return User.stored(name, password, loopbackOnly, access()).inGroups(groups);
     }
 
     UserView toView() {
         return new UserView(
                 name, role, loopbackOnly, password != null, true, Optional.of(patterns(permissions)), limits, link,
-                tags);
+                tags, groups);
     }
 
     static Map<String, PermissionPatterns> patterns(Map<String, PermissionGrant> grants) {
         Map<String, PermissionPatterns> patterns = new TreeMap<>();
-        grants.forEach((host, grant) -> patterns.put(host, new PermissionPatterns(
-                texts(grant.configure()), texts(grant.write()), texts(grant.read()))));
+        grants.forEach((host, grant) -> patterns.put(host, grant.patterns()));
         return patterns;
-    }
-
-    private static List<String> texts(List<ResourceNamePattern> patterns) {
-        return patterns.stream().map(ResourceNamePattern::toString).toList();
     }
 }

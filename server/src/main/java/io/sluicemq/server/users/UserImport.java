@@ -1,15 +1,17 @@
 package io.sluicemq.server.users;
 
+import io.sluicemq.api.users.AccountKind;
 import io.sluicemq.api.users.PermissionPatterns;
 import io.sluicemq.api.users.UserChange;
 import io.sluicemq.api.users.UserChangeException;
 import io.sluicemq.api.users.UserDefinition;
 import io.sluicemq.security.HashedPassword;
-import io.sluicemq.server.config.user.UserConfig;
+import io.sluicemq.server.config.user.ConfiguredAccounts;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.function.Consumer;
 import java.util.function.UnaryOperator;
 import org.jspecify.annotations.Nullable;
 
@@ -24,29 +26,35 @@ final class UserImport {
      * @param stored null if no user has been stored
      */
     static List<String> check(
-            List<UserDefinition> definitions, List<UserConfig> configured,
+            List<UserDefinition> definitions, ConfiguredAccounts configured,
             @Nullable UsersFileContents stored, boolean storable) {
         if (!definitions.isEmpty() && !storable) {
             return List.of("cannot store users: the broker has neither a data directory nor a users-file");
         }
         List<String> problems = new ArrayList<>();
         UsersFileContents users = stored == null ? UsersFileContents.empty() : stored;
-        for (UserDefinition each : definitions) {
-            UserChange change = each.change();
-            if (change != null && change.password() != null && change.password().isPresent()) {
-                if (!HashedPassword.canHash(change.password().get())) {
-                    problems.add("user '" + each.name() + "': the password has characters that SASLprep prohibits");
+        for (AccountKind kind : AccountKind.values()) {
+            Map<String, StoredUser> accounts = users.byName(kind);
+            for (UserDefinition each : ofKind(definitions, kind)) {
+                UserChange change = each.change();
+                if (change != null && change.password() != null && change.password().isPresent()) {
+                    if (!HashedPassword.canHash(change.password().get())) {
+                        problems.add(
+                                kind.describe(each.name()) + ": the password has characters that SASLprep prohibits");
+                    }
+                    change = new UserChange(null, change.role(), change.loopbackOnly(), change.limits())
+                            .withGroups(change.groups());
                 }
-                change = new UserChange(null, change.role(), change.loopbackOnly(), change.limits());
+                try {
+                    toUpdate(new UserDefinition(kind, each.name(), change, each.permissions())).accept(accounts);
+                } catch (UserChangeException e) {
+                    problems.add(kind.describe(each.name()) + ": " + e.getMessage());
+                }
             }
-            try {
-                users = toUpdate(List.of(new UserDefinition(each.name(), change, each.permissions()))).apply(users);
-            } catch (UserChangeException e) {
-                problems.add("user '" + each.name() + "': " + e.getMessage());
-            }
+            users = users.with(kind, accounts.values());
         }
         try {
-            requireUnique(configured, users);
+            UserRegistry.requireKnownGroups(configured, stored, requireUnique(configured, users));
         } catch (UserChangeException e) {
             problems.add(e.getMessage());
         }
@@ -55,27 +63,42 @@ final class UserImport {
 
     /** Hashes the new passwords, and returns a function that applies the definitions. */
     static UsersFile.UsersUpdate toUpdate(List<UserDefinition> definitions) {
-        List<UnaryOperator<StoredUser>> changes = definitions.stream()
-                .map(each -> each.change() == null ? null : UserRegistry.toUpdate(each.change()))
-                .toList();
+        var ofUsers = ofKind(definitions, AccountKind.USER).stream().map(UserImport::toUpdate).toList();
+        var ofGroups = ofKind(definitions, AccountKind.GROUP).stream().map(UserImport::toUpdate).toList();
         return before -> {
-            UsersFileContents users = before;
-            for (int i = 0; i < changes.size(); i++) {
-                String name = definitions.get(i).name();
-                StoredUser user = changes.get(i) == null
-                        ? UserRegistry.required(users, name)
-                        : changes.get(i).apply(users.find(name).orElseGet(() -> UserRegistry.newUser(name)));
-                for (Map.Entry<String, PermissionPatterns> each : definitions.get(i).permissions().entrySet()) {
-                    user = user.withPermissions(each.getKey(), UserRegistry.grant(each.getValue()));
-                }
-                users = users.with(user);
+            Map<String, StoredUser> users = before.byName(AccountKind.USER);
+            Map<String, StoredUser> groups = before.byName(AccountKind.GROUP);
+            ofUsers.forEach(update -> update.accept(users));
+            ofGroups.forEach(update -> update.accept(groups));
+            return before.with(AccountKind.USER, users.values()).with(AccountKind.GROUP, groups.values());
+        };
+    }
+
+    private static List<UserDefinition> ofKind(List<UserDefinition> definitions, AccountKind kind) {
+        return definitions.stream().filter(each -> each.kind() == kind).toList();
+    }
+
+    private static Consumer<Map<String, StoredUser>> toUpdate(UserDefinition definition) {
+        AccountKind kind = definition.kind();
+        String name = definition.name();
+        UnaryOperator<StoredUser> change =
+                definition.change() == null ? null : UserRegistry.toUpdate(kind, definition.change());
+        return accounts -> {
+            StoredUser account = accounts.get(name);
+            if (change != null) {
+                account = change.apply(account == null ? UserRegistry.newAccount(kind, name) : account);
+            } else if (account == null) {
+                throw UserRegistry.notFound(kind, name);
             }
-            return users;
+            for (Map.Entry<String, PermissionPatterns> each : definition.permissions().entrySet()) {
+                account = account.withPermissions(each.getKey(), UserRegistry.grant(each.getValue()));
+            }
+            accounts.put(name, account);
         };
     }
 
     /** A file with a duplicate name would prevent the next start. */
-    static UsersFileContents requireUnique(List<UserConfig> configured, UsersFileContents users) {
+    static UsersFileContents requireUnique(ConfiguredAccounts configured, UsersFileContents users) {
         try {
             UserRegistry.assemble(configured, users);
             return users;

@@ -2,6 +2,9 @@ package io.sluicemq.server.users;
 
 import io.sluicemq.api.admin.ClusterUnavailableException;
 import io.sluicemq.api.auth.Authenticator.Peer;
+import io.sluicemq.api.auth.UserAccess;
+import io.sluicemq.api.users.AccountDirectory;
+import io.sluicemq.api.users.AccountKind;
 import io.sluicemq.api.users.AdminRole;
 import io.sluicemq.api.users.PermissionPatterns;
 import io.sluicemq.api.users.UserChange;
@@ -22,21 +25,26 @@ import io.sluicemq.security.User;
 import io.sluicemq.security.UserAccountsSnapshot;
 import io.sluicemq.server.config.ServerConfig;
 import io.sluicemq.server.config.format.ConfigException;
+import io.sluicemq.server.config.user.ConfiguredAccounts;
 import io.sluicemq.server.config.user.UserConfig;
 import io.sluicemq.server.config.user.UserConfigKeys;
 import java.io.IOException;
+import java.net.InetSocketAddress;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.Comparator;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
 import java.util.TreeMap;
+import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
+import java.util.function.Predicate;
 import java.util.function.UnaryOperator;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
@@ -45,10 +53,10 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The users of a running broker: those in the configuration and the {@link UsersFile}, or {@code guest} if neither
+ * The users and groups of a running broker: those in the configuration and the {@link UsersFile}, or {@code guest} if neither
  * exists. Only this class publishes user snapshots. Thread-safe; updates block on disk I/O.
  */
-public final class UserRegistry implements UserDirectory, AutoCloseable {
+public final class UserRegistry extends EditedAccounts implements UserDirectory, AutoCloseable {
 
     private static final Logger LOG = LoggerFactory.getLogger(UserRegistry.class);
 
@@ -58,23 +66,44 @@ public final class UserRegistry implements UserDirectory, AutoCloseable {
     /** Replaced under this object's lock; read without it. */
     private volatile UserSources state;
 
-    /** Commits the text of the users file to the cluster; null for a single broker. */
-    private @Nullable Consumer<String> replicator;
+    /** Commits the contents of the users file to the cluster; null for a single broker. */
+    private @Nullable Consumer<UsersFileContents> replicator;
 
     /** {@code stored} is null if the users file has never existed; {@code file} is null if users cannot be stored. */
     private record UserSources(
-            List<UserConfig> configured, @Nullable UsersFileContents stored, @Nullable UsersFile file) {
+            ConfiguredAccounts configured, @Nullable UsersFileContents stored, @Nullable UsersFile file) {
 
         static @Nullable UsersFile fileOf(ServerConfig config) {
             return config.usersFile() == null ? null : new UsersFile(config.usersFile());
         }
 
         boolean hasOnlyGuest() {
-            return configured.isEmpty() && stored == null;
+            return configured.users().isEmpty() && stored == null;
         }
 
-        List<UserConfig> inConfiguration() {
-            return hasOnlyGuest() ? List.of(ServerConfig.GUEST) : configured;
+        List<UserConfig> inConfiguration(AccountKind kind) {
+            return kind == AccountKind.USER && hasOnlyGuest() ? List.of(ServerConfig.GUEST) : configured.of(kind);
+        }
+
+        List<StoredUser> inFile(AccountKind kind) {
+            return stored == null ? List.of() : stored.of(kind);
+        }
+
+        List<UserView> views(AccountKind kind, Predicate<String> names) {
+            return Stream.concat(
+                    inConfiguration(kind).stream().filter(each -> names.test(each.name())).map(UserRegistry::view),
+                    inFile(kind).stream().filter(each -> names.test(each.name())).map(StoredUser::toView))
+                    .sorted(Comparator.comparing(UserView::name))
+                    .toList();
+        }
+
+        /** Returns the groups that have members but no definition. */
+        Set<String> unknownGroups() {
+            Set<String> names = new TreeSet<>();
+            configured.users().forEach(user -> names.addAll(user.groups()));
+            inFile(AccountKind.USER).forEach(user -> names.addAll(user.groups()));
+            views(AccountKind.GROUP, _ -> true).forEach(group -> names.remove(group.name()));
+            return names;
         }
     }
 
@@ -85,13 +114,14 @@ public final class UserRegistry implements UserDirectory, AutoCloseable {
      */
     public UserRegistry(ServerConfig config, @Nullable UsersFileContents stored, UserAccountsSnapshot users,
             Runnable accessChanged) {
-        this.state = new UserSources(config.users(), stored, UserSources.fileOf(config));
+        this.state = new UserSources(config.accounts(), stored, UserSources.fileOf(config));
         this.accessChanged = accessChanged;
         users.apply(users);
         this.published = new SnapshotRef<>(users);
         this.authenticator = new SaslAuthenticator(
                 published, config.anonymousLogin(), config.limits().maxLoginFailures());
         authenticator.onRehashed(this::storeRehashed);
+        warnOfUnknownGroups();
         warnIfFileExposed();
     }
 
@@ -100,13 +130,38 @@ public final class UserRegistry implements UserDirectory, AutoCloseable {
     }
 
     /** Combines configured and stored users; throws {@link IllegalArgumentException} for a duplicate name. */
-    public static UserAccountsSnapshot assemble(List<UserConfig> configured, @Nullable UsersFileContents stored) {
-        List<UserConfig> all = configured.isEmpty() && stored == null ? List.of(ServerConfig.GUEST) : configured;
-        List<User> users = new ArrayList<>(all.stream().map(UserConfig::toUser).toList());
-        if (stored != null) {
-            stored.users().stream().map(StoredUser::toUser).forEach(users::add);
+    public static UserAccountsSnapshot assemble(ConfiguredAccounts configured, @Nullable UsersFileContents stored) {
+        UserSources all = new UserSources(configured, stored, null);
+        List<User> users = new ArrayList<>();
+        all.inConfiguration(AccountKind.USER).forEach(user -> users.add(user.toUser()));
+        all.inFile(AccountKind.USER).forEach(user -> users.add(user.toUser()));
+        Map<String, UserAccess> groups = new HashMap<>();
+        configured.groups().forEach(group -> groups.put(group.name(), group.access()));
+        for (StoredUser group : all.inFile(AccountKind.GROUP)) {
+            if (groups.put(group.name(), group.access()) != null) {
+                throw new IllegalArgumentException("duplicate group name '" + group.name() + "'");
+            }
         }
-        return UserAccountsSnapshot.of(users, stored == null ? null : stored.decoySecret());
+        return UserAccountsSnapshot.of(users, stored == null ? null : stored.decoySecret()).withGroups(groups);
+    }
+
+    /** Refuses a change that adds a user to a group that does not exist. */
+    static UsersFileContents requireKnownGroups(
+            ConfiguredAccounts configured, @Nullable UsersFileContents before, UsersFileContents after) {
+        Set<String> unknown = new UserSources(configured, after, null).unknownGroups();
+        unknown.removeAll(new UserSources(configured, before, null).unknownGroups());
+        configured.users().forEach(user -> user.groups().forEach(unknown::remove));
+        if (!unknown.isEmpty()) {
+            throw notFound(AccountKind.GROUP, unknown.iterator().next());
+        }
+        return after;
+    }
+
+    private void warnOfUnknownGroups() {
+        Set<String> unknown = state.unknownGroups();
+        if (!unknown.isEmpty()) {
+            LogEvent.UNKNOWN_GROUP.log(LOG, "Users belong to groups that do not exist and grant nothing: {}", unknown);
+        }
     }
 
     /** Forgets all connections and channels, after the engine that served them has been discarded. */
@@ -138,7 +193,7 @@ public final class UserRegistry implements UserDirectory, AutoCloseable {
     // ---- replication
 
     /** Sends all later changes to {@code target} instead of the users file. */
-    public synchronized void replicateWith(Consumer<String> target) {
+    public synchronized void replicateWith(Consumer<UsersFileContents> target) {
         replicator = target;
     }
 
@@ -148,7 +203,7 @@ public final class UserRegistry implements UserDirectory, AutoCloseable {
     }
 
     /** Replaces all users with the cluster's; {@code text} is the leader's {@link #storedText}. */
-    public synchronized void load(List<UserConfig> configured, Optional<String> text) {
+    public synchronized void load(ConfiguredAccounts configured, Optional<String> text) {
         UserSources next = new UserSources(configured, text.map(UsersFile::parse).orElse(null), state.file);
         if (!next.equals(state)) {
             UserAccountsSnapshot users = assemble(configured, next.stored);
@@ -159,7 +214,7 @@ public final class UserRegistry implements UserDirectory, AutoCloseable {
 
     /** Replaces the configured users once {@code commit} has returned, unless a stored user has one of their names. */
     public synchronized void replaceConfigured(ServerConfig config, String actor, Runnable commit) {
-        UserAccountsSnapshot users = assemble(config.users(), state.stored);
+        UserAccountsSnapshot users = assemble(config.accounts(), state.stored);
         commit.run();
         replace(config, state.stored, users, actor);
     }
@@ -168,9 +223,8 @@ public final class UserRegistry implements UserDirectory, AutoCloseable {
         UsersFileContents next = change.apply(state.stored == null ? UsersFileContents.empty() : state.stored);
         try {
             assemble(state.configured, next); // every node must be able to load what is committed
-            String text = UsersFile.text(next);
-            UsersFile.parse(text);
-            Objects.requireNonNull(replicator).accept(text);
+            UsersFile.parse(UsersFile.text(next));
+            Objects.requireNonNull(replicator).accept(next);
         } catch (IllegalArgumentException e) {
             throw invalid(e);
         }
@@ -190,13 +244,16 @@ public final class UserRegistry implements UserDirectory, AutoCloseable {
         // Losing the users file must not re-enable guest.
         boolean lost = now == null && state.stored != null;
         UsersFileContents kept = lost ? UsersFileContents.empty() : now;
-        UserAccountsSnapshot users = lost ? assemble(config.users(), kept) : all;
+        UserAccountsSnapshot users = lost ? assemble(config.accounts(), kept) : all;
         auditChanges(kept, actor);
-        if (!config.users().equals(state.configured)) {
-            AuditLogger.logChange(LogEvent.USERS_CHANGED, actor, "configured users changed to: "
-                    + String.join(", ", config.users().stream().map(UserConfig::name).toList()));
+        for (AccountKind kind : AccountKind.values()) {
+            List<UserConfig> configured = config.accounts().of(kind);
+            if (!configured.equals(state.configured.of(kind))) {
+                AuditLogger.logChange(LogEvent.USERS_CHANGED, actor, "configured " + kind.label() + "s changed to: "
+                        + String.join(", ", configured.stream().map(UserConfig::name).toList()));
+            }
         }
-        state = new UserSources(config.users(), kept, UserSources.fileOf(config));
+        state = new UserSources(config.accounts(), kept, UserSources.fileOf(config));
         publish(users);
         warnIfFileExposed();
     }
@@ -216,58 +273,93 @@ public final class UserRegistry implements UserDirectory, AutoCloseable {
     private void publish(UserAccountsSnapshot next) {
         UserAccountsSnapshot before = published.get();
         UserAccountsSnapshot users = next.inheritingFrom(before);
+        users.apply(before); // first, so that no login sees a new user without its groups
         published.publish(users);
-        users.apply(before);
+        warnOfUnknownGroups();
         accessChanged.run();
     }
 
     private void auditChanges(@Nullable UsersFileContents now, String actor) {
-        List<StoredUser> before = state.stored == null ? List.of() : state.stored.users();
-        List<StoredUser> after = now == null ? List.of() : now.users();
-        for (StoredUser user : after) {
-            Optional<StoredUser> old = before.stream().filter(each -> each.name().equals(user.name())).findFirst();
-            if (old.isEmpty()) {
-                AuditLogger.logChange(LogEvent.USERS_CHANGED, actor,
-                        "user '" + user.name() + "' added" + describe(user));
-            } else if (!old.get().equals(user)) {
-                boolean password = !Objects.equals(old.get().password(), user.password());
-                AuditLogger.logChange(LogEvent.USERS_CHANGED, actor,
-                        "user '" + user.name() + "' changed" + (password ? ", with a new password" : "")
-                                + describe(user));
+        for (AccountKind kind : AccountKind.values()) {
+            Map<String, StoredUser> before = state.stored == null ? new HashMap<>() : state.stored.byName(kind);
+            for (StoredUser account : now == null ? List.<StoredUser>of() : now.of(kind)) {
+                StoredUser old = before.remove(account.name());
+                if (!account.equals(old)) {
+                    String event = old == null
+                            ? " added"
+                            : Objects.equals(old.password(), account.password())
+                                    ? " changed"
+                                    : " changed, with a new password";
+                    AuditLogger.logChange(LogEvent.USERS_CHANGED, actor,
+                            kind.describe(account.name()) + event + describe(kind, account));
+                }
             }
+            before.keySet().forEach(
+                    name -> AuditLogger.logChange(LogEvent.USERS_CHANGED, actor, kind.describe(name) + " removed"));
         }
-        before.stream().filter(user -> after.stream().noneMatch(each -> each.name().equals(user.name())))
-                .forEach(user -> AuditLogger.logChange(LogEvent.USERS_CHANGED, actor,
-                        "user '" + user.name() + "' removed"));
     }
 
     private static UserChangeException invalid(IllegalArgumentException e) {
         return new UserChangeException(UserChangeException.Reason.INVALID, Objects.requireNonNull(e.getMessage()), e);
     }
 
-    private static String describe(StoredUser user) {
+    private static String describe(AccountKind kind, StoredUser user) {
         StringBuilder text = new StringBuilder(", role ").append(user.role().map(AdminRole::label).orElse("none"))
                 .append(user.loopbackOnly() ? ", from loopback only" : "")
                 .append(user.link() ? ", may run links" : "")
-                .append(user.password() == null ? ", without a password" : "");
+                .append(user.groups().isEmpty() ? "" : ", groups " + user.groups())
+                .append(kind == AccountKind.USER && user.password() == null ? ", without a password" : "");
         user.limits().limits()
                 .forEach((limit, max) -> text.append(", ").append(limit.key()).append(' ').append(max));
         StoredUser.patterns(user.permissions()).forEach((host, patterns) -> text.append(", in vhost '").append(host)
                 .append("' configure ").append(patterns.configure()).append(" write ").append(patterns.write())
-                .append(" read ").append(patterns.read()));
+                .append(" read ").append(patterns.read())
+                .append(patterns.topics().entrySet().stream().map(topic -> " topics of '" + topic.getKey() + "' write "
+                        + topic.getValue().write() + " read " + topic.getValue().read())
+                        .collect(Collectors.joining())));
         return text.toString();
     }
 
     // ---- admin operations
 
     @Override
+    public AccountKind kind() {
+        return AccountKind.USER;
+    }
+
+    @Override
     public List<UserView> list() {
-        UserSources now = state;
-        return Stream.concat(
-                now.inConfiguration().stream().map(UserRegistry::view),
-                now.stored == null ? Stream.of() : now.stored.users().stream().map(StoredUser::toView))
-                .sorted(Comparator.comparing(UserView::name))
-                .toList();
+        return state.views(kind(), _ -> true);
+    }
+
+    @Override
+    public Optional<UserView> find(String name) {
+        return state.views(kind(), name::equals).stream().findFirst();
+    }
+
+    @Override
+    public AccountDirectory groups() {
+        return new EditedAccounts() {
+            @Override
+            public AccountKind kind() {
+                return AccountKind.GROUP;
+            }
+
+            @Override
+            public List<UserView> list() {
+                return state.views(kind(), _ -> true);
+            }
+
+            @Override
+            public Optional<UserView> find(String name) {
+                return state.views(kind(), name::equals).stream().findFirst();
+            }
+
+            @Override
+            void apply(UserEdit edit, String actor) {
+                UserRegistry.this.apply(edit, actor);
+            }
+        };
     }
 
     private static UserView view(UserConfig user) {
@@ -282,32 +374,19 @@ public final class UserRegistry implements UserDirectory, AutoCloseable {
         } else {
             permissions = Optional.empty();
         }
-        return new UserView(user.name(), user.role(), user.loopbackOnly(), true, false, permissions, user.limits(),
-                user.link(), List.of());
+        return new UserView(user.name(), user.role(), user.loopbackOnly(),
+                user.password() != null || user.hash() != null, false, permissions, user.limits(), user.link(),
+                List.of(), user.groups());
     }
 
     @Override
-    public Optional<UserView> find(String name) {
-        UserSources now = state;
-        Optional<UserView> found = now.inConfiguration().stream()
-                .filter(user -> user.name().equals(name))
-                .findFirst()
-                .map(UserRegistry::view);
-        return found.isPresent() || now.stored == null ? found : now.stored.find(name).map(StoredUser::toView);
-    }
-
-    @Override
-    public void put(String name, UserChange change, String actor) {
-        apply(UserEdit.of(UserEdit.Kind.CREATE_OR_UPDATE, name, change), actor);
-    }
-
-    private void apply(UserEdit edit, String actor) {
+    void apply(UserEdit edit, String actor) {
         apply(edit, actor, isReplicated());
     }
 
     /** @param replicate false to change the users file, from which a node that is not yet a member creates a cluster */
     public void apply(UserEdit edit, String actor, boolean replicate) {
-        change(edit.name(), actor, replicate, edit.toUpdate());
+        change(edit.account(), edit.name(), actor, replicate, edit.toUpdate());
     }
 
     private synchronized boolean isReplicated() {
@@ -316,7 +395,7 @@ public final class UserRegistry implements UserDirectory, AutoCloseable {
 
     @Override
     public Set<String> configuredNames() {
-        return state.configured.stream().map(UserConfig::name).collect(Collectors.toSet());
+        return state.configured.users().stream().map(UserConfig::name).collect(Collectors.toSet());
     }
 
     @Override
@@ -354,7 +433,12 @@ public final class UserRegistry implements UserDirectory, AutoCloseable {
     }
 
     /** Hashes the new password, if any, and returns a function that applies the change. */
-    static UnaryOperator<StoredUser> toUpdate(UserChange change) {
+    static UnaryOperator<StoredUser> toUpdate(AccountKind kind, UserChange change) {
+        if (kind == AccountKind.GROUP && (change.password() != null || change.importedHash() != null
+                || change.loopbackOnly() != null || change.groups() != null)) {
+            throw new UserChangeException(UserChangeException.Reason.INVALID,
+                    "a group cannot have a password, a loopback restriction or groups");
+        }
         HashedPassword password = passwordOf(change);
         return user -> new StoredUser(
                 user.name(),
@@ -364,15 +448,17 @@ public final class UserRegistry implements UserDirectory, AutoCloseable {
                 user.permissions(),
                 user.limits().with(change.limits()),
                 change.link() == null ? user.link() : change.link(),
-                change.tags() == null ? user.tags() : change.tags());
+                change.tags() == null || kind == AccountKind.GROUP ? user.tags() : change.tags(),
+                change.groups() == null ? user.groups() : change.groups().stream().distinct().toList());
     }
 
     /** Replaces an imported hash, unless the password has been changed in the meantime. */
     private void storeRehashed(String name, HashedPassword imported) {
         try {
-            change(name, "rehash at first login", isReplicated(), users -> users.find(name)
+            change(kind(), name, "rehash at first login", isReplicated(), users -> users.find(kind(), name)
                     .filter(user -> imported.equals(user.password()))
-                    .map(user -> users.with(user.withPassword(Objects.requireNonNull(imported.rehashed()))))
+                    .map(user -> users.with(kind(),
+                            List.of(user.withPassword(Objects.requireNonNull(imported.rehashed())))))
                     .orElse(users));
         } catch (UserChangeException | ClusterUnavailableException e) {
             // change() has logged any file error, and the login is valid regardless.
@@ -380,14 +466,15 @@ public final class UserRegistry implements UserDirectory, AutoCloseable {
         }
     }
 
-    static StoredUser newUser(String name) {
+    static StoredUser newAccount(AccountKind kind, String name) {
         try {
             UserConfigKeys.USER_NAME.check(name);
         } catch (InvalidOptionValueException e) {
             throw new UserChangeException(UserChangeException.Reason.INVALID,
-                    "invalid user name '" + name + "': expected " + e.expected(), e);
+                    "invalid " + kind.label() + " name '" + name + "': expected " + e.expected(), e);
         }
-        return new StoredUser(name, null, Optional.empty(), false, Map.of(), UserLimits.NONE, false, List.of());
+        return new StoredUser(name, null, Optional.empty(), false, Map.of(), UserLimits.NONE, false, List.of(),
+                List.of());
     }
 
     static @Nullable HashedPassword passwordOf(UserChange change) {
@@ -401,53 +488,38 @@ public final class UserRegistry implements UserDirectory, AutoCloseable {
         }
     }
 
-    @Override
-    public void remove(String name, String actor) {
-        apply(UserEdit.of(UserEdit.Kind.REMOVE, name, null), actor);
-    }
-
-    @Override
-    public void grant(String name, String virtualHost, PermissionPatterns patterns, String actor) {
-        apply(UserEdit.ofPermissions(name, virtualHost, Objects.requireNonNull(patterns)), actor);
-    }
-
     static PermissionGrant grant(PermissionPatterns patterns) {
         try {
-            return PermissionGrant.of(patterns.configure(), patterns.write(), patterns.read());
+            return PermissionGrant.of(patterns);
         } catch (IllegalArgumentException e) {
             throw invalid(e);
         }
     }
 
-    @Override
-    public void revoke(String name, String virtualHost, String actor) {
-        apply(UserEdit.ofPermissions(name, virtualHost, null), actor);
-    }
-
-    /** Revokes the permissions of all stored users in a deleted virtual host. */
+    /** Revokes the permissions of all stored users and groups in a deleted virtual host. */
     public synchronized void revokeAll(String virtualHost, String actor) {
-        if (state.stored != null
-                && state.stored.users().stream().anyMatch(user -> user.permissions().containsKey(virtualHost))) {
-            store(actor, isReplicated(), users -> new UsersFileContents(users.decoySecret(),
-                    users.users().stream().map(user -> user.withPermissions(virtualHost, null)).toList()));
+        UsersFile.UsersUpdate revoke = users -> users.map(user -> user.withPermissions(virtualHost, null));
+        if (state.stored != null && !revoke.apply(state.stored).equals(state.stored)) {
+            store(actor, isReplicated(), revoke);
         }
     }
 
-    static StoredUser required(UsersFileContents users, String name) {
-        return users.find(name).orElseThrow(
-                () -> new UserChangeException(UserChangeException.Reason.NOT_FOUND, "user '" + name + "' not found"));
+    static UserChangeException notFound(AccountKind kind, String name) {
+        return new UserChangeException(UserChangeException.Reason.NOT_FOUND, kind.describe(name) + " not found");
     }
 
-    private synchronized void change(String name, String actor, boolean replicate, UsersFile.UsersUpdate change) {
-        if (state.configured.stream().anyMatch(user -> user.name().equals(name))) {
+    private synchronized void change(
+            AccountKind kind, String name, String actor, boolean replicate, UsersFile.UsersUpdate change) {
+        if (state.configured.of(kind).stream().anyMatch(user -> user.name().equals(name))) {
             throw new UserChangeException(UserChangeException.Reason.NOT_CHANGEABLE,
-                    "user '" + name + "' is defined in the broker's configuration and must be changed there");
+                    kind.describe(name) + " is defined in the broker's configuration and must be changed there");
         }
         store(actor, replicate, change);
     }
 
     private void store(String actor, boolean replicate, UsersFile.UsersUpdate update) {
-        UsersFile.UsersUpdate change = hasOnlyGuest() ? users -> update.apply(DefaultGuest.addIfKept(users)) : update;
+        UsersFile.UsersUpdate change = users -> requireKnownGroups(
+                state.configured, users, update.apply(hasOnlyGuest() ? DefaultGuest.addIfKept(users) : users));
         UsersFile file = state.file;
         if (file == null) {
             throw new UserChangeException(UserChangeException.Reason.NOT_CHANGEABLE,
@@ -467,7 +539,8 @@ public final class UserRegistry implements UserDirectory, AutoCloseable {
     }
 
     @Override
-    public CompletableFuture<Optional<UserView>> login(String name, byte[] password, Peer peer) {
+    public CompletableFuture<Optional<UserView>> login(String name, byte[] password, InetSocketAddress from) {
+        Peer peer = new Peer(from.getHostString() + ":" + from.getPort(), from.getAddress().isLoopbackAddress());
         return authenticator.check(name, password, peer, System.nanoTime())
                 .thenApply(user -> user.flatMap(found -> find(found.name())));
     }

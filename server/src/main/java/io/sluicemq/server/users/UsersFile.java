@@ -1,12 +1,12 @@
 package io.sluicemq.server.users;
 
+import io.sluicemq.api.users.PermissionPatterns;
 import io.sluicemq.base.option.ConfigLocation;
 import io.sluicemq.base.option.ConfigProblem;
 import io.sluicemq.base.option.ConfigValues;
 import io.sluicemq.base.option.Option;
 import io.sluicemq.security.HashedPassword;
 import io.sluicemq.security.PermissionGrant;
-import io.sluicemq.security.ResourceNamePattern;
 import io.sluicemq.server.config.format.ConfigException;
 import io.sluicemq.server.config.format.YamlConfigReader;
 import io.sluicemq.server.config.format.YamlFormatter;
@@ -121,13 +121,20 @@ public final class UsersFile {
                     PermissionsReader.read(section),
                     PermissionsReader.limits(section),
                     section.get(UserConfigKeys.USER_LINK),
-                    section.find(UserConfigKeys.STORED_TAGS).map(tags -> List.of(tags.split(","))).orElse(List.of()))));
+                    section.find(UserConfigKeys.STORED_TAGS).map(tags -> List.of(tags.split(","))).orElse(List.of()),
+                    section.get(UserConfigKeys.USER_GROUPS))));
+        }
+        List<StoredUser> groups = new ArrayList<>();
+        for (ConfigValues section : settings.list(UserConfigKeys.GROUPS)) {
+            section.find(UserConfigKeys.USER_NAME).ifPresent(name -> groups.add(new StoredUser(
+                    name, null, section.find(UserConfigKeys.USER_ROLE), false, PermissionsReader.read(section),
+                    PermissionsReader.limits(section), section.get(UserConfigKeys.USER_LINK), List.of(), List.of())));
         }
         byte[] secret = secret(settings, problems);
         if (!problems.isEmpty()) {
             throw new ConfigException(problems);
         }
-        return new UsersFileContents(secret, users);
+        return new UsersFileContents(secret, users, groups);
     }
 
     private static byte[] secret(ConfigValues settings, List<ConfigProblem> problems) {
@@ -223,12 +230,16 @@ public final class UsersFile {
         DurableFiles.replace(target, text.getBytes(StandardCharsets.UTF_8), ownerOnly(target));
     }
 
-    static String text(UsersFileContents stored) {
+    public static String text(UsersFileContents stored) {
         List<String> lines = new ArrayList<>();
         lines.add("# SluiceMQ users. Rewritten by 'sluicemq user' and by the broker; comments are not preserved.");
         lines.add(quoted(UserConfigKeys.DECOY_SECRET, Base64.getEncoder().encodeToString(stored.decoySecret())));
         lines.addAll(YamlFormatter.sections(
                 UserConfigKeys.STORED_USERS, stored.users().stream().map(UsersFile::user).toList()));
+        if (!stored.groups().isEmpty()) {
+            lines.addAll(YamlFormatter.sections(
+                    UserConfigKeys.GROUPS, stored.groups().stream().map(UsersFile::user).toList()));
+        }
         return String.join("\n", lines) + "\n";
     }
 
@@ -240,6 +251,9 @@ public final class UsersFile {
         }
         if (user.link()) {
             lines.add(plain(UserConfigKeys.USER_LINK, true));
+        }
+        if (!user.groups().isEmpty()) {
+            lines.add(list(UserConfigKeys.USER_GROUPS, user.groups()));
         }
         if (!user.tags().isEmpty()) {
             lines.add(quoted(UserConfigKeys.STORED_TAGS, String.join(",", user.tags())));
@@ -260,11 +274,20 @@ public final class UsersFile {
     }
 
     private static List<String> grant(Map.Entry<String, PermissionGrant> grant) {
-        return List.of(
+        PermissionPatterns patterns = grant.getValue().patterns();
+        List<String> lines = new ArrayList<>(List.of(
                 quoted(UserConfigKeys.PERMISSION_HOST, grant.getKey()),
-                patterns(UserConfigKeys.CONFIGURE, grant.getValue().configure()),
-                patterns(UserConfigKeys.WRITE, grant.getValue().write()),
-                patterns(UserConfigKeys.READ, grant.getValue().read()));
+                list(UserConfigKeys.CONFIGURE, patterns.configure()),
+                list(UserConfigKeys.WRITE, patterns.write()),
+                list(UserConfigKeys.READ, patterns.read())));
+        if (!patterns.topics().isEmpty()) {
+            lines.addAll(YamlFormatter.sections(UserConfigKeys.TOPICS, patterns.topics().entrySet().stream()
+                    .map(topic -> List.of(quoted(UserConfigKeys.TOPIC_EXCHANGE, topic.getKey()),
+                            list(UserConfigKeys.TOPIC_WRITE, topic.getValue().write()),
+                            list(UserConfigKeys.TOPIC_READ, topic.getValue().read())))
+                    .toList()));
+        }
+        return lines;
     }
 
     private static <T> String plain(Option<T> option, T value) {
@@ -275,7 +298,7 @@ public final class UsersFile {
         return option.key() + ": " + YamlFormatter.quote(value);
     }
 
-    private static String patterns(Option<?> option, List<ResourceNamePattern> patterns) {
-        return option.key() + ": " + patterns.stream().map(each -> YamlFormatter.quote(each.toString())).toList();
+    private static String list(Option<?> option, List<?> values) {
+        return option.key() + ": " + values.stream().map(each -> YamlFormatter.quote(each.toString())).toList();
     }
 }

@@ -1,10 +1,16 @@
 package io.sluicemq.server.users;
 
+import io.sluicemq.api.users.AccountKind;
 import io.sluicemq.security.UserAccountsSnapshot;
-import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.Collection;
+import java.util.LinkedHashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
+import java.util.TreeSet;
+import java.util.function.UnaryOperator;
 
 /**
  * The contents of a users file. Immutable.
@@ -12,38 +18,72 @@ import java.util.Optional;
  * @param decoySecret derives the salts of unknown user names; confidential
  * @param users in file order; names are unique
  */
-public record UsersFileContents(byte[] decoySecret, List<StoredUser> users) {
+public record UsersFileContents(byte[] decoySecret, List<StoredUser> users, List<StoredUser> groups) {
 
     public UsersFileContents {
         users = List.copyOf(users);
+        groups = List.copyOf(groups);
     }
 
     public static UsersFileContents empty() {
-        return new UsersFileContents(UserAccountsSnapshot.newDecoySecret(), List.of());
+        return new UsersFileContents(UserAccountsSnapshot.newDecoySecret(), List.of(), List.of());
     }
 
-    Optional<StoredUser> find(String name) {
-        return users.stream().filter(user -> user.name().equals(name)).findFirst();
+    List<StoredUser> of(AccountKind kind) {
+        return kind == AccountKind.USER ? users : groups;
     }
 
-    /** Returns a copy with the user added or replaced. */
-    UsersFileContents with(StoredUser user) {
-        List<StoredUser> all = new ArrayList<>(users);
-        all.replaceAll(each -> each.name().equals(user.name()) ? user : each);
-        if (find(user.name()).isEmpty()) {
-            all.add(user);
-        }
-        return new UsersFileContents(decoySecret, all);
+    Optional<StoredUser> find(AccountKind kind, String name) {
+        return of(kind).stream().filter(each -> each.name().equals(name)).findFirst();
     }
 
-    UsersFileContents without(String name) {
+    /** Returns a new map in file order. */
+    Map<String, StoredUser> byName(AccountKind kind) {
+        Map<String, StoredUser> all = new LinkedHashMap<>();
+        of(kind).forEach(each -> all.put(each.name(), each));
+        return all;
+    }
+
+    /** Returns a copy with the accounts added or replaced. */
+    UsersFileContents with(AccountKind kind, Collection<StoredUser> accounts) {
+        Map<String, StoredUser> all = byName(kind);
+        accounts.forEach(each -> all.put(each.name(), each));
+        List<StoredUser> changed = List.copyOf(all.values());
+        return kind == AccountKind.USER
+                ? new UsersFileContents(decoySecret, changed, groups)
+                : new UsersFileContents(decoySecret, users, changed);
+    }
+
+    /** Also ends the memberships of a group, which a later group of the same name must not inherit. */
+    UsersFileContents without(AccountKind kind, String name) {
+        List<StoredUser> rest = of(kind).stream().filter(each -> !each.name().equals(name)).toList();
+        return kind == AccountKind.USER
+                ? new UsersFileContents(decoySecret, rest, groups)
+                : new UsersFileContents(decoySecret, users, rest).map(user -> user.withoutGroup(name));
+    }
+
+    /** Changes all users and groups. */
+    UsersFileContents map(UnaryOperator<StoredUser> change) {
         return new UsersFileContents(
-                decoySecret, users.stream().filter(user -> !user.name().equals(name)).toList());
+                decoySecret, users.stream().map(change).toList(), groups.stream().map(change).toList());
+    }
+
+    /** Returns the features in use that a release with record version 1 cannot read. */
+    public Set<String> version2Settings() {
+        Set<String> used = new TreeSet<>();
+        if (!groups.isEmpty() || users.stream().anyMatch(user -> !user.groups().isEmpty())) {
+            used.add("groups");
+        }
+        if (users.stream().flatMap(user -> user.permissions().values().stream())
+                .anyMatch(grant -> !grant.topics().isEmpty())) {
+            used.add("topic permissions");
+        }
+        return used;
     }
 
     @Override
     public boolean equals(Object other) {
-        return other instanceof UsersFileContents stored && users.equals(stored.users)
+        return other instanceof UsersFileContents stored && users.equals(stored.users) && groups.equals(stored.groups)
                 && Arrays.equals(decoySecret, stored.decoySecret);
     }
 

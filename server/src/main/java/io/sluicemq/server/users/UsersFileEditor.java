@@ -1,5 +1,6 @@
 package io.sluicemq.server.users;
 
+import io.sluicemq.api.users.AccountKind;
 import io.sluicemq.api.users.AdminRole;
 import io.sluicemq.api.users.PermissionPatterns;
 import io.sluicemq.api.users.UserChange;
@@ -34,7 +35,7 @@ import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Implements {@code sluicemq user}: sends a {@link UserEdit} to the running broker, or applies it to the
+ * Implements {@code sluicemq user} and {@code group}: sends a {@link UserEdit} to the running broker, or applies it to the
  * {@link UsersFile} if there is none. The public methods return exit codes. Not thread-safe.
  */
 public final class UsersFileEditor {
@@ -51,6 +52,7 @@ public final class UsersFileEditor {
 
     private static final Path DEFAULT_DATA = Path.of("data");
 
+    private final AccountKind kind;
     private final UsersFile file;
     /** Whether an option or the configuration names the file, which may then differ from the running broker's. */
     private final boolean named;
@@ -58,7 +60,9 @@ public final class UsersFileEditor {
     private final PrintWriter out;
     private final PrintWriter err;
 
-    private UsersFileEditor(UsersFile file, boolean named, Path data, PrintWriter out, PrintWriter err) {
+    private UsersFileEditor(
+            AccountKind kind, UsersFile file, boolean named, Path data, PrintWriter out, PrintWriter err) {
+        this.kind = kind;
         this.file = file;
         this.named = named;
         this.data = data;
@@ -70,8 +74,8 @@ public final class UsersFileEditor {
      * Locates the users file. Each path may be null: explicit paths override {@code config}, which overrides the
      * default {@code data/users.yaml}. Returns null, after printing to {@code err}, if the configuration is invalid.
      */
-    public static @Nullable UsersFileEditor of(@Nullable Path usersFile, @Nullable Path config, @Nullable Path data,
-            PrintWriter out, PrintWriter err) {
+    public static @Nullable UsersFileEditor of(AccountKind kind, @Nullable Path usersFile, @Nullable Path config,
+            @Nullable Path data, PrintWriter out, PrintWriter err) {
         Path dir = data;
         Path found = usersFile;
         if (config != null) {
@@ -90,14 +94,15 @@ public final class UsersFileEditor {
         }
         dir = dir == null ? DEFAULT_DATA : dir;
         Path path = found == null ? dir.resolve(UserConfigKeys.DEFAULT_USERS_FILE) : found;
-        return new UsersFileEditor(new UsersFile(path), found != null, dir, out, err);
+        return new UsersFileEditor(kind, new UsersFile(path), found != null, dir, out, err);
     }
 
     /** Adds a new user with all permissions in {@code virtualHosts}. */
     public int add(String name, UserChange change, List<String> virtualHosts) {
         List<String> all = List.of("#");
-        return change("User '" + name + "' added",
-                new UserEdit(UserEdit.Kind.CREATE, name, change, virtualHosts, new PermissionPatterns(all, all, all)));
+        return change(subject(name) + " added",
+                new UserEdit(UserEdit.Kind.CREATE, kind, name, change, virtualHosts,
+                        new PermissionPatterns(all, all, all), null));
     }
 
     /** Updates an existing user. A limit of {@code none} or {@code -1} removes that limit. */
@@ -108,8 +113,9 @@ public final class UsersFileEditor {
         } catch (UserChangeException e) {
             return rejected(e);
         }
-        return change("User '" + name + "' updated", UserEdit.of(UserEdit.Kind.UPDATE, name,
-                new UserChange(change.password(), change.role(), change.loopbackOnly(), read).withLink(change.link())));
+        return change(subject(name) + " updated", UserEdit.of(UserEdit.Kind.UPDATE, kind, name,
+                new UserChange(change.password(), change.role(), change.loopbackOnly(), read).withLink(change.link())
+                        .withGroups(change.groups())));
     }
 
     private static long limit(UserLimit limit, String text) {
@@ -126,31 +132,40 @@ public final class UsersFileEditor {
     }
 
     public int remove(String name) {
-        return change("User '" + name + "' removed", UserEdit.of(UserEdit.Kind.REMOVE, name, null));
+        return change(subject(name) + " removed", UserEdit.of(UserEdit.Kind.REMOVE, kind, name, null));
     }
 
-    /** Replaces the user's permissions in a virtual host. */
-    public int grant(String name, String virtualHost, PermissionPatterns patterns) {
-        return change("Permissions of user '" + name + "' for vhost '" + virtualHost + "' set",
-                UserEdit.ofPermissions(name, virtualHost, patterns));
+    /** Replaces the permissions in a virtual host, or the topic permission for {@code exchange} if it is not null. */
+    public int grant(String name, String virtualHost, @Nullable String exchange, PermissionPatterns patterns) {
+        return change(permissionsOf(name, virtualHost, exchange) + " set",
+                UserEdit.ofPermissions(kind, name, virtualHost, exchange, patterns));
     }
 
-    public int revoke(String name, String virtualHost) {
-        return change("Permissions of user '" + name + "' for vhost '" + virtualHost + "' revoked",
-                UserEdit.ofPermissions(name, virtualHost, null));
+    public int revoke(String name, String virtualHost, @Nullable String exchange) {
+        return change(permissionsOf(name, virtualHost, exchange) + " revoked",
+                UserEdit.ofPermissions(kind, name, virtualHost, exchange, null));
     }
 
-    /** Prints all users; fails if the file does not exist. */
+    private String subject(String name) {
+        return (kind == AccountKind.USER ? "User '" : "Group '") + name + "'";
+    }
+
+    private String permissionsOf(String name, String virtualHost, @Nullable String exchange) {
+        return "Permissions of " + kind.describe(name) + " for "
+                + (exchange == null ? "" : "the topics of '" + exchange + "' in ") + "vhost '" + virtualHost + "'";
+    }
+
+    /** Prints all users or groups; fails if the file does not exist. */
     public int list() {
         if (!file.exists()) {
             return failed("users file " + file.path() + " not found: run 'sluicemq user add', or check --data");
         }
         try {
             UsersFileContents users = file.read();
-            if (users.users().isEmpty()) {
-                out.println(file.path() + " contains no users.");
+            if (users.of(kind).isEmpty()) {
+                out.println(file.path() + " contains no " + kind.label() + "s.");
             }
-            users.users().forEach(this::print);
+            users.of(kind).forEach(this::print);
             out.flush();
             return 0;
         } catch (ConfigException e) {
@@ -161,7 +176,8 @@ public final class UsersFileEditor {
     private void print(StoredUser user) {
         out.println(user.name() + ": "
                 + user.role().map(AdminRole::label).orElse("no role")
-                + (user.password() == null ? ", no password" : "")
+                + (kind == AccountKind.USER && user.password() == null ? ", no password" : "")
+                + (user.groups().isEmpty() ? "" : ", groups " + text(user.groups()))
                 + (user.loopbackOnly() ? ", from loopback only" : "")
                 + (user.link() ? ", may run links" : "")
                 + user.limits().limits().entrySet().stream()
@@ -170,12 +186,14 @@ public final class UsersFileEditor {
                                         .format(limit.getValue()))
                         .collect(Collectors.joining()));
         Map<String, PermissionPatterns> permissions = StoredUser.patterns(user.permissions());
-        if (permissions.isEmpty()) {
+        if (permissions.isEmpty() && user.groups().isEmpty()) {
             out.println("  no permissions");
         }
         permissions.forEach((host, patterns) -> out.println("  in " + host + ": configure "
                 + text(patterns.configure()) + ", write " + text(patterns.write()) + ", read "
                 + text(patterns.read())));
+        permissions.forEach((host, patterns) -> patterns.topics().forEach((exchange, keys) -> out.println("  topics of "
+                + exchange + " in " + host + ": write " + text(keys.write()) + ", read " + text(keys.read()))));
     }
 
     private static String text(List<String> patterns) {
@@ -232,7 +250,7 @@ public final class UsersFileEditor {
             return Path.of(response.json().path("file").asString());
         } catch (AdminSocketUnreachableException e) {
             if (Files.exists(data.resolve(AdminSocket.FILE))) {
-                err.println("sluicemq user: cannot notify the broker: " + e.getMessage());
+                err.println("sluicemq " + kind.label() + ": cannot notify the broker: " + e.getMessage());
             }
             return null;
         }
@@ -262,7 +280,7 @@ public final class UsersFileEditor {
     }
 
     private int failed(String reason) {
-        err.println("sluicemq user: " + reason);
+        err.println("sluicemq " + kind.label() + ": " + reason);
         err.flush();
         return EXIT_FAILED;
     }

@@ -316,7 +316,8 @@ class ServerConfigTest {
 
     private static UserConfig user(String name, String password, Set<String> virtualHosts, boolean loopbackOnly) {
         return new UserConfig(
-                name, password, virtualHosts, loopbackOnly, Optional.empty(), null, UserLimits.NONE, false, null);
+                name, password, virtualHosts, loopbackOnly, Optional.empty(), null, UserLimits.NONE, false, null,
+                List.of());
     }
 
     private static ConfigValues settings(String yaml) {
@@ -381,7 +382,7 @@ class ServerConfigTest {
                         "2:3: unknown key 'max_connections' in limits: did you mean 'max-connections'?"),
                 wrong(
                         "plugins: []",
-                        "1:1: unknown key 'plugins': expected one of data, storage, listeners, http, virtual-hosts, users, users-file,"
+                        "1:1: unknown key 'plugins': expected one of data, storage, listeners, http, virtual-hosts, users, groups, users-file,"
                                 + " anonymous-login, io-threads, max-read-delay, limits, amqp10, declarations, address-settings, topics,"
                                 + " diverts, virtual-topics, virtual-host-limits, bridges, federations, cluster"),
                 wrong(

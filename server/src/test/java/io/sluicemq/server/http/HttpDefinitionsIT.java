@@ -137,7 +137,7 @@ class HttpDefinitionsIT {
 
         assertThat(response.status()).isEqualTo(400);
         assertThat(response.json().path("problems")).hasSize(10);
-        assertThat(response.reason()).contains("user 'bad'", "'nobody' not found", "topic permissions", "'shovel'",
+        assertThat(response.reason()).contains("user 'bad'", "'nobody' not found", "topic_permissions[0]", "'shovel'",
                 "'max-age'", "'x-random'", "queues[1]: no vhost", "streams", "inequivalent", "no queue 'q'");
         assertThat(admin.get("/api/definitions").http().body()).isEqualTo(before);
     }

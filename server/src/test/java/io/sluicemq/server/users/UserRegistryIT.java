@@ -5,7 +5,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import ch.qos.logback.classic.Level;
-import io.sluicemq.api.auth.Authenticator.Peer;
 import io.sluicemq.api.users.AdminRole;
 import io.sluicemq.api.users.PermissionPatterns;
 import io.sluicemq.api.users.UserChange;
@@ -15,6 +14,7 @@ import io.sluicemq.api.users.UserLimits;
 import io.sluicemq.api.users.UserView;
 import io.sluicemq.server.SluiceMQ;
 import io.sluicemq.testkit.LogCapture;
+import java.net.InetSocketAddress;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
@@ -27,8 +27,8 @@ import org.junit.jupiter.api.io.TempDir;
 
 class UserRegistryIT {
 
-    private static final Peer LOCAL = new Peer("127.0.0.1:50123", true);
-    private static final Peer REMOTE = new Peer("192.0.2.7:50123", false);
+    private static final InetSocketAddress LOCAL = new InetSocketAddress("127.0.0.1", 50123);
+    private static final InetSocketAddress REMOTE = new InetSocketAddress("192.0.2.7", 50123);
     private static final String ACTOR = "the test";
 
     /** Avoids the cost of hashing where no test logs in. */
@@ -57,7 +57,7 @@ class UserRegistryIT {
         return new UserChange(Optional.of(password), null, null);
     }
 
-    private Optional<String> login(String name, String password, Peer peer) {
+    private Optional<String> login(String name, String password, InetSocketAddress peer) {
         return users.login(name, password.getBytes(UTF_8), peer).join().map(UserView::name);
     }
 
@@ -90,7 +90,7 @@ class UserRegistryIT {
         assertThat(login("ann", "brush", REMOTE)).isEmpty();
         assertThat(users.find("ann")).contains(
                 new UserView("ann", Optional.of(AdminRole.OPERATOR), false, false, true, Optional.of(Map.of()),
-                        UserLimits.NONE, false, List.of()));
+                        UserLimits.NONE, false, List.of(), List.of()));
     }
 
     @Test

@@ -1,5 +1,6 @@
 package io.sluicemq.server.users;
 
+import static io.sluicemq.api.users.AccountKind.USER;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assertions.catchThrowableOfType;
@@ -49,7 +50,7 @@ class UsersFileTest {
                 "b c", PermissionGrant.of(List.of(), List.of(), List.of("x"))),
                 new UserLimits(Map.of(
                         UserLimit.CONNECTIONS, 7L, UserLimit.MESSAGE_BYTES, 65_536L, UserLimit.QUEUES, 0L)),
-                false, List.of());
+                false, List.of(), List.of());
     }
 
     @Test
@@ -63,10 +64,10 @@ class UsersFileTest {
     @Test
     void shouldRoundTripUsers() throws Exception {
         UsersFileContents written = file.change(users -> users
-                .with(user("ann"))
-                .with(user("\"quo\\ted\": é\u200b#"))
-                .with(new StoredUser("certified", null, Optional.empty(), false, Map.of(), UserLimits.NONE, true,
-                        List.of())));
+                .with(USER, List.of(user("ann")))
+                .with(USER, List.of(user("\"quo\\ted\": é\u200b#")))
+                .with(USER, List.of(new StoredUser("certified", null, Optional.empty(), false, Map.of(), UserLimits.NONE, true,
+                        List.of(), List.of()))));
         assertThat(file.read()).isEqualTo(written);
         assertThat(file.read().users()).hasSize(3).contains(user("ann"));
     }
@@ -74,29 +75,29 @@ class UsersFileTest {
     @Test
     void shouldRoundTripNamesThatYamlTreatsSpecially() throws Exception {
         for (String name : List.of("null", "007", " a ", "*a", "a \u2028 b\u2029", "\u00a0\ufeff\uffff", "\ud800")) {
-            assertThat(file.change(users -> users.with(user(name)))).as(name).isEqualTo(file.read());
+            assertThat(file.change(users -> users.with(USER, List.of(user(name))))).as(name).isEqualTo(file.read());
         }
         // Surrogate pairs at many offsets, so that one spans the parser's buffer boundary.
         for (int i = 0; i < 40; i++) {
             String name = i + "😀a".repeat(50);
-            assertThat(file.change(users -> users.with(user(name)))).isEqualTo(file.read());
+            assertThat(file.change(users -> users.with(USER, List.of(user(name))))).isEqualTo(file.read());
         }
     }
 
     @Test
     void shouldRestrictFileToOwner() throws Exception {
-        file.change(users -> users.with(user("ann")));
+        file.change(users -> users.with(USER, List.of(user("ann"))));
         assertThat(PosixFilePermissions.toString(Files.getPosixFilePermissions(file.path()))).isEqualTo("rw-------");
         assertThat(file.isAccessibleToOthers()).isFalse();
         Files.setPosixFilePermissions(file.path(), PosixFilePermissions.fromString("rw-r-----"));
         assertThat(file.isAccessibleToOthers()).isTrue();
-        file.change(users -> users.with(user("bob")));
+        file.change(users -> users.with(USER, List.of(user("bob"))));
         assertThat(file.isAccessibleToOthers()).isFalse();
     }
 
     @Test
     void shouldLeaveNoTemporaryFiles() throws Exception {
-        file.change(users -> users.with(user("ann")));
+        file.change(users -> users.with(USER, List.of(user("ann"))));
         try (var files = Files.list(dir)) {
             assertThat(files.map(each -> each.getFileName().toString()))
                     .containsExactlyInAnyOrder("users.yaml", "users.yaml.lock");
@@ -106,9 +107,9 @@ class UsersFileTest {
     @Test
     void shouldFollowALinkToTheFile() throws Exception {
         Path real = dir.resolve("elsewhere/real.yaml");
-        new UsersFile(real).change(users -> users.with(user("ann")));
+        new UsersFile(real).change(users -> users.with(USER, List.of(user("ann"))));
         Files.createSymbolicLink(file.path(), real);
-        file.change(users -> users.with(user("bob")));
+        file.change(users -> users.with(USER, List.of(user("bob"))));
         assertThat(file.path()).isSymbolicLink();
         assertThat(new UsersFile(real).read().users()).extracting(StoredUser::name).containsExactly("ann", "bob");
     }
@@ -118,7 +119,7 @@ class UsersFileTest {
         List<Thread> threads = IntStream.range(0, 8)
                 .mapToObj(i -> Thread.ofPlatform().start(() -> {
                     try {
-                        file.change(users -> users.with(user("u" + i)));
+                        file.change(users -> users.with(USER, List.of(user("u" + i))));
                     } catch (IOException | ConfigException e) {
                         throw new IllegalStateException(e);
                     }
@@ -132,7 +133,7 @@ class UsersFileTest {
 
     @Test
     void shouldChangeNothingIfTheChangeFails() throws Exception {
-        file.change(users -> users.with(user("ann")));
+        file.change(users -> users.with(USER, List.of(user("ann"))));
         String before = Files.readString(file.path());
         assertThatThrownBy(() -> file.change(users -> {
             throw new IllegalStateException("no");
@@ -142,7 +143,7 @@ class UsersFileTest {
 
     @Test
     void shouldLocateCorruptionWithoutRevealingHashes() throws Exception {
-        file.change(users -> users.with(user("ann")));
+        file.change(users -> users.with(USER, List.of(user("ann"))));
         String text = Files.readString(file.path());
         String salt = password.sha256().split(":")[1];
         Files.writeString(file.path(), text.replace("password-sha-256: \"4096:", "password-sha-256: \"6:"));
@@ -161,9 +162,9 @@ class UsersFileTest {
 
     @Test
     void shouldKeepSaltsOfUnknownUsersStable() throws Exception {
-        byte[] secret = file.change(users -> users.with(user("ann"))).decoySecret();
+        byte[] secret = file.change(users -> users.with(USER, List.of(user("ann")))).decoySecret();
         assertThat(secret).hasSize(32);
-        assertThat(file.change(users -> users.with(user("bob"))).decoySecret()).isEqualTo(secret);
+        assertThat(file.change(users -> users.with(USER, List.of(user("bob")))).decoySecret()).isEqualTo(secret);
         assertThat(file.read().toString()).isEqualTo("2 users");
     }
 }

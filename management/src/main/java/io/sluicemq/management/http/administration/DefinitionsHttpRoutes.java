@@ -9,6 +9,7 @@ import io.sluicemq.api.topology.TopologyOperations.BindingSpec;
 import io.sluicemq.api.topology.TopologyOperations.ExchangeSpec;
 import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
 import io.sluicemq.api.users.AdminRole;
+import io.sluicemq.api.users.UserView;
 import io.sluicemq.management.http.resource.AddressHttpRoutes;
 import io.sluicemq.management.http.resource.ExchangeHttpRoutes;
 import io.sluicemq.management.http.route.ApiJson;
@@ -53,10 +54,10 @@ public final class DefinitionsHttpRoutes {
                 HttpRoute.get(ALL + "/{vhost}", AdminRole.ADMINISTRATOR, "Exports the definitions of a virtual host",
                         exclusive(this::exportHost)),
                 HttpRoute.post(ALL, AdminRole.ADMINISTRATOR, "Imports definitions", BODY,
-                        exclusive(call -> new DefinitionsImport(broker, server, call, null).run())),
+                        exclusive(call -> new DefinitionsImport(broker, server, users, call, null).run())),
                 HttpRoute.post(ALL + "/{vhost}", AdminRole.ADMINISTRATOR, "Imports definitions into a virtual host",
                         BODY,
-                        exclusive(call -> new DefinitionsImport(broker, server, call, call.administeredVirtualHost())
+                        exclusive(call -> new DefinitionsImport(broker, server, users, call, call.administeredVirtualHost())
                                 .run())),
                 HttpRoute.get("/api/parameters", AdminRole.MONITOR, "Operator policies and vhost limits",
                         call -> ApiResponse.of(parameters(call.administeredVirtualHosts()))));
@@ -79,23 +80,30 @@ public final class DefinitionsHttpRoutes {
         ObjectNode json = header("cluster");
         ArrayNode accounts = json.putArray("users");
         ArrayNode permissions = json.putArray("permissions");
+        ArrayNode topics = json.putArray("topic_permissions");
         Map<String, String> hashes = server.users().passwordHashes();
         String omitted = server.users().hasStoredDefaultGuest() ? DefinitionsImport.GUEST : null;
         server.users().list().stream().filter(user -> user.changeable() && !user.name().equals(omitted))
                 .forEach(user -> {
                     String[] hash = hashes.getOrDefault(user.name(), "sha256:").split(":", 2);
-                    accounts.add(UserHttpRoutes.json(user)
+                    accounts.add(users.json(user)
                             .put("password_hash", hash[1])
                             .put("hashing_algorithm",
                                     hash[0].equals("scram") ? hash[0] : "rabbit_password_hashing_" + hash[0])
                             .remove(List.of("has_password", "changeable")));
                     permissions.addAll(sorted(users.permissionsOf(user).stream()));
+                    topics.addAll(users.topicsOf(user));
                 });
+        UserHttpRoutes groups = users.ofGroups();
+        groups.accounts().list().stream().filter(UserView::changeable).forEach(group -> {
+            json.withArrayProperty("groups").add(groups.json(group).remove(List.of("changeable")));
+            json.withArrayProperty("group_permissions").addAll(sorted(groups.permissionsOf(group).stream()));
+            json.withArrayProperty("group_topic_permissions").addAll(groups.topicsOf(group));
+        });
         json.putArray("vhosts").addAll(hosts.stream()
                 .map(host -> ApiJson.object().put("name", host)
                         .setAll(BrokerHttpRoutes.json(server.virtualHostMetadata(host))))
                 .toList());
-        json.putArray("topic_permissions");
         json.putArray("global_parameters");
         ArrayNode overrides = json.putArray("address_settings");
         server.runtimeLimits()

@@ -7,13 +7,14 @@ import io.sluicemq.api.admin.TopologyDeclarations;
 import io.sluicemq.api.admin.VirtualHostMetadata;
 import io.sluicemq.api.topology.TopologyOperations.BindingSpec;
 import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
+import io.sluicemq.api.users.AccountDirectory;
+import io.sluicemq.api.users.AccountKind;
 import io.sluicemq.api.users.AdminRole;
 import io.sluicemq.api.users.PermissionPatterns;
 import io.sluicemq.api.users.UserDefinition;
-import io.sluicemq.api.users.UserLimit;
+import io.sluicemq.api.users.UserView;
 import io.sluicemq.base.AuditLogger;
 import io.sluicemq.base.LogEvent;
-import io.sluicemq.base.Quota;
 import io.sluicemq.management.http.resource.AddressHttpRoutes;
 import io.sluicemq.management.http.resource.ExchangeHttpRoutes;
 import io.sluicemq.management.http.resource.QueueHttpRoutes;
@@ -33,6 +34,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.function.Consumer;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.node.ObjectNode;
@@ -55,6 +57,7 @@ final class DefinitionsImport {
 
     private final BrokerAdmin broker;
     private final ServerAdmin server;
+    private final UserHttpRoutes userRoutes;
     private final ApiRequest call;
     /** The virtual host that receives everything, or null if each definition names its own. */
     private final @Nullable String target;
@@ -67,9 +70,12 @@ final class DefinitionsImport {
             new SettingDefinitions(new LinkedHashMap<>(), new LinkedHashMap<>(), new LinkedHashMap<>(),
                     new ArrayList<>());
     private final Map<String, UserDefinition> users = new LinkedHashMap<>();
+    private final Map<String, UserDefinition> groups = new LinkedHashMap<>();
     private final Map<String, TopologyDeclarations> topology = new LinkedHashMap<>();
 
-    DefinitionsImport(BrokerAdmin broker, ServerAdmin server, ApiRequest call, @Nullable String target) {
+    DefinitionsImport(BrokerAdmin broker, ServerAdmin server, UserHttpRoutes userRoutes, ApiRequest call,
+            @Nullable String target) {
+        this.userRoutes = userRoutes;
         this.broker = broker;
         this.server = server;
         this.call = call;
@@ -86,7 +92,7 @@ final class DefinitionsImport {
     ApiResponse run() {
         read();
         grantNewHostsToGuest();
-        List<UserDefinition> accounts = List.copyOf(users.values());
+        List<UserDefinition> accounts = Stream.concat(users.values().stream(), groups.values().stream()).toList();
         problems.addAll(server.provisioning().check(settings));
         keepingGuest(() -> problems.addAll(server.users().check(accounts)));
         topology.values().forEach(this::check);
@@ -99,7 +105,7 @@ final class DefinitionsImport {
         if (problems.isEmpty() && !accounts.isEmpty()) {
             keepingGuest(() -> ApiException.run(() -> server.users().putAll(accounts, call.actor().toString())));
         }
-        if (server.users().list().stream()
+        if (Stream.of(AccountKind.values()).flatMap(kind -> directory(kind).list().stream())
                 .noneMatch(user -> user.role().equals(Optional.of(AdminRole.ADMINISTRATOR)))) {
             warnings.add("no administrator remains: add one with 'sluicemq user add'");
         }
@@ -133,12 +139,13 @@ final class DefinitionsImport {
         List<String> added = hosts.stream().filter(host -> !broker.virtualHosts().contains(host)).toList();
         if (call.login().user().name().equals(GUEST) && !added.isEmpty() && !definesGuest()
                 && server.users().hasStoredDefaultGuest()) {
-            added.forEach(host -> permissionsOf(GUEST).putIfAbsent(host, UserHttpRoutes.ALL));
+            added.forEach(host -> permissionsOf(AccountKind.USER, GUEST).putIfAbsent(host, UserHttpRoutes.ALL));
         }
     }
 
-    private Map<String, PermissionPatterns> permissionsOf(String user) {
-        return users.computeIfAbsent(user, _ -> new UserDefinition(user, null, new HashMap<>())).permissions();
+    private Map<String, PermissionPatterns> permissionsOf(AccountKind kind, String name) {
+        return definitions(kind).computeIfAbsent(name, _ -> new UserDefinition(kind, name, null, new HashMap<>()))
+                .permissions();
     }
 
     private ApiResponse failure(int status, String error, String outcome) {
@@ -181,11 +188,12 @@ final class DefinitionsImport {
     private void read() {
         if (target == null) {
             each("vhosts", this::virtualHost);
-            each("users", this::user);
-            each("permissions", this::permission);
-            each("topic_permissions", _ -> {
-                throw ApiException.badRequest("topic permissions are not supported");
-            });
+            for (AccountKind kind : AccountKind.values()) {
+                String prefix = kind == AccountKind.USER ? "" : "group_";
+                each(kind.label() + "s", item -> account(kind, item));
+                each(prefix + "permissions", item -> permission(kind, item));
+                each(prefix + "topic_permissions", item -> topicPermission(kind, item));
+            }
             each("global_parameters", this::globalParameter);
             each("address_settings", this::addressSettings);
         } else if (document.remove("metadata") instanceof ObjectNode metadata) {
@@ -247,7 +255,7 @@ final class DefinitionsImport {
         return name;
     }
 
-    private static Map<String, Long> numbers(ApiRequest item, String field) {
+    static Map<String, Long> numbers(ApiRequest item, String field) {
         ApiRequest values = item.withBody(ApiJson.map(item.arguments(field)));
         Map<String, Long> numbers = new LinkedHashMap<>();
         values.json().propertyNames()
@@ -268,36 +276,60 @@ final class DefinitionsImport {
         settings.virtualHosts().put(name, BrokerHttpRoutes.metadata(item, server.virtualHostMetadata(name)));
     }
 
-    private void user(ApiRequest item) {
+    private void account(AccountKind kind, ApiRequest item) {
         String name = item.text("name");
-        if (name.equals(GUEST) && !item.json().has("loopback_only")) {
+        if (kind == AccountKind.USER && name.equals(GUEST) && !item.json().has("loopback_only")) {
             item.json().put("loopback_only", true); // RabbitMQ restricts guest in its configuration file
         }
-        Map<UserLimit, Long> limits = new HashMap<>();
-        numbers(item, "limits").forEach((key, max) -> limits.put(
-                LimitHttpRoutes.userLimit(key, max), max < 0 ? Quota.UNLIMITED : max));
-        if (!isConfigured(name)) {
-            users.put(name, new UserDefinition(name, UserHttpRoutes.read(item, limits), new HashMap<>()));
+        if (!isConfigured(kind, name)) {
+            definitions(kind).put(name, new UserDefinition(
+                    kind, name, UserHttpRoutes.read(item, UserHttpRoutes.readLimits(item)), new HashMap<>()));
         }
     }
 
-    private void permission(ApiRequest item) {
-        String name = item.text("user");
-        if (!isConfigured(name)) {
-            permissionsOf(name).put(host(item), UserHttpRoutes.readPermissions(item));
+    /** Without permissions in the document, a topic permission restricts those that the account has already. */
+    private void topicPermission(AccountKind kind, ApiRequest item) {
+        String name = item.text(kind.label());
+        if (!isConfigured(kind, name)) {
+            PermissionPatterns old = permissionsOf(kind, name).computeIfAbsent(host(item),
+                    host -> directory(kind).find(name).flatMap(UserView::permissions).map(all -> all.get(host))
+                            .orElse(new PermissionPatterns(List.of(), List.of(), List.of())));
+            Map<String, PermissionPatterns> topics = new HashMap<>(old.topics());
+            topics.put(item.text("exchange"), userRoutes.readTopics(item));
+            permissionsOf(kind, name)
+                    .put(host(item), new PermissionPatterns(old.configure(), old.write(), old.read(), topics));
+        }
+    }
+
+    private void permission(AccountKind kind, ApiRequest item) {
+        String name = item.text(kind.label());
+        if (!isConfigured(kind, name)) {
+            permissionsOf(kind, name).put(host(item), userRoutes.readPermissions(item));
             if (!document.path("product_name").asString("").equals(NodeHttpRoutes.PRODUCT_NAME)) {
-                PermissionPatterns.writeDifferenceFromRabbitMq(item.text("write")).ifPresent(difference -> warnings.add(
-                        "review the write permission of user '" + name + "' in vhost '" + host(item) + "': "
+                PermissionPatterns.writeDifferenceFromRabbitMq(item.text("write", "")).ifPresent(difference -> warnings.add(
+                        "review the write permission of " + kind.describe(name) + " in vhost '" + host(item) + "': "
                                 + difference));
             }
         }
     }
 
-    private boolean isConfigured(String user) {
-        if (configuredUsers.contains(user)) {
-            warnings.add("user '" + user + "' and its permissions were not applied: it is in the configuration file");
+    private boolean isConfigured(AccountKind kind, String name) {
+        boolean configured = kind == AccountKind.USER
+                ? configuredUsers.contains(name)
+                : directory(kind).find(name).filter(group -> !group.changeable()).isPresent();
+        if (configured) {
+            warnings.add(
+                    kind.describe(name) + " and its permissions were not applied: it is in the configuration file");
         }
-        return configuredUsers.contains(user);
+        return configured;
+    }
+
+    private AccountDirectory directory(AccountKind kind) {
+        return kind == AccountKind.USER ? server.users() : server.users().groups();
+    }
+
+    private Map<String, UserDefinition> definitions(AccountKind kind) {
+        return kind == AccountKind.USER ? users : groups;
     }
 
     /** Like RabbitMQ, skips the identity of the cluster that wrote the export. */

@@ -42,8 +42,7 @@ public record NodeHttpRoutes(BrokerAdmin broker, ServerAdmin server) {
                 none("/api/deprecated-features"),
                 none("/api/deprecated-features/used"),
                 none("/api/extensions"),
-                none("/api/global-parameters"),
-                none("/api/topic-permissions"));
+                none("/api/global-parameters"));
     }
 
     private static HttpRoute get(String path, String summary, Function<ApiRequest, JsonNode> body) {

@@ -3,6 +3,8 @@ package io.sluicemq.management.http.administration;
 import io.sluicemq.api.admin.PolicyDefinition;
 import io.sluicemq.api.admin.ProvisioningAdmin;
 import io.sluicemq.api.admin.ServerAdmin;
+import io.sluicemq.api.auth.Permission;
+import io.sluicemq.api.auth.VirtualHostPermissions;
 import io.sluicemq.api.users.AdminRole;
 import io.sluicemq.management.http.route.ApiException;
 import io.sluicemq.management.http.route.ApiJson;
@@ -87,11 +89,11 @@ public record PolicyHttpRoutes(ServerAdmin server, boolean operator) {
     /** A policy can delete or divert the messages of any queue, so it must not extend a user's permissions. */
     private void authorize(ApiRequest call) {
         String name = call.login().user().name();
-        if (!call.login().hasRole(AdminRole.ADMINISTRATOR) && server.users().find(name)
-                .filter(user -> user.tags().contains("policymaker")
-                        || user.permissions()
-                                .map(each -> UserHttpRoutes.ALL.equals(each.get(call.path("vhost")))).orElse(true))
-                .isEmpty()) {
+        VirtualHostPermissions granted = call.login().user().permissionsIn(call.path("vhost"), "");
+        boolean unrestricted = Stream.of(Permission.values()).allMatch(each -> granted.allowsAllMatching(each, "#")
+                && (each == Permission.CONFIGURE || granted.allowsKey(each, "amq.topic", null)));
+        if (!call.login().hasRole(AdminRole.ADMINISTRATOR) && !unrestricted
+                && server.users().find(name).filter(user -> user.tags().contains("policymaker")).isEmpty()) {
             throw ApiException.forbidden(
                     "user '" + name + "' needs the tag policymaker, or all permissions in the vhost");
         }

@@ -1,6 +1,8 @@
 package io.sluicemq.management.http.administration;
 
 import io.sluicemq.api.admin.BrokerAdmin;
+import io.sluicemq.api.users.AccountDirectory;
+import io.sluicemq.api.users.AccountKind;
 import io.sluicemq.api.users.AdminRole;
 import io.sluicemq.api.users.PermissionPatterns;
 import io.sluicemq.api.users.UserChange;
@@ -8,6 +10,7 @@ import io.sluicemq.api.users.UserChangeException;
 import io.sluicemq.api.users.UserDirectory;
 import io.sluicemq.api.users.UserLimit;
 import io.sluicemq.api.users.UserView;
+import io.sluicemq.base.Quota;
 import io.sluicemq.management.http.route.ApiException;
 import io.sluicemq.management.http.route.ApiJson;
 import io.sluicemq.management.http.route.ApiRequest;
@@ -15,10 +18,12 @@ import io.sluicemq.management.http.route.ApiResponse;
 import io.sluicemq.management.http.route.CommonJsonFields;
 import io.sluicemq.management.http.route.HttpRoute;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.Optional;
+import java.util.function.Function;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
@@ -28,48 +33,86 @@ import tools.jackson.databind.node.ArrayNode;
 import tools.jackson.databind.node.ObjectNode;
 
 /**
- * HTTP routes for users and permissions. Only users stored in the users file can be modified.
+ * HTTP routes for either users or groups, and their permissions. Only those in the users file can be modified.
  *
+ * @param accounts {@code users} or its groups
  * @param changed called after each modification
  */
-public record UserHttpRoutes(BrokerAdmin broker, UserDirectory users, Runnable changed) {
+public record UserHttpRoutes(BrokerAdmin broker, UserDirectory users, AccountDirectory accounts, Runnable changed) {
 
-    private static final String USER = "/api/users/{name}";
-    private static final String PERMISSION = "/api/permissions/{vhost}/{name}";
     private static final Pattern TAGS = Pattern.compile("[\\p{L}\\p{N}_.:/@=, -]{0,1024}");
     private static final String REGEX = "regex:";
+    private static final String PATTERNS = "_patterns";
     static final PermissionPatterns ALL =
             new PermissionPatterns(List.of("#"), List.of("#"), List.of("#"));
 
+    UserHttpRoutes ofGroups() {
+        return new UserHttpRoutes(broker, users, users.groups(), changed);
+    }
+
+    /** Returns the routes of users and groups. The paths of groups extend those that RabbitMQ has for users. */
     public List<HttpRoute> routes() {
-        return List.of(
-                HttpRoute.get("/api/users", AdminRole.ADMINISTRATOR, "All users",
-                        _ -> ApiResponse.ofEach(users.list(), UserHttpRoutes::json)),
-                HttpRoute.get(USER, AdminRole.ADMINISTRATOR, "A user", call -> ApiResponse.of(json(find(call, users)))),
-                HttpRoute.put(USER, AdminRole.ADMINISTRATOR, "Creates or updates a user",
-                        "`password`, `tags` (monitor, operator or administrator; empty for none), `loopback_only`,"
-                                + " `link`; instead of `password`, RabbitMQ's `password_hash` and `hashing_algorithm`",
-                        this::put),
-                HttpRoute.delete(USER, AdminRole.ADMINISTRATOR, "Removes a user", this::delete),
-                HttpRoute.get(USER + "/permissions", AdminRole.ADMINISTRATOR, "The permissions of a user",
-                        this::ofUser),
-                HttpRoute.get("/api/permissions", AdminRole.ADMINISTRATOR, "All permissions", this::permissions),
-                HttpRoute.get("/api/vhosts/{vhost}/permissions", AdminRole.ADMINISTRATOR, "The permissions in a vhost",
-                        this::permissionsInVirtualHost),
-                HttpRoute.get(PERMISSION, AdminRole.ADMINISTRATOR, "A user's permissions in a vhost", this::permission),
-                HttpRoute.put(PERMISSION, AdminRole.ADMINISTRATOR, "Sets a user's permissions in a vhost",
-                        "`configure`, `write`, `read`: regular expressions that match resource names", this::grant),
-                HttpRoute.delete(PERMISSION, AdminRole.ADMINISTRATOR, "Revokes all permissions in a vhost",
-                        this::revoke));
+        return Stream.concat(
+                routes("", "`password`, `tags` (monitor, operator or administrator; empty for none), `groups`,"
+                        + " `loopback_only`, `link`, `limits`; instead of `password`, RabbitMQ's `password_hash` and"
+                        + " `hashing_algorithm`"),
+                ofGroups().routes("group-", "`tags` (monitor, operator or administrator; empty for none), `link`,"
+                        + " `limits`"))
+                .toList();
+    }
+
+    private Stream<HttpRoute> routes(String prefix, String body) {
+        AdminRole role = AdminRole.ADMINISTRATOR;
+        String kind = accounts.kind().label();
+        String one = "/api/" + kind + "s/{name}";
+        String grants = "/api/" + prefix + "permissions";
+        String topics = "/api/" + prefix + "topic-permissions";
+        String pair = "/{vhost}/{name}";
+        return Stream.of(
+                HttpRoute.get("/api/" + kind + "s", role, "All " + kind + "s",
+                        _ -> ApiResponse.ofEach(accounts.list(), this::json)),
+                HttpRoute.get(one, role, "A " + kind, call -> ApiResponse.of(json(find(call, accounts)))),
+                HttpRoute.put(one, role, "Creates or updates a " + kind, body, this::put),
+                HttpRoute.delete(one, role, "Removes a " + kind, this::delete),
+                HttpRoute.get(one + "/permissions", role, "The permissions of a " + kind,
+                        call -> array(permissionsOf(find(call, accounts)))),
+                HttpRoute.get(grants, role, "The permissions of all " + kind + "s",
+                        _ -> array(ofAll(this::permissionsOf))),
+                HttpRoute.get("/api/vhosts/{vhost}/" + prefix + "permissions", role,
+                        "The permissions of " + kind + "s in a vhost",
+                        call -> array(inVirtualHost(call, ofAll(this::permissionsOf)))),
+                HttpRoute.get(grants + pair, role, "A " + kind + "'s permissions in a vhost",
+                        call -> ApiResponse.of(required(call, this::permissionsOf).getFirst())),
+                HttpRoute.put(grants + pair, role, "Sets a " + kind + "'s permissions in a vhost",
+                        "`configure`, `write`, `read`: regular expressions that match resource names; or"
+                                + " arrays of patterns in `configure_patterns`, `write_patterns`, `read_patterns`",
+                        this::grant),
+                HttpRoute.delete(grants + pair, role, "Revokes a " + kind + "'s permissions in a vhost", this::revoke),
+                HttpRoute.get(one + "/topic-permissions", role, "The topic permissions of a " + kind,
+                        call -> array(topicsOf(find(call, accounts)))),
+                HttpRoute.get(topics, role, "The topic permissions of all " + kind + "s",
+                        _ -> array(ofAll(this::topicsOf))),
+                HttpRoute.get("/api/vhosts/{vhost}/" + prefix + "topic-permissions", role,
+                        "The topic permissions of " + kind + "s in a vhost",
+                        call -> array(inVirtualHost(call, ofAll(this::topicsOf)))),
+                HttpRoute.get(topics + pair, role, "A " + kind + "'s topic permissions in a vhost",
+                        call -> array(required(call, this::topicsOf))),
+                HttpRoute.put(topics + pair, role, "Sets a " + kind + "'s topic permission for an exchange",
+                        "`exchange`; `write`, `read`: regular expressions that match keys", this::restrictTopics),
+                HttpRoute.delete(topics + pair, role, "Removes a " + kind + "'s topic permissions in a vhost",
+                        call -> removeTopics(call, null)),
+                HttpRoute.delete(topics + pair + "/{exchange}", role,
+                        "Removes a " + kind + "'s topic permission for an exchange",
+                        call -> removeTopics(call, call.path("exchange"))));
     }
 
     private static String by(ApiRequest call) {
         return call.login().user().name() + " (" + call.actor().peer() + ")";
     }
 
-    static UserView find(ApiRequest call, UserDirectory users) {
-        return users.find(call.path("name"))
-                .orElseThrow(() -> ApiException.notFound("no user '" + call.path("name") + "'"));
+    static UserView find(ApiRequest call, AccountDirectory accounts) {
+        return accounts.find(call.path("name"))
+                .orElseThrow(() -> ApiException.notFound("no " + accounts.kind().describe(call.path("name"))));
     }
 
     private ApiResponse change(Runnable change, int status) {
@@ -84,7 +127,7 @@ public record UserHttpRoutes(BrokerAdmin broker, UserDirectory users, Runnable c
 
     // ---- users
 
-    static ObjectNode json(UserView user) {
+    ObjectNode json(UserView user) {
         ObjectNode json = ApiJson.object().put("name", user.name());
         ArrayNode tags = json.putArray("tags");
         if (role(user.tags()).equals(user.role())) {
@@ -93,10 +136,11 @@ public record UserHttpRoutes(BrokerAdmin broker, UserDirectory users, Runnable c
             user.role().ifPresent(role -> tags.add(CommonJsonFields.lowerCase(role)));
         }
         json.set("limits", limits(user));
-        return json.put("loopback_only", user.loopbackOnly())
-                .put("link", user.link())
-                .put("has_password", user.hasPassword())
-                .put("changeable", user.changeable());
+        if (accounts.kind() == AccountKind.USER) {
+            json.put("loopback_only", user.loopbackOnly()).put("has_password", user.hasPassword())
+                    .set("groups", ApiJson.value(user.groups()));
+        }
+        return json.put("link", user.link()).put("changeable", user.changeable());
     }
 
     static ObjectNode limits(UserView user) {
@@ -106,9 +150,9 @@ public record UserHttpRoutes(BrokerAdmin broker, UserDirectory users, Runnable c
     }
 
     private ApiResponse put(ApiRequest call) {
-        boolean exists = users.find(call.path("name")).isPresent();
-        UserChange change = read(call, Map.of());
-        return change(() -> users.put(call.path("name"), change, by(call)), exists ? 204 : 201);
+        boolean exists = accounts.find(call.path("name")).isPresent();
+        UserChange change = read(call, readLimits(call));
+        return change(() -> accounts.put(call.path("name"), change, by(call)), exists ? 204 : 201);
     }
 
     public static UserChange read(ApiRequest call, Map<UserLimit, Long> limits) {
@@ -122,7 +166,22 @@ public record UserHttpRoutes(BrokerAdmin broker, UserDirectory users, Runnable c
         List<String> tags = call.json().has("tags") ? tags(call.json().path("tags")) : null;
         return new UserChange(
                 password == null && hash == null ? null : plaintext, tags == null ? null : role(tags),
-                optionalFlag(call, "loopback_only"), limits, optionalFlag(call, "link"), imported, tags);
+                optionalFlag(call, "loopback_only"), limits, optionalFlag(call, "link"), imported, tags, strings(call, "groups"));
+    }
+
+    private static @Nullable List<String> strings(ApiRequest call, String field) {
+        JsonNode list = call.json().get(field);
+        if (list != null && !(list.isArray() && list.valueStream().allMatch(JsonNode::isString))) {
+            throw ApiException.badRequest(field + ": expected an array of strings");
+        }
+        return list == null ? null : list.valueStream().map(JsonNode::asString).toList();
+    }
+
+    static Map<UserLimit, Long> readLimits(ApiRequest call) {
+        Map<UserLimit, Long> limits = new HashMap<>();
+        DefinitionsImport.numbers(call, "limits").forEach((key, max) -> limits.put(
+                LimitHttpRoutes.userLimit(key, max), max < 0 ? Quota.UNLIMITED : max));
+        return limits;
     }
 
     private static @Nullable Boolean optionalFlag(ApiRequest call, String name) {
@@ -157,8 +216,8 @@ public record UserHttpRoutes(BrokerAdmin broker, UserDirectory users, Runnable c
     }
 
     private ApiResponse delete(ApiRequest call) {
-        find(call, users);
-        return change(() -> users.remove(call.path("name"), by(call)), 204);
+        find(call, accounts);
+        return change(() -> accounts.remove(call.path("name"), by(call)), 204);
     }
 
     // ---- permissions
@@ -175,42 +234,87 @@ public record UserHttpRoutes(BrokerAdmin broker, UserDirectory users, Runnable c
     }
 
     private ObjectNode json(String user, String host, PermissionPatterns patterns) {
-        return ApiJson.object()
-                .put("user", user)
-                .put("vhost", host)
-                .put("configure", regex(patterns.configure()))
-                .put("write", regex(patterns.write()))
-                .put("read", regex(patterns.read()));
+        ObjectNode json = ApiJson.object().put(accounts.kind().label(), user).put("vhost", host);
+        putPatterns(json, "configure", patterns.configure());
+        putPatterns(json, "write", patterns.write());
+        putPatterns(json, "read", patterns.read());
+        return json;
+    }
+
+    /** RabbitMQ's expression cannot cover a binding key or confine a variable to one word, so patterns accompany it. */
+    private void putPatterns(ObjectNode json, String field, List<String> patterns) {
+        String regex = regex(patterns);
+        json.put(field, regex);
+        if (!patterns(regex).equals(patterns)) {
+            json.set(field + PATTERNS, ApiJson.value(patterns));
+        }
+    }
+
+    /** If a client has edited the expression and left the patterns, the expression takes precedence. */
+    private List<String> readPatterns(ApiRequest call, String field) {
+        List<String> patterns = strings(call, field + PATTERNS);
+        try {
+            return patterns != null && (!call.json().has(field) || regex(patterns).equals(call.text(field)))
+                    ? patterns
+                    : patterns(call.text(field));
+        } catch (IllegalArgumentException e) {
+            throw ApiException.badRequest(field + PATTERNS + ": " + e.getMessage());
+        }
     }
 
     private String regex(List<String> patterns) {
         return patterns.isEmpty() ? "" : users.regex(patterns);
     }
 
-    private ApiResponse ofUser(ApiRequest call) {
-        return ApiResponse.of(ApiJson.array().addAll(permissionsOf(find(call, users))));
+    List<ObjectNode> topicsOf(UserView user) {
+        List<ObjectNode> all = new ArrayList<>();
+        user.permissions().orElse(Map.of()).forEach((host, patterns) -> patterns.topics().forEach((exchange,
+                keys) -> all.add(json(user.name(), host, keys).put("exchange", exchange).without("configure"))));
+        return all;
     }
 
-    private ApiResponse permissions(ApiRequest call) {
-        ArrayNode all = ApiJson.array();
-        users.list().forEach(user -> all.addAll(permissionsOf(user)));
-        return ApiResponse.of(all);
+    private static ApiResponse array(List<ObjectNode> items) {
+        return ApiResponse.of(ApiJson.array().addAll(items));
     }
 
-    private ApiResponse permission(ApiRequest call) {
-        return ApiResponse.of(permissionsOf(find(call, users)).stream()
-                .filter(each -> each.path("vhost").asString().equals(call.path("vhost")))
-                .findFirst()
-                .orElseThrow(() -> ApiException.notFound(
-                        "user '" + call.path("name") + "' has no permissions in vhost '" + call.path("vhost") + "'")));
+    private List<ObjectNode> ofAll(Function<UserView, List<ObjectNode>> entries) {
+        return accounts.list().stream().map(entries).flatMap(List::stream).toList();
     }
 
-    private ApiResponse permissionsInVirtualHost(ApiRequest call) {
+    private static List<ObjectNode> inVirtualHost(ApiRequest call, List<ObjectNode> entries) {
         String host = existingVirtualHost(call);
-        return ApiResponse.of(ApiJson.array().addAll(users.list().stream()
-                .flatMap(user -> permissionsOf(user).stream())
-                .filter(each -> each.path("vhost").asString().equals(host))
-                .toList()));
+        return entries.stream().filter(each -> each.path("vhost").asString().equals(host)).toList();
+    }
+
+    private List<ObjectNode> required(ApiRequest call, Function<UserView, List<ObjectNode>> entries) {
+        List<ObjectNode> found = inVirtualHost(call, entries.apply(find(call, accounts)));
+        if (found.isEmpty()) {
+            throw ApiException.notFound(accounts.kind().describe(call.path("name"))
+                    + " has no such permissions in vhost '" + call.path("vhost") + "'");
+        }
+        return found;
+    }
+
+    private ApiResponse restrictTopics(ApiRequest call) {
+        String host = existingVirtualHost(call);
+        UserView user = find(call, accounts);
+        String exchange = call.text("exchange");
+        PermissionPatterns keys = readTopics(call);
+        return change(() -> accounts.restrictTopics(user.name(), host, exchange, keys, by(call)),
+                inVirtualHost(call, topicsOf(user)).isEmpty() ? 201 : 204);
+    }
+
+    /** @param exchange null for all */
+    private ApiResponse removeTopics(ApiRequest call, @Nullable String exchange) {
+        List<String> exchanges = exchange != null
+                ? List.of(exchange)
+                : required(call, this::topicsOf).stream().map(each -> each.path("exchange").asString()).toList();
+        return change(() -> exchanges.forEach(
+                each -> accounts.restrictTopics(call.path("name"), call.path("vhost"), each, null, by(call))), 204);
+    }
+
+    PermissionPatterns readTopics(ApiRequest call) {
+        return new PermissionPatterns(List.of(), readPatterns(call, "write"), readPatterns(call, "read"));
     }
 
     /** An administrator manages the permissions of a virtual host without needing access to it. */
@@ -220,15 +324,15 @@ public record UserHttpRoutes(BrokerAdmin broker, UserDirectory users, Runnable c
 
     private ApiResponse grant(ApiRequest call) {
         String host = existingVirtualHost(call);
-        UserView user = find(call, users);
+        UserView user = find(call, accounts);
         boolean exists = user.permissions().map(Map::keySet).map(hosts -> hosts.contains(host)).orElse(true);
         PermissionPatterns patterns = readPermissions(call);
-        return change(() -> users.grant(user.name(), host, patterns, by(call)), exists ? 204 : 201);
+        return change(() -> accounts.grant(user.name(), host, patterns, by(call)), exists ? 204 : 201);
     }
 
-    static PermissionPatterns readPermissions(ApiRequest call) {
+    PermissionPatterns readPermissions(ApiRequest call) {
         return new PermissionPatterns(
-                patterns(call.text("configure")), patterns(call.text("write")), patterns(call.text("read")));
+                readPatterns(call, "configure"), readPatterns(call, "write"), readPatterns(call, "read"));
     }
 
     /** Converts a RabbitMQ permission expression to patterns; an empty list matches nothing. */
@@ -241,7 +345,7 @@ public record UserHttpRoutes(BrokerAdmin broker, UserDirectory users, Runnable c
     }
 
     private ApiResponse revoke(ApiRequest call) {
-        find(call, users);
-        return change(() -> users.revoke(call.path("name"), call.path("vhost"), by(call)), 204);
+        find(call, accounts);
+        return change(() -> accounts.revoke(call.path("name"), call.path("vhost"), by(call)), 204);
     }
 }

@@ -4,7 +4,6 @@ import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.Callback;
 import io.sluicemq.api.auth.Permission;
 import io.sluicemq.api.auth.UserPrincipal;
-import io.sluicemq.api.auth.VirtualHostPermissions;
 import io.sluicemq.api.session.Broker;
 import io.sluicemq.api.session.WaitReason;
 import io.sluicemq.base.LoopOwned;
@@ -94,8 +93,7 @@ final class OpenWireHandshake {
     }
 
     boolean isGranted(Permission permission, String name) {
-        VirtualHostPermissions granted = login.user().access().get().permissionsIn(virtualHost);
-        return granted != null && granted.allows(permission, name);
+        return login.user().permissionsIn(virtualHost, clientId).allows(permission, name);
     }
 
     void process(CommandEnvelope request) {

@@ -150,7 +150,7 @@ public final class SettingOverrides {
                 List.copyOf(merged.values()), base.addressSettings().topics(), policies(hosts, base, stored))
                 .withRouting(base.addressSettings().routing());
         return base.withShared(
-                List.copyOf(hosts), base.users(), base.limits(), addresses, sizes, quotas, base.declarations());
+                List.copyOf(hosts), base.accounts(), base.limits(), addresses, sizes, quotas, base.declarations());
     }
 
     /** A configured policy overrides a stored one with its name. */

@@ -15,6 +15,7 @@ import io.sluicemq.server.config.declaration.DeclarationConfigKeys;
 import io.sluicemq.server.config.declaration.DeclaredTopology;
 import io.sluicemq.server.config.format.ConfigException;
 import io.sluicemq.server.config.format.ConfigTree;
+import io.sluicemq.server.config.user.ConfiguredAccounts;
 import io.sluicemq.server.config.user.UserConfig;
 import io.sluicemq.server.config.user.UserConfigKeys;
 import java.util.List;
@@ -24,6 +25,7 @@ import tools.jackson.databind.node.ObjectNode;
 /** The part of the configuration that is the same on all nodes of a cluster, as JSON with hashed passwords. */
 public final class SharedConfiguration {
     public static final List<ConfigEntry> ENTRIES = List.of(ServerConfigKeys.VIRTUAL_HOSTS, UserConfigKeys.USERS,
+            UserConfigKeys.GROUPS,
             AddressConfigKeys.ADDRESS_SETTINGS, AddressConfigKeys.TOPICS, VhostConfigKeys.VIRTUAL_HOST_LIMITS,
             DeclarationConfigKeys.DECLARATIONS, RoutingRuleConfig.DIVERTS, RoutingRuleConfig.VIRTUAL_TOPICS);
 
@@ -83,7 +85,9 @@ public final class SharedConfiguration {
         try {
             ServerConfig shared = ServerConfig.of(values, List.of());
             return local.withShared(shared.virtualHosts(),
-                    shared.users().stream().map(user -> withCredentials(user, local.users())).toList(),
+                    new ConfiguredAccounts(
+                            shared.users().stream().map(user -> withCredentials(user, local.users())).toList(),
+                            shared.accounts().groups()),
                     shared.limits(), shared.addressSettings(), shared.virtualHostLimits(), shared.hostLimits(),
                     withLocations(shared.declarations(), local.declarations()));
         } catch (ConfigException e) {

@@ -42,6 +42,7 @@ public record StoredSettings(
 
     private static final Set<String> VERSION_2_SETTINGS = Set.of(
             "diverts",
+            "groups",
             "virtual-topics",
             "auto-delete-delay",
             "default-consumer-window-size",
@@ -112,7 +113,11 @@ public record StoredSettings(
             declared.path("addresses").forEach(address -> used.addAll(address.propertyNames()));
             declared.path("exchanges").forEach(exchange -> used.add(exchange.path("type").asString("")));
         }
+        configuration.path("users").forEach(user -> used.addAll(user.propertyNames()));
         used.retainAll(VERSION_2_SETTINGS);
+        if (configuration.path("users").findValue("topics") != null) {
+            used.add("topic permissions");
+        }
         return used;
     }
 

@@ -8,14 +8,14 @@ import io.sluicemq.security.HashedPassword;
 import io.sluicemq.security.PermissionGrant;
 import io.sluicemq.security.User;
 import java.util.HashMap;
+import java.util.List;
 import java.util.Map;
-import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A user defined in the configuration.
+ * A user defined in the configuration, or a group, which has neither credentials nor groups.
  *
  * @param virtualHosts accessible virtual hosts; null for all, or for those named in {@code permissions}
  * @param permissions grants by virtual host, with no access elsewhere; null for unrestricted access
@@ -24,13 +24,18 @@ import org.jspecify.annotations.Nullable;
 public record UserConfig(
         String name, @Nullable String password, @Nullable Set<String> virtualHosts, boolean loopbackOnly,
         Optional<AdminRole> role, @Nullable Map<String, PermissionGrant> permissions, UserLimits limits, boolean link,
-        @Nullable HashedPassword hash) {
+        @Nullable HashedPassword hash, List<String> groups) {
 
     public UserConfig withPassword(@Nullable String text, @Nullable HashedPassword hashed) {
-        return new UserConfig(name, text, virtualHosts, loopbackOnly, role, permissions, limits, link, hashed);
+        return new UserConfig(name, text, virtualHosts, loopbackOnly, role, permissions, limits, link, hashed,
+                groups);
     }
 
     public UserAccess access() {
+        return permitted().withLink(link).withRole(role).withLimits(limits);
+    }
+
+    private UserAccess permitted() {
         if (permissions != null) {
             Map<String, VirtualHostPermissions> all = new HashMap<>(permissions);
             if (virtualHosts != null) {
@@ -43,17 +48,17 @@ public record UserConfig(
 
     /** Hashes the password, which takes a few milliseconds. */
     public User toUser() {
-        UserAccess access = access().withLink(link).withMonitor(role.isPresent());
-        User user = hash == null
-                ? new User(name, Objects.requireNonNull(password), loopbackOnly, access)
-                : User.stored(name, hash, loopbackOnly, access);
-        return user.withLimits(limits);
+        User user = password != null && hash == null
+                ? new User(name, password, loopbackOnly, access())
+                : User.stored(name, hash, loopbackOnly, access());
+        return user.inGroups(groups);
     }
 
     /** Omits the password. */
     @Override
     public String toString() {
         return "UserConfig[name=" + name + ", virtualHosts=" + virtualHosts + ", loopbackOnly=" + loopbackOnly
-                + ", role=" + role + ", permissions=" + permissions + ", limits=" + limits + ", link=" + link + "]";
+                + ", role=" + role + ", permissions=" + permissions + ", limits=" + limits + ", link=" + link
+                + ", groups=" + groups + "]";
     }
 }

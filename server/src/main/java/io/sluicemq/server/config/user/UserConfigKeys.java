@@ -19,7 +19,7 @@ import java.util.Map;
 public final class UserConfigKeys {
 
     public static final Option<String> USER_NAME =
-            Option.of("name", NameOptionType.NAME, "User name.").required()
+            Option.of("name", NameOptionType.NAME, "Name of the user or group.").required()
                     .example("ann");
 
     public static final Option<String> USER_PASSWORD = Option.of(
@@ -78,7 +78,8 @@ public final class UserConfigKeys {
             "configure",
             OptionType.listOf(NAME_PATTERN),
             "Queues and exchanges the user may create and delete. Patterns are dot-separated words (`*` matches one,"
-                    + " `#` zero or more) or `regex:` and a regular expression. An empty list allows nothing.")
+                    + " `#` zero or more) or `regex:` and a regular expression, and may contain `{user}` and"
+                    + " `{client-id}`. An empty list allows nothing.")
             .defaultsTo(List.of());
 
     public static final Option<List<String>> WRITE = Option.of(
@@ -95,11 +96,36 @@ public final class UserConfigKeys {
                     + " Patterns as in `configure`.")
             .defaultsTo(List.of());
 
+    public static final Option<String> TOPIC_EXCHANGE = Option.of(
+            "exchange", OptionType.STRING, "Exchange whose keys are restricted, or `#` for all others.")
+            .required().example("amq.topic");
+
+    public static final Option<List<String>> TOPIC_WRITE = Option.of(
+            "write", OptionType.listOf(NAME_PATTERN), "Routing keys to publish with. Patterns as in `configure`.")
+            .defaultsTo(List.of());
+
+    public static final Option<List<String>> TOPIC_READ = Option.of(
+            "read", OptionType.listOf(NAME_PATTERN), "Binding keys to subscribe with. Patterns as in `configure`.")
+            .defaultsTo(List.of());
+
+    public static final ConfigSectionList TOPICS = new ConfigSectionList(
+            "topics",
+            "RabbitMQ's topic permissions, which restrict `write` and `read` on an exchange to certain keys.",
+            TOPIC_EXCHANGE,
+            new ConfigSection("TOPIC", "For one exchange.", TOPIC_EXCHANGE, TOPIC_WRITE, TOPIC_READ));
+
+    public static final Option<List<String>> USER_GROUPS = Option.of(
+            "groups",
+            OptionType.listOf(NameOptionType.NAME),
+            "Groups whose permissions, role and limits the user has in addition.")
+            .defaultsTo(List.of());
+
     public static final ConfigSectionList USER_PERMISSIONS = new ConfigSectionList(
             "permissions",
-            "Permissions by virtual host; unlisted hosts allow nothing. If unset, full access to `virtual-hosts`.",
+            "Permissions by virtual host; unlisted hosts allow nothing. If unset, a user without `groups` has full"
+                    + " access to `virtual-hosts`.",
             PERMISSION_HOST,
-            new ConfigSection("PERMISSIONS", "In one virtual host.", PERMISSION_HOST, CONFIGURE, WRITE, READ));
+            new ConfigSection("PERMISSIONS", "In one virtual host.", PERMISSION_HOST, CONFIGURE, WRITE, READ, TOPICS));
 
     public static final Option<Long> USER_MAX_CONNECTIONS = Option.of(
             "max-connections",
@@ -149,9 +175,17 @@ public final class UserConfigKeys {
                     + " users file, `guest` can log in from loopback with the password `guest`.",
             USER_NAME,
             new ConfigSection("USER", "One user.", USER_NAME, USER_PASSWORD, USER_PASSWORD_HASH, USER_HASHING_ALGORITHM,
-                    USER_VIRTUAL_HOSTS, USER_LOOPBACK_ONLY, USER_LINK,
+                    USER_VIRTUAL_HOSTS, USER_LOOPBACK_ONLY, USER_LINK, USER_GROUPS,
                     USER_ROLE, USER_PERMISSIONS, USER_MAX_CONNECTIONS, USER_MAX_CHANNELS, USER_MAX_QUEUES,
                     USER_MAX_MESSAGE_SIZE, USER_MAX_SUSPENDED_LINKS));
+
+    public static final ConfigSectionList GROUPS = new ConfigSectionList(
+            "groups",
+            "[Groups](../guides/security.md#groups) that only this file can change. The keys apply to each member.",
+            USER_NAME,
+            new ConfigSection("GROUP", "One group.", USER_NAME, USER_LINK, USER_ROLE, USER_PERMISSIONS,
+                    USER_MAX_CONNECTIONS, USER_MAX_CHANNELS, USER_MAX_QUEUES, USER_MAX_MESSAGE_SIZE,
+                    USER_MAX_SUSPENDED_LINKS));
 
     public static final Option<Path> USERS_FILE = Option.of(
             "users-file",
@@ -188,7 +222,7 @@ public final class UserConfigKeys {
             "Stored users.",
             USER_NAME,
             new ConfigSection("USER", "One user.", USER_NAME, STORED_SHA_256, STORED_SHA_512, STORED_IMPORTED,
-                    STORED_TAGS, USER_LOOPBACK_ONLY, USER_LINK,
+                    STORED_TAGS, USER_LOOPBACK_ONLY, USER_LINK, USER_GROUPS,
                     USER_ROLE,
                     USER_PERMISSIONS, USER_MAX_CONNECTIONS, USER_MAX_CHANNELS, USER_MAX_QUEUES, USER_MAX_MESSAGE_SIZE,
                     USER_MAX_SUSPENDED_LINKS, STORED_MAX_KEPT_LINKS));
@@ -200,7 +234,7 @@ public final class UserConfigKeys {
             .secret();
 
     public static final ConfigSection USERS_FILE_ROOT =
-            new ConfigSection("", "The users.", DECOY_SECRET, STORED_USERS);
+            new ConfigSection("", "The users.", DECOY_SECRET, STORED_USERS, GROUPS);
 
     private UserConfigKeys() {}
 

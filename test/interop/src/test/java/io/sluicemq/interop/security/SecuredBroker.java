@@ -52,7 +52,7 @@ final class SecuredBroker implements AutoCloseable {
     }
 
     private static UserChange user(Optional<AdminRole> role) {
-        return new UserChange(null, role, null, Map.of(), null, HASH, null);
+        return new UserChange(null, role, null, Map.of(), null, HASH, null, null);
     }
 
     private static Path file(Path directory, String configuration) {
