@@ -84,6 +84,9 @@
     <vavr.version>1.0.1</vavr.version>
     <hdrhistogram.version>2.2.2</hdrhistogram.version>
     <jline.version>4.6.0</jline.version>
+    <nimbus-jose.version>10.10</nimbus-jose.version>
+    <selenium.version>4.53.0</selenium.version>
+    <unboundid.version>7.0.6</unboundid.version>
     <re2j.version>1.8</re2j.version>
     <stringprep.version>2.2</stringprep.version>
     <qpid-client.version>6.4.0</qpid-client.version>
@@ -163,6 +166,16 @@
         <groupId>io.vavr</groupId>
         <artifactId>vavr</artifactId>
         <version>${vavr.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>com.nimbusds</groupId>
+        <artifactId>nimbus-jose-jwt</artifactId>
+        <version>${nimbus-jose.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>com.unboundid</groupId>
+        <artifactId>unboundid-ldapsdk</artifactId>
+        <version>${unboundid.version}</version>
       </dependency>
       <dependency>
         <groupId>com.google.re2j</groupId>

@@ -258,6 +258,13 @@
       <scope>test</scope>
     </dependency>
     <dependency>
+      <!-- Logs in to the console at an identity provider. -->
+      <groupId>org.seleniumhq.selenium</groupId>
+      <artifactId>selenium-chrome-driver</artifactId>
+      <version>${selenium.version}</version>
+      <scope>test</scope>
+    </dependency>
+    <dependency>
       <groupId>io.sluicemq</groupId>
       <artifactId>sluicemq-junit</artifactId>
       <scope>test</scope>

@@ -15,7 +15,6 @@
     <test.jit>${test.jit.optimizing}</test.jit>
     <integration.forks>3</integration.forks>
     <axe-core.version>4.11.1</axe-core.version>
-    <selenium.version>4.53.0</selenium.version>
     <!-- Optional directory for screenshots. -->
     <console.shots/>
   </properties>
