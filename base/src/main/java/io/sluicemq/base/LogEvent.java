@@ -164,7 +164,8 @@ public enum LogEvent {
             "A message exceeds a consumer's frame size or message size limit and was left for other consumers.",
             "Raise the client's frame-max or max-message-size if no other consumer accepts such messages."),
     DEAD_LETTER_QUEUE_NOT_CREATED(4103, Level.WARN,
-            "A configured dead-letter or expiry queue could not be created. Messages for it are held.",
+            "A dead-letter queue, an expiry queue or a divert's target could not be created. Dead letters for it are"
+                    + " held, and published messages are refused.",
             "Remove the cause, such as a queue quota, then declare the queue."),
     XA_REPLIES_DROPPED(4109, Level.WARN,
             "An XA branch committed after a restart or failover. Its direct replies had no requester left.",
@@ -376,9 +377,9 @@ public enum LogEvent {
             "One side refused to transfer a queue's messages. The link retries; other queues are unaffected.",
             "Check that the queue exists on both brokers and has capacity, and that the user has permission."),
     FORWARDED_MESSAGE_REFUSED(8004, Level.WARN,
-            "The receiving broker refused a message as too large or malformed. The sender dead-letters it, or keeps"
-                    + " and skips it. At most one line per 60 s per queue.",
-            "Raise the receiver's message size limit, or remove the message."),
+            "A message is too large or malformed for the receiving broker, or its route to a linked topic was removed."
+                    + " The sender dead-letters it, or keeps and skips it. At most one line per 60 s per queue.",
+            "Raise the receiver's message size limit, restore the route, or move the message."),
     IN_DOUBT_RELEASED(8005, Level.WARN,
             "In-doubt messages were requeued by an operator, by `in-doubt-timeout` or because their entry was removed.",
             "Expect duplicates: the other broker may have stored these messages."),

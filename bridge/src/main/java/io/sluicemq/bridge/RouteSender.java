@@ -377,9 +377,8 @@ final class RouteSender extends RouteLink implements PeerSender.Handler, BridgeC
     }
 
     @Override
-    public void onMessageTooLarge(long bytes, boolean deadLettered) {
-        route.onMessageRefused("a message of " + bytes + " bytes exceeds the peer's size limit of " + maxMessageBytes()
-                + " bytes and " + (deadLettered ? "was dead-lettered" : "stays in the queue"));
+    public void onMessageRefused(String reason, boolean deadLettered) {
+        route.onMessageRefused(reason + " and " + (deadLettered ? "was dead-lettered" : "stays in the queue"));
     }
 
     @Override

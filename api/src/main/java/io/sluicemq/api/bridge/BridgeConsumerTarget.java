@@ -5,8 +5,8 @@ import io.sluicemq.api.consumer.ConsumerTarget;
 /** Receives a link consumer's deliveries, each of which is a {@link BridgeDelivery}. */
 public interface BridgeConsumerTarget extends ConsumerTarget {
 
-    /** A message exceeded {@link BridgeConsumerSpec#maxMessageBytes} and was dead-lettered, or else kept and skipped. */
-    void onMessageTooLarge(long bytes, boolean deadLettered);
+    /** A message cannot be sent, for example because of its size. It was dead-lettered, or else kept and skipped. */
+    void onMessageRefused(String reason, boolean deadLettered);
 
     /** The consumer has begun to skip messages that came from the peer or have reached the hop limit. */
     default void onExcludedByPath() {}

@@ -4,6 +4,7 @@ import io.sluicemq.api.consumer.ConsumerOperations;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.topology.AddressOperations;
 import io.sluicemq.api.topology.TopologyOperations;
+import io.sluicemq.base.WildcardPattern;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
@@ -71,6 +72,11 @@ public record BridgeQueueSpec(
     /** Tests a topic that the queue may transfer. A message with topics of several patterns is in only one queue. */
     public boolean transfers(String exchange, String key) {
         return isTopic(exchange) && (foreignPeer ? topics : entryTopics).test(topicName(exchange, key));
+    }
+
+    /** Tests a topic against the pattern alone, without the link's exclusions. */
+    public boolean isWithinPattern(String exchange, String key) {
+        return pattern != null && isTopic(exchange) && WildcardPattern.of(pattern).matches(topicName(exchange, key));
     }
 
     private static boolean isTopic(String exchange) {

@@ -189,6 +189,9 @@ record AdminActions(Broker engine, LoopContext[] contexts, AdminMessageFactory m
     }
 
     private static BrokerError publishError(String exchange, String virtualHost, PublishRefusal refusal) {
+        if (refusal == PublishRefusal.NO_DIVERT_TARGET) {
+            return new BrokerError.Unavailable(PublishRefusal.NO_DIVERT_TARGET_REASON);
+        }
         if (refusal == PublishRefusal.MATCHING_LIMIT) {
             return new BrokerError.LimitReached("matching work", exchange, virtualHost, MessageFilter.MAX_COST);
         }

@@ -4,7 +4,6 @@ import static java.util.Objects.requireNonNull;
 
 import io.sluicemq.api.bridge.BridgeQueueSpec;
 import io.sluicemq.api.message.Message;
-import io.sluicemq.base.WildcardPattern;
 import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.queue.options.BridgeQueueFilter;
 import io.sluicemq.broker.routing.Exchange;
@@ -41,12 +40,20 @@ record LinkedTopicRule(VirtualHost host, BridgeQueueSpec spec) implements Bridge
             return List.of();
         }
         List<Topic> topics = reached(message).filter(topic -> spec.transfers(topic.exchange, topic.key)).toList();
-        if (topics.isEmpty() && !own) {
+        if (topics.isEmpty() && !own && !excludes(message)) {
             topics = formerTopic(message);
         }
         return topics.isEmpty() && !own
                 ? null
                 : topics.stream().flatMap(topic -> Stream.of(topic.exchange, topic.key)).toList();
+    }
+
+    @Override
+    public boolean excludes(Message message) {
+        // A topic within the pattern that is not transferred has been excluded, and must not cross as another topic.
+        return !spec.mayCross(message) || Stream
+                .concat(Stream.of(new Topic(message.exchange(), message.routingKey())), reached(message))
+                .anyMatch(topic -> spec.isWithinPattern(topic.exchange, topic.key));
     }
 
     @Override
@@ -76,9 +83,6 @@ record LinkedTopicRule(VirtualHost host, BridgeQueueSpec spec) implements Bridge
                 .filter(topic -> spec.includes(topic.exchange, topic.key))
                 .distinct()
                 .toList();
-        // The message of a topic that a reload has excluded must not cross as another topic.
-        boolean excluded = WildcardPattern.of(requireNonNull(spec.pattern())).matches(message.address())
-                && !message.exchange().isEmpty();
-        return candidates.size() == 1 && !excluded ? candidates : List.of();
+        return candidates.size() == 1 ? candidates : List.of();
     }
 }

@@ -318,6 +318,9 @@ final class StreamReceiver implements InboundStream, StreamMarkRegistry.Receiver
                         : RoutingResult.EMPTY;
                 return null;
             }
+            if (result == PublishRefusal.NO_DIVERT_TARGET) {
+                return new BrokerError.Unavailable(PublishRefusal.NO_DIVERT_TARGET_REASON);
+            }
             String exchange = message.exchange();
             if (result == PublishRefusal.MATCHING_LIMIT) {
                 return new BrokerError.InvalidArgument(

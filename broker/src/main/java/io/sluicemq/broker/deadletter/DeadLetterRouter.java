@@ -131,6 +131,11 @@ final class DeadLetterRouter {
             hold(source, table, "routing exceeds the matching work limit");
             return;
         }
+        if (table.exchange(deadLetter.exchange()) != null && router.missingTarget() instanceof String target) {
+            routes.clear();
+            hold(source, table, "the divert target '" + target + "' does not exist");
+            return;
+        }
         boolean atLeastOnce = options.deadLettersAtLeastOnce(reason) || refused;
         List<QueueProxy> targets = takeTargets(deadLetter, reason, atLeastOnce);
         if (targets.isEmpty() && atLeastOnce && !deferred) {

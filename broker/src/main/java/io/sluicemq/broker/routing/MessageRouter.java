@@ -28,6 +28,7 @@ public final class MessageRouter<Q> implements MessageHeaderSupplier {
     private @Nullable Map<String, @Nullable Object> decoded;
     private boolean diverted;
     private boolean filtered;
+    private @Nullable String missingTarget;
     /** Null unless the route is traced. */
     private @Nullable List<RouteStep<Q>> steps;
     private boolean ignoresFilters;
@@ -80,6 +81,11 @@ public final class MessageRouter<Q> implements MessageHeaderSupplier {
         return diverted;
     }
 
+    /** Returns a divert's target queue that the latest message needs and that does not exist, or null. */
+    public @Nullable String missingTarget() {
+        return missingTarget;
+    }
+
     /** Returns false if the diverts of the latest message depend on more than its address. */
     public boolean isCacheable() {
         return !filtered;
@@ -95,6 +101,7 @@ public final class MessageRouter<Q> implements MessageHeaderSupplier {
         message = routed;
         diverted = false;
         filtered = false;
+        missingTarget = null;
         try {
             if (routed.scope() != AddressScope.NONE) {
                 routeScope(table, rules.diverts(), routed.address(), routed.scope());
@@ -159,30 +166,32 @@ public final class MessageRouter<Q> implements MessageHeaderSupplier {
                 .filter(divert -> divert.matches(address, side) && !path.contains(divert) && selects(divert.filter()))
                 .toList();
         boolean exclusive = selected.stream().anyMatch(this::isExclusive);
-        boolean complete = true;
         for (Divert divert : selected) {
             diverted = true;
             if (isExclusive(divert) == exclusive) {
                 path.add(divert);
                 for (Divert.Target target : divert.targets()) {
-                    complete &= !selects(target.filter()) || forward(table, diverts, target, address);
+                    if (selects(target.filter())) {
+                        forward(table, diverts, target, address);
+                    }
                 }
                 path.removeLast();
             }
         }
-        // While a target queue is missing, the message stays at its own address so that it is not lost.
-        return exclusive && complete;
+        return exclusive;
     }
 
     private boolean isExclusive(Divert divert) {
         return divert.exclusive() && (!ignoresFilters || divert.filter() == null);
     }
 
-    /** Returns false if the target is a queue that does not exist. */
-    private boolean forward(RoutingTable<Q> table, List<Divert> diverts, Divert.Target target, String source) {
+    private void forward(RoutingTable<Q> table, List<Divert> diverts, Divert.Target target, String source) {
         String address = target.name().replace(Divert.PLACEHOLDER, source);
         for (Side side : List.of(Side.QUEUE, Side.TOPIC)) {
             if (target.side().includes(side) && !divert(table, diverts, address, side)) {
+                if (target.side() == Side.QUEUE && !table.hasDefaultRoute(address)) {
+                    missingTarget = address;
+                }
                 if (side == Side.QUEUE && table.hasAnycastMembers(address)) {
                     targets.addAnycast(requireNonNull(table.address(address)));
                 }
@@ -201,7 +210,6 @@ public final class MessageRouter<Q> implements MessageHeaderSupplier {
                 }
             }
         }
-        return target.side() != Side.QUEUE || table.hasDefaultRoute(address);
     }
 
     private boolean selects(@Nullable MessageFilter filter) {

@@ -99,6 +99,9 @@ final class RouteCache {
         RoutingResult route;
         try {
             router.route(table, rules, exchange, message);
+            if (router.missingTarget() != null) {
+                return PublishRefusal.NO_DIVERT_TARGET;
+            }
             route = RoutingResult.of(routes);
         } catch (MatchingLimitException e) {
             return PublishRefusal.MATCHING_LIMIT;

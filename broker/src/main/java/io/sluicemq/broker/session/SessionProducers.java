@@ -272,6 +272,9 @@ public final class SessionProducers
             if (result == PublishRefusal.MATCHING_LIMIT) {
                 context.metrics.limitExceeded("message to exchange '" + message.exchange() + "' in vhost '"
                         + host.name() + "' over the matching work limit, published by " + session);
+            } else if (result == PublishRefusal.NO_DIVERT_TARGET) {
+                context.metrics.limitExceeded("message for the missing divert target '"
+                        + registry.router.missingTarget() + "' in vhost '" + host.name() + "', published by " + session);
             }
             return result;
         }
@@ -309,6 +312,8 @@ public final class SessionProducers
                 budget.chargeWork(route.filterCost(copy));
                 RoutingResult matching = route.forMessage(copy, session.clientId());
                 all = all instanceof RoutingResult earlier ? earlier.union(matching) : matching;
+            } else if (result == PublishRefusal.NO_DIVERT_TARGET) {
+                return result;
             } else if (all == PublishRefusal.NO_ACCESS) {
                 all = result;
             }

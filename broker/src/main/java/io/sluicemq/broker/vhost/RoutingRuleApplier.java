@@ -76,9 +76,9 @@ final class RoutingRuleApplier {
         host.rules().targetQueues().filter(name -> !host.table().hasDefaultRoute(name)).forEach(queues::create);
     }
 
-    /** Creates a divert's target again after a client has deleted it. */
+    /** Creates a divert's target after a client has deleted it, or another queue that used up the quota. */
     void onQueueRemoved(String name) {
-        if (host.rules().targetQueues().anyMatch(name::equals)) {
+        if (host.rules().targetQueues().anyMatch(each -> each.equals(name) || !host.table().hasDefaultRoute(each))) {
             host.home().loop.execute(this::createTargetQueues);
         }
     }

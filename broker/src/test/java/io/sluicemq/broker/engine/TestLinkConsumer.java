@@ -42,7 +42,7 @@ final class TestLinkConsumer extends TestConsumer implements BridgeConsumerTarge
     }
 
     @Override
-    public void onMessageTooLarge(long bytes, boolean deadLettered) {
+    public void onMessageRefused(String reason, boolean deadLettered) {
         tooLarge.add(deadLettered);
     }
 }

@@ -126,16 +126,19 @@ public final class BridgeConsumer {
 
     private void onDispatched(QueueEntry entry) {
         long bytes = (long) entry.message.headerBytes() + entry.message.bodyBytes();
-        List<String> topics = links.queue.options().filter() instanceof BridgeQueueFilter filter
-                ? filter.topicsOf(entry.message)
-                : List.of();
-        if (topics == null) {
+        BridgeQueueFilter filter = links.queue.options().filter() instanceof BridgeQueueFilter own ? own : null;
+        List<String> topics = filter == null ? List.of() : filter.topicsOf(entry.message);
+        if (topics == null && requireNonNull(filter).excludes(entry.message)) {
             withhold(entry, () -> entry.settle(Outcome.FILTERED));
             return;
         }
-        if (bytes > spec.maxMessageBytes()) {
+        if (topics == null || bytes > spec.maxMessageBytes()) {
             List<DeadLetterEvent> deaths = entry.message.deaths();
-            withhold(entry, () -> rejectTooLarge(entry, bytes, deaths));
+            String reason = topics == null
+                    ? "a message for '" + entry.message.address() + "' no longer has a route to a linked topic"
+                    : "a message of " + bytes + " bytes exceeds the peer's size limit of " + spec.maxMessageBytes()
+                            + " bytes";
+            withhold(entry, () -> refuse(entry, deaths, reason));
             return;
         }
         long number = spec.numbered() && entry.isJournaled() ? stream.number(entry) : 0;
@@ -164,14 +167,12 @@ public final class BridgeConsumer {
         });
     }
 
-    private void rejectTooLarge(QueueEntry entry, long bytes, List<DeadLetterEvent> deaths) {
-        Outcome outcome = refused(entry, deaths,
-                "a message of " + bytes + " bytes exceeds the peer's size limit of " + spec.maxMessageBytes()
-                        + " bytes");
+    private void refuse(QueueEntry entry, List<DeadLetterEvent> deaths, String reason) {
+        Outcome outcome = refused(entry, deaths, reason);
         entry.releaseMessage();
         entry.settle(outcome);
         if (!closed) {
-            loop.send(client.loop, () -> client.target.onMessageTooLarge(bytes, outcome == Outcome.REJECTED));
+            loop.send(client.loop, () -> client.target.onMessageRefused(reason, outcome == Outcome.REJECTED));
         }
     }
 

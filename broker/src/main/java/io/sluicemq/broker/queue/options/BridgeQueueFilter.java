@@ -18,6 +18,9 @@ public final class BridgeQueueFilter implements MessageFilter {
         @Nullable
         List<String> topicsOf(Message message);
 
+        /** Whether the link's configuration rejects a message without topics. Otherwise its route was removed. */
+        boolean excludes(Message message);
+
         /** Whether each queue of the link needs its own copy of a message. */
         boolean needsOwnCopy();
     }
@@ -44,6 +47,11 @@ public final class BridgeQueueFilter implements MessageFilter {
     /** See {@link Rule#topicsOf}. */
     public @Nullable List<String> topicsOf(Message message) {
         return rule.get() instanceof Rule known ? known.topicsOf(message) : List.of();
+    }
+
+    /** See {@link Rule#excludes}. */
+    public boolean excludes(Message message) {
+        return rule.get() instanceof Rule known && known.excludes(message);
     }
 
     /** Returns whether the queue with the other filter transfers a message for this queue too. */

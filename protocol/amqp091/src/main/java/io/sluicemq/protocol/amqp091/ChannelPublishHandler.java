@@ -244,6 +244,7 @@ final class ChannelPublishHandler implements BodyAssembler.Listener {
                             + Amqp091ErrorMapper.describe(Kind.EXCHANGE, message.exchange(), connection.virtualHost()));
             case NO_EXCHANGE, NO_ACCESS ->
                 channel.fail(Amqp091ErrorMapper.of(producer.explain(refusal, message), MethodId.BASIC_PUBLISH));
+            case NO_DIVERT_TARGET -> fail(ReplyCode.PRECONDITION_FAILED, PublishRefusal.NO_DIVERT_TARGET_REASON);
             case MATCHING_LIMIT ->
                 fail(ReplyCode.PRECONDITION_FAILED, PublishRefusal.MATCHING_LIMIT_REASON);
         }

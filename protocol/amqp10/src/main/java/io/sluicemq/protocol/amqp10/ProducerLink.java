@@ -555,8 +555,8 @@ sealed class ProducerLink extends TerminusLink permits PeerProducerLink {
             }
         } else if (reached.isUnroutable() && to.unroutable() == PublishDestination.UnroutableOutcome.RELEASED) {
             release(received, transaction, to);
-        } else if (reached == PublishRefusal.MATCHING_LIMIT) {
-            reject(received, transaction, AmqpError.RESOURCE_LIMIT_EXCEEDED, PublishRefusal.MATCHING_LIMIT_REASON);
+        } else if (reached instanceof PublishRefusal refusal && refusal.limitReason() instanceof String reason) {
+            reject(received, transaction, AmqpError.RESOURCE_LIMIT_EXCEEDED, reason);
         } else if (reached == PublishRefusal.NO_ACCESS) {
             BrokerError refusal = client.producers().checkPublishAccess(to.exchange(), key);
             Amqp10Error error = refusal == null

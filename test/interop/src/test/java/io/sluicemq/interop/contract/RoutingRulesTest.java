@@ -23,6 +23,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.EnumSource;
 
 /** Diverts and virtual topics apply to every protocol. */
 class RoutingRulesTest {
@@ -248,6 +249,29 @@ class RoutingRulesTest {
         receiver.consume(queue("a")).take("committed", "dead");
         receiver.consume(queue("c")).take("committed", "event", "dead");
         assertThat(drain("b")).isEmpty();
+    }
+
+    @ParameterizedTest
+    @EnumSource(names = {"RABBITMQ", "QPID_JMS", "ARTEMIS", "ACTIVEMQ_6"})
+    void shouldRefuseAMessageWhoseCopyHasNoQueue(ContractClient client) throws Exception {
+        String quota = "virtual-host-limits: [{name: /, max-queues: 3}]\n";
+        start(quota);
+        declare("a", "surplus");
+        channel.queueDeclare("source", true, false, false,
+                Map.of("x-dead-letter-exchange", "", "x-dead-letter-routing-key", "a"));
+        configure(quota + "diverts: [{name: audit, match: a, targets: [{name: audit}]}]");
+        broker.reload();
+        ContractSession sender = session(client, "app");
+        connections.getLast().expectFailure();
+
+        assertThatThrownBy(() -> sender.send(queue("a"), "refused")).hasStackTraceContaining("queue of a divert");
+        publish("", "source", "dead");
+        channel.basicReject(channel.basicGet("source", false).getEnvelope().getDeliveryTag(), false);
+        channel.queueDelete("surplus");
+
+        ContractSession receiver = session(ContractClient.RABBITMQ, "app");
+        receiver.consume(queue("a")).take("dead");
+        receiver.consume(queue("audit")).take("dead");
     }
 
     @Test

@@ -241,6 +241,27 @@ class BridgedTopicsTest extends LinkedBrokers {
     }
 
     @Test
+    void shouldKeepAMessageWhoseRouteWasRemovedUntilTheRouteReturns() throws Exception {
+        String divert = "diverts: [{name: copy, match: orders, targets: [{name: t, type: topic}]}]\n";
+        Node b = start("b", "");
+        Subscriber subscriber = subscribe(b, TOPICS, "t");
+        String keys = "forward: always, topics: [t]";
+        String down = entry("bridges", b.port(), keys + ", remote-virtual-host: missing");
+        Node a = start("a", divert + down).declare("orders");
+        awaitRouted(a, TOPICS, "t", true);
+        publish(a, "", "orders", 1);
+        publish(a, TOPICS, "t", 2);
+
+        a.reload(down);
+        a.reload(entry("bridges", b.port(), keys));
+        awaitNumbers(subscriber, 2);
+        a.reload(divert + down);
+        a.reload(divert + entry("bridges", b.port(), keys));
+
+        awaitNumbers(subscriber, 2, 1);
+    }
+
+    @Test
     void shouldCollectOnlyForDurableSubscribersWhileThePeerIsDown() throws Exception {
         Node a = start("a", "");
         Node b = start("b", entry("federations", a.port(), "topics: ['#']")).declare("q");

@@ -118,6 +118,8 @@ public abstract class ParkingProducer extends Producer {
             case MATCHING_LIMIT ->
                 new BrokerError.InvalidArgument(
                         kind, message.exchange(), host, "message", PublishRefusal.MATCHING_LIMIT_REASON);
+            case NO_DIVERT_TARGET ->
+                new BrokerError.NotAllowed(kind, message.exchange(), host, PublishRefusal.NO_DIVERT_TARGET_REASON);
             case NO_ACCESS -> accessError(message);
         };
     }
