@@ -47,6 +47,8 @@ final class CoreSession implements ProtocolChannel, CommandQueue.Handler<CoreSes
     private boolean open = true;
     private boolean closedByClient;
     private boolean holdsClientId;
+    /** The blocking call whose response waits for those to asynchronous sends. */
+    private long heldCall = NO_RESPONSE;
 
     /** Whether the client may be restoring the session after a reconnect. It does not number those packets. */
     private boolean recovering;
@@ -242,7 +244,13 @@ final class CoreSession implements ProtocolChannel, CommandQueue.Handler<CoreSes
     }
 
     void respond(long call) {
-        if (call != NO_RESPONSE) {
+        if (call == NO_RESPONSE) {
+            return;
+        }
+        // A send or an acknowledgement does not wait in followsSends, so its response waits here if the client blocks.
+        if (call < 0 && heldCall == NO_RESPONSE && sends.hasAsynchronousCalls() && sends.awaitResponses()) {
+            heldCall = call;
+        } else {
             endResponse(packet(PacketType.NULL_RESPONSE), call);
         }
     }
@@ -328,6 +336,9 @@ final class CoreSession implements ProtocolChannel, CommandQueue.Handler<CoreSes
 
     @Override
     public void resume() {
+        long call = heldCall;
+        heldCall = NO_RESPONSE;
+        respond(open ? call : NO_RESPONSE);
         commands.drain();
     }
 

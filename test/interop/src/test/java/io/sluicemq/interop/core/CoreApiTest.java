@@ -78,14 +78,16 @@ class CoreApiTest extends CoreTestBase {
     }
 
     /** The client keeps only the latest response, so the response to a send must not follow that to a later call. */
-    @Test
-    void shouldRespondToAsynchronousSendsBeforeALaterBlockingCall() throws Exception {
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    void shouldRespondToAsynchronousSendsBeforeALaterBlockingCall(boolean callSends) throws Exception {
         start("");
         ServerLocator locator = (ServerLocator) call(
                 CoreClient.ARTEMIS.factory(server.amqpPort(), Map.of()), "getServerLocator");
         resources.add(locator);
         ClientSession session = locator.setConfirmationWindowSize(65_536)
                 .setBlockOnDurableSend(false)
+                .setBlockOnNonDurableSend(true)
                 .setCallTimeout(TIMEOUT_MILLIS)
                 .createSessionFactory()
                 .createSession(USER, USER, false, true, true, false, 0);
@@ -100,8 +102,12 @@ class CoreApiTest extends CoreTestBase {
 
         for (int sent = 1; sent <= 20; sent++) {
             producer.send(session.createMessage(true));
-            session.addressQuery(SimpleString.of("a"));
-            ordered += confirmed.get() == sent ? 1 : 0;
+            if (callSends) {
+                producer.send(session.createMessage(false)); // completes first, because it needs no journal
+            } else {
+                session.addressQuery(SimpleString.of("a"));
+            }
+            ordered += confirmed.get() == (callSends ? 2 * sent : sent) ? 1 : 0;
         }
 
         assertThat(ordered).as("the broker stops waiting if the disk stalls").isGreaterThanOrEqualTo(15);
