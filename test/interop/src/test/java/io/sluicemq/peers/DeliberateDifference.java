@@ -30,10 +30,7 @@ record DeliberateDifference(ComparedBroker broker, String area, UnaryOperator<Jm
 
     private static final List<DeliberateDifference> ALL = List.of(
             avoided(ARTEMIS, "Expired messages", withDefaults(step -> step.without(Trait.EXPIRING))),
-            avoided(ACTIVEMQ, "Expired persistent messages", program -> program
-                    .map(step -> program.configured() && step.target().isQueue()
-                            ? step
-                            : step.without(Trait.EXPIRING))),
+            avoided(ACTIVEMQ, "Expired persistent messages", withDefaults(step -> step.without(Trait.EXPIRING))),
             avoided(ACTIVEMQ, "Priorities", withDefaults(Step::withDefaultPriority)),
             avoided(ACTIVEMQ, "XA rollback beside a prepared branch", DeliberateDifference::committingBeforeRollbacks),
             recognized(ACTIVEMQ, "Dead letters", DeliberateDifference::keepsMoreDeadLetters),

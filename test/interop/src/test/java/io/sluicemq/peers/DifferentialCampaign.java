@@ -61,6 +61,9 @@ public final class DifferentialCampaign implements Callable<Integer> {
     @Option(names = "--minimize", paramLabel = "N", description = "The number of programs to minimize for each client.")
     private int minimized = 5;
 
+    @Option(names = "--untimed", description = "Leave out the steps and options whose outcome depends on time.")
+    private boolean untimed;
+
     @Option(names = "--verbose", description = "Also print the programs that depend on timing or fail on the other"
             + " broker, and the warnings of brokers and clients.")
     private boolean verbose;
@@ -143,11 +146,12 @@ public final class DifferentialCampaign implements Callable<Integer> {
     }
 
     private void judge(ProgramComparison comparison, ComparedClient client, long seed, Tally tally) {
-        Result result = comparison.judge(JmsProgram.generate(client, seed));
+        JmsProgram program = JmsProgram.generate(client, seed);
+        Result result = comparison.judge(untimed ? program.untimed() : program);
         Verdict verdict = result.verdict();
         tally.add(verdict, result.area());
         String heading = verdict + ": test/run differential --clients " + client.name().toLowerCase(Locale.ROOT)
-                + " --programs 1 --seed " + seed;
+                + " --programs 1 --seed " + seed + (untimed ? " --untimed" : "");
         if (verdict.fails()) {
             if (tally.failures.incrementAndGet() <= minimized) {
                 result = comparison.minimize(result, Duration.ofSeconds(2L * timeoutSeconds));

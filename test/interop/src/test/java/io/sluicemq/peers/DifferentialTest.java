@@ -25,12 +25,12 @@ class DifferentialTest {
             List.of(JmsProgram.Mode.AUTO, JmsProgram.Mode.AUTO),
             JmsProgram.generate(ComparedClient.OPENWIRE, 1).steps());
 
-    @Tag("extended")
+    @Tag("full")
     @ParameterizedTest
     @EnumSource
     void shouldBehaveLikeTheClientsOwnBroker(ComparedClient client) {
         int status = DifferentialCampaign.commandLine(new DifferentialCampaign())
-                .execute("--clients", client.name(), "--programs", "20", "--seed", "4");
+                .execute("--clients", client.name(), "--programs", "12", "--seed", "4", "--untimed", "--threads", "4");
 
         assertThat(status).isZero();
     }

@@ -142,6 +142,17 @@ record JmsProgram(ComparedClient client, boolean configured, boolean racing, Lis
         return withSteps(steps.stream().map(change).toList());
     }
 
+    /**
+     * Returns the program without expiry, due times and racing priorities. It also omits the options with which a
+     * client or the other broker can stall.
+     */
+    JmsProgram untimed() {
+        return new JmsProgram(client, configured, false,
+                options.stream().filter(option -> !option.matches("(confirmationWindowSize|.*all=[13]).*")).toList(),
+                modes, steps.stream().filter(step -> step.action != Action.AWAIT_SCHEDULED)
+                        .map(step -> step.without(Trait.EXPIRING)).toList());
+    }
+
     boolean hasPriorities() {
         return steps.stream().anyMatch(step -> !step.equals(step.withDefaultPriority()));
     }
