@@ -22,6 +22,10 @@ public final class RecentTextCache<K> {
         return empty;
     }
 
+    public synchronized long sizeBytes() {
+        return bytes;
+    }
+
     public synchronized @Nullable String get(K key) {
         return texts.get(key);
     }

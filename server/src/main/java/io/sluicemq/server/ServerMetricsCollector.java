@@ -9,6 +9,7 @@ import io.sluicemq.api.admin.ServerMetricsSnapshot.ListenerMetrics;
 import io.sluicemq.api.admin.ServerMetricsSnapshot.PolicyMetrics;
 import io.sluicemq.api.admin.ServerMetricsSnapshot.ReadDelayMetrics;
 import io.sluicemq.api.bridge.BridgeStatus;
+import io.sluicemq.protocol.common.jms.MessageIdAliases;
 import io.sluicemq.server.config.declaration.PolicyMapper;
 import io.sluicemq.store.Journal;
 import io.sluicemq.store.Journal.SegmentUsage;
@@ -57,6 +58,7 @@ final class ServerMetricsCollector {
                 .toList();
         return loops.readDelays().thenCombine(links, (delays, status) -> new ServerMetricsSnapshot(
                 counted, runtime.users().authenticator().failures(), runtime.failedTasks(), loops.bufferBytes(),
+                MessageIdAliases.sizeBytes(),
                 delays.stream().map(each -> new ReadDelayMetrics(each.count(), each.nanos())).toList(),
                 journal.map(each -> of(each)), status, policies));
     }

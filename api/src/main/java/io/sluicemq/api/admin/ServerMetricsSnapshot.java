@@ -21,6 +21,7 @@ public record ServerMetricsSnapshot(
         long loginsRefused,
         long failedTasks,
         long networkBytes,
+        long messageIdAliasBytes,
         List<ReadDelayMetrics> readDelays,
         Optional<JournalMetrics> journal,
         List<BridgeStatus> links,

@@ -159,6 +159,9 @@ final class BrokerMetrics {
                                 .isPresent() ? 1 : 0)),
                 counter("sluicemq_resource_alarm_seconds_total", "Total duration of resource alarms.",
                         single(data -> data.broker().resourceAlarmNanos() / NANOS)),
+                gauge("sluicemq_message_id_alias_bytes",
+                        "Memory used to correlate the replies of Core and AMQP 0-10 clients, at most 2 MiB.",
+                        single(data -> data.server().messageIdAliasBytes())),
                 gauge("sluicemq_network_buffer_bytes", "Off-heap memory used by socket buffers.",
                         single(data -> data.server().networkBytes())));
     }

@@ -71,6 +71,11 @@ public final class MessageIdAliases {
         return timeBased(uuid.getMostSignificantBits(), uuid.getLeastSignificantBits());
     }
 
+    /** Returns the estimated memory of the remembered aliases, at most 2 MiB. */
+    public static long sizeBytes() {
+        return ORIGINALS.sizeBytes();
+    }
+
     /** Returns whether {@link #originalOf} can have a result. */
     public static boolean any() {
         return !ORIGINALS.isEmpty();
