@@ -408,6 +408,9 @@ address-settings:
     # Maximum number of ready messages in each non-durable subscription of a topic. Beyond it, the oldest are
     # discarded or dead-lettered. Durable subscriptions are not affected.
     #non-durable-subscription-limit: 1000
+    # Whether `dead-letter-address` and `expiry-address` also apply to the non-durable subscriptions of a
+    # topic. If unset, they do.
+    #non-durable-subscription-dead-letters: false
     # Header whose newest message a new queue or subscription keeps, unless its declaration names one.
     # Existing, temporary and dead-letter queues are not affected.
     #default-last-value-key: product

@@ -1,10 +1,12 @@
 package io.sluicemq.server;
 
 import io.sluicemq.api.auth.Authenticator;
+import io.sluicemq.api.message.MessageFilter;
 import io.sluicemq.api.message.MessageFormat;
 import io.sluicemq.api.session.Broker;
 import io.sluicemq.api.transport.Protocol;
 import io.sluicemq.bridge.BridgeEngine;
+import io.sluicemq.broker.queue.options.Conventions;
 import io.sluicemq.protocol.amqp010.Amqp010Provider;
 import io.sluicemq.protocol.amqp091.Amqp091Provider;
 import io.sluicemq.protocol.amqp10.Amqp10Provider;
@@ -20,6 +22,7 @@ import io.sluicemq.server.config.declaration.SelectorFilters;
 import java.util.List;
 import java.util.Set;
 import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
 
 /** Creates the protocols that every listener serves, with their configured limits. */
 final class ProtocolFactory {
@@ -51,7 +54,12 @@ final class ProtocolFactory {
                 config.amqp10().windowBytes(),
                 config.amqp10().windowMessages(),
                 config.amqp10().autoCreateQueues(),
-                SelectorFilters::parse);
+                ProtocolFactory::parseClientSelector);
+    }
+
+    private static @Nullable MessageFilter parseClientSelector(String text) {
+        Conventions.checkSelector(text);
+        return SelectorFilters.parse(text);
     }
 
     ProtocolSettings settings() {

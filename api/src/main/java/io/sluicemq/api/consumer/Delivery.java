@@ -115,6 +115,9 @@ public interface Delivery {
     /** Gives the dead-letter history the client's reason. Call on the {@link #origin}, just before rejecting it. */
     default void explainRejection(String reason) {}
 
+    /** Marks it without counting a failure. Call on the {@link #origin}, just before releasing it. */
+    default void markRedelivered() {}
+
     default void settle(Outcome outcome) {
         settle(outcome, null);
     }

@@ -172,6 +172,10 @@ public interface TopologyOperations {
                             : RoutingType.ANYCAST;
         }
 
+        public boolean isNonDurableSubscription() {
+            return !durable && routingType() == RoutingType.MULTICAST;
+        }
+
         /** Returns a copy with one more argument. */
         public QueueSpec with(String argument, Object value) {
             Map<String, @Nullable Object> all = new HashMap<>(arguments);

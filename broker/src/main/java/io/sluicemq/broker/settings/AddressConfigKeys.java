@@ -167,6 +167,13 @@ public final class AddressConfigKeys {
                     + " `dead-letter-address`.")
             .example("EXPIRED");
 
+    public static final Option<Boolean> NON_DURABLE_DEAD_LETTERS = Option.of(
+            "non-durable-subscription-dead-letters",
+            OptionType.BOOLEAN,
+            "Whether `dead-letter-address` and `expiry-address` also apply to the non-durable subscriptions of a"
+                    + " topic. If unset, they do.")
+            .example("false");
+
     public static final Option<Long> NON_DURABLE_LIMIT = Option.of(
             "non-durable-subscription-limit",
             OptionType.LONG.orNone(AddressLimits.NONE),
@@ -303,6 +310,7 @@ public final class AddressConfigKeys {
                     DEAD_LETTER_ADDRESS,
                     EXPIRY_ADDRESS,
                     NON_DURABLE_LIMIT,
+                    NON_DURABLE_DEAD_LETTERS,
                     DEFAULT_LAST_VALUE_KEY,
                     DEFAULT_NON_DESTRUCTIVE,
                     SLOW_CONSUMER));

@@ -7,6 +7,7 @@ import static io.sluicemq.broker.settings.AddressConfigKeys.EXPIRY_ADDRESS;
 import static io.sluicemq.broker.settings.AddressConfigKeys.MAX_DELIVERY_ATTEMPTS;
 import static io.sluicemq.broker.settings.AddressConfigKeys.MAX_SIZE_BYTES;
 import static io.sluicemq.broker.settings.AddressConfigKeys.MAX_SIZE_MESSAGES;
+import static io.sluicemq.broker.settings.AddressConfigKeys.NON_DURABLE_DEAD_LETTERS;
 import static io.sluicemq.broker.settings.AddressConfigKeys.PAGE_LIMIT_BYTES;
 import static io.sluicemq.broker.settings.AddressConfigKeys.SLOW_CONSUMER;
 
@@ -172,6 +173,9 @@ public final class AddressSettings {
      */
     public AddressRule ruleOf(QueueSpec queue) {
         AddressRule merged = merge(matching(queue));
+        if (queue.isNonDurableSubscription() && !merged.find(NON_DURABLE_DEAD_LETTERS).orElse(true)) {
+            return merged.with(DEAD_LETTER_ADDRESS, null).with(EXPIRY_ADDRESS, null);
+        }
         return isDeadLetterOrExpiryAddress(queue.name()) || matchesTemplate(queue.name())
                 ? merged.with(MAX_DELIVERY_ATTEMPTS, null).with(DEAD_LETTER_ADDRESS, null).with(EXPIRY_ADDRESS, null)
                 : templates.isEmpty() ? merged : merged.withTargetsFor(queue.address());

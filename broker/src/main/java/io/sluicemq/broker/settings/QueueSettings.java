@@ -86,7 +86,7 @@ public final class QueueSettings {
                 set(DELIVERY_LIMIT, DEFAULT_DELIVERY_ATTEMPTS - 1, new Source(Origin.QUEUE_TYPE, "auto-created"));
             }
         }
-        if (!queue.durable() && queue.routingType() == RoutingType.MULTICAST
+        if (queue.isNonDurableSubscription()
                 && declared.maxMessages() == QueueOptions.NONE && arguments.get(MAX_LENGTH) == null) {
             rule.find(NON_DURABLE_LIMIT).filter(limit -> limit != AddressLimits.NONE)
                     .ifPresent(limit -> inherit(MAX_LENGTH, limit, NON_DURABLE_LIMIT));

@@ -1,6 +1,7 @@
 package io.sluicemq.importer;
 
 import static io.sluicemq.importer.ImportedConfig.QUEUES;
+import static io.sluicemq.importer.ImportedConfig.TOPICS;
 import static io.sluicemq.importer.SettingMapping.NONE;
 
 import io.sluicemq.importer.ImportNote.Kind;
@@ -55,11 +56,13 @@ final class ActiveMqPolicies {
         source.each("redeliveryPolicy",
                 policy -> ActiveMqTranslator.entryPatterns(policy).forEach(each -> redelivery(policy, each)));
         for (SourceNode broker : brokers) {
-            // ActiveMQ keeps expired persistent messages by default; SluiceMQ needs a target to do so.
-            if (broker.name().equals("broker")
-                    && byDefault(QUEUES + "#", DEAD_LETTERS, DEFAULT_DEAD_LETTER_QUEUE, broker)) {
-                broker.approximated("expired messages of queues go to " + DEFAULT_DEAD_LETTER_QUEUE
-                        + " even if they are not persistent; those of durable subscriptions are discarded");
+            if (broker.name().equals("broker")) {
+                // ActiveMQ keeps expired persistent messages by default; SluiceMQ needs a target to do so.
+                byDefault(QUEUES + "#", DEAD_LETTERS, DEFAULT_DEAD_LETTER_QUEUE, broker);
+                byDefault(TOPICS + "#", DEAD_LETTERS, DEFAULT_DEAD_LETTER_QUEUE, broker);
+                byDefault(TOPICS + "#", "non-durable-subscription-dead-letters", false, broker);
+                broker.approximated("expired messages of queues and durable subscriptions are dead-lettered even if"
+                        + " they are not persistent");
             }
         }
     }

@@ -34,7 +34,8 @@ class ActiveMqTranslatorTest extends ImportFixture {
                 limits: {max-connections: 1000, message-memory: 55%}
                 storage: {max-size: 100GiB}
                 address-settings:
-                  - {match: jms.topic.#, non-durable-subscription-limit: 1000}
+                  - {match: jms.topic.#, non-durable-subscription-limit: 1000, dead-letter-address: ActiveMQ.DLQ,
+                     non-durable-subscription-dead-letters: false}
                   - {match: jms.queue.#, dead-letter-address: ActiveMQ.DLQ}
                 declarations: [{virtual-host: /, queues: [{name: a, max-priority: 9}, {name: b, max-priority: 9}]}]
                 """);

@@ -2,6 +2,7 @@ package io.sluicemq.broker.queue.consumer;
 
 import static java.util.Objects.requireNonNull;
 
+import io.sluicemq.api.message.Message;
 import io.sluicemq.api.message.MessageFilter;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.base.SharedBudget.Share;
@@ -16,8 +17,10 @@ import org.jspecify.annotations.Nullable;
  * deliveries are settled. An unowned group goes to the eligible consumer with the fewest groups.
  *
  * <p>Groups are hashed into {@value #BUCKETS} lazily allocated buckets, which bounds memory. A message that the owner
- * filters out or has refused may go to another consumer without moving the group. Gets ignore groups. An unowned bucket
- * has no unsettled messages; a bucket whose owner has ended has at least one.
+ * filters out or has refused may go to another consumer without moving the group. Gets ignore groups. A bucket whose
+ * owner has ended has at least one unsettled message.
+ *
+ * <p>A message with a negative {@code JMSXGroupSeq} closes its group, which frees the bucket unless other groups use it.
  */
 @LoopOwned
 public final class MessageGroups {
@@ -26,7 +29,9 @@ public final class MessageGroups {
     /** Used while topology memory is short. Groups keep their order, but spread over fewer consumers. */
     private static final int FEW_BUCKETS = 32;
 
-    private static final long BUCKETS_BYTES = 8L * BUCKETS;
+    private static final long BUCKETS_BYTES = 10L * BUCKETS;
+    private static final short SEVERAL_GROUPS = -1;
+    private static final short[] NO_HASHES = {};
     private static final @Nullable QueueConsumer[] NO_OWNERS = {};
     private static final int[] NO_COUNTS = {};
 
@@ -35,6 +40,8 @@ public final class MessageGroups {
     /** Empty until the first delivery of a grouped message. */
     private @Nullable QueueConsumer[] owners = NO_OWNERS;
     private int[] unsettled = NO_COUNTS;
+    /** For each bucket, a positive hash of the only group that its owner has received, 0 for none, or several. */
+    private short[] groupHashes = NO_HASHES;
     /** Number of resident ready messages that belong to a group. */
     private int readyMessages;
     /** The number of messages in a redelivery delay, by group; null if there are none. */
@@ -170,6 +177,7 @@ public final class MessageGroups {
                     ? BUCKETS
                     : FEW_BUCKETS];
             unsettled = new int[owners.length];
+            groupHashes = new short[owners.length];
         }
         int bucket = bucket(entry);
         if (owners[bucket] == null) {
@@ -180,15 +188,37 @@ public final class MessageGroups {
             unsettled[bucket]++;
             entry.inGroup = true;
         }
+        if (owners[bucket] == consumer && isOnlyGroup(bucket, entry) && consumers.size() > 1 && closesGroup(entry)) {
+            free(bucket);
+            consumers.resetCursors();
+        }
     }
 
-    public void onSettled(QueueEntry entry, QueueConsumer consumer) {
+    private boolean isOnlyGroup(int bucket, QueueEntry entry) {
+        short hash = (short) (1 + Math.floorMod(requireNonNull(entry.group()).hashCode(), Short.MAX_VALUE));
+        groupHashes[bucket] = groupHashes[bucket] == 0 || groupHashes[bucket] == hash ? hash : SEVERAL_GROUPS;
+        return groupHashes[bucket] == hash;
+    }
+
+    private static boolean closesGroup(QueueEntry entry) {
+        Message message = entry.message;
+        return message.hasContent()
+                && message.format().selectorValue(message, "JMSXGroupSeq") instanceof Integer number && number < 0;
+    }
+
+    private void free(int bucket) {
+        requireNonNull(owners[bucket]).groups--;
+        owners[bucket] = null;
+        groupHashes[bucket] = 0;
+    }
+
+    public void onSettled(QueueEntry entry) {
         entry.inGroup = false;
         int bucket = bucket(entry);
         unsettled[bucket]--;
-        if (unsettled[bucket] == 0 && (consumer.hasEnded() || entry.queue.options().sharedGroups())) {
-            consumer.groups--;
-            owners[bucket] = null;
+        if (unsettled[bucket] == 0 && owners[bucket] instanceof QueueConsumer owner
+                && (owner.hasEnded() || entry.queue.options().sharedGroups())) {
+            free(bucket);
             consumers.resetCursors();
         }
     }
@@ -205,7 +235,7 @@ public final class MessageGroups {
         boolean freed = false;
         for (int bucket = 0; bucket < owners.length; bucket++) {
             if (owners[bucket] == consumer && unsettled[bucket] == 0) {
-                owners[bucket] = null;
+                free(bucket);
                 freed = true;
             }
         }

@@ -103,7 +103,7 @@ public final class AckHandler {
             }
         }
         if (entry.inGroup) {
-            queue.groups.onSettled(entry, consumer);
+            queue.groups.onSettled(entry);
         }
         if (consumer.listener != null) {
             consumer.listener.onSettled(!requeued);

@@ -298,6 +298,11 @@ public final class QueueEntry implements Delivery, Runnable {
     }
 
     @Override
+    public void markRedelivered() {
+        redelivered = true;
+    }
+
+    @Override
     public void explainRejection(String reason) {
         refusal = reason;
     }

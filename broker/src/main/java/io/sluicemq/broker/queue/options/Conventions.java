@@ -11,6 +11,8 @@ import java.util.Arrays;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
+import java.util.regex.MatchResult;
+import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
@@ -20,35 +22,42 @@ import org.jspecify.annotations.Nullable;
  */
 public final class Conventions {
 
-    /** The first four are arguments. Only the protocols see headers and attributes, so those rows are descriptive. */
+    /** The first four are arguments. The protocols check headers and attributes, and tests hold them to it. */
     public enum Kind {
         QUEUE,
         EXCHANGE,
         BINDING,
         CONSUMER,
         DESTINATION,
+        SELECTOR,
         HEADER,
         ATTRIBUTE
     }
 
     enum Support {
         IMPLEMENTED,
-        IGNORED,
+        /** Accepted without effect. The note says why no message is lost or misrouted. */
+        HARMLESS,
         REFUSED
     }
 
-    /** @param names a trailing {@code *} matches any suffix */
+    /** @param names a trailing {@code *} matches any suffix, and a leading one as well any prefix */
     record Row(String peer, Kind kind, List<String> names, Support support, String note) {
 
         boolean matches(String name) {
             for (String each : names) {
-                if (each.endsWith("*") ? name.regionMatches(0, each, 0, each.length() - 1) : name.equals(each)) {
+                if (each.startsWith("*")
+                        ? name.contains(each.substring(1, each.length() - 1))
+                        : each.endsWith("*") ? name.regionMatches(0, each, 0, each.length() - 1) : name.equals(each)) {
                     return true;
                 }
             }
             return false;
         }
     }
+
+    /** A string literal, or an identifier with the colon that makes it a prefix. */
+    private static final Pattern SELECTOR_TOKEN = Pattern.compile("'[^']*+'|\\p{javaJavaIdentifierPart}++:?");
 
     static final List<Row> ROWS = load();
 
@@ -79,6 +88,15 @@ public final class Conventions {
             }
         }
         return null;
+    }
+
+    /** @throws IllegalArgumentException if a selector has a name to which only another broker gives a value */
+    public static void checkSelector(String selector) {
+        SELECTOR_TOKEN.matcher(selector).results().map(MatchResult::group).forEach(token -> {
+            if (refusal(Kind.SELECTOR, token) != null) {
+                throw new IllegalArgumentException(token + " in a selector is not supported");
+            }
+        });
     }
 
     /** Returns the error for a name at which another broker offers a service that this one lacks, or null. */

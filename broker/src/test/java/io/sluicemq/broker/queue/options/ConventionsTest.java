@@ -2,8 +2,8 @@ package io.sluicemq.broker.queue.options;
 
 import static java.util.stream.Collectors.joining;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.catchThrowable;
 
-import io.sluicemq.api.BrokerError;
 import io.sluicemq.broker.queue.options.Conventions.Row;
 import io.sluicemq.broker.queue.options.Conventions.Support;
 import java.io.IOException;
@@ -28,10 +28,12 @@ class ConventionsTest {
             }
             for (String pattern : row.names()) {
                 String name = pattern.replace("*", "sample");
-                BrokerError error = row.kind() == Conventions.Kind.DESTINATION
-                        ? Conventions.checkDestination(name, "/")
-                        : ArgumentValidator.valueOf(row.kind().name())
-                                .check("q", "/", Map.<String, @Nullable Object>of(name, 1));
+                Object error = switch (row.kind()) {
+                    case DESTINATION -> Conventions.checkDestination(name, "/");
+                    case SELECTOR -> catchThrowable(() -> Conventions.checkSelector("a = 'XPATH' OR " + name + " b"));
+                    default -> ArgumentValidator.valueOf(row.kind().name())
+                            .check("q", "/", Map.<String, @Nullable Object>of(name, 1));
+                };
                 if (row.support() == Support.REFUSED) {
                     assertThat(error).as(name).isNotNull().asString().contains(name);
                 } else {
@@ -39,6 +41,11 @@ class ConventionsTest {
                 }
             }
         }
+    }
+
+    @Test
+    void shouldGiveTheReasonWhyANameIsHarmless() {
+        assertThat(Conventions.ROWS).noneMatch(row -> row.support() == Support.HARMLESS && row.note().isEmpty());
     }
 
     @Test
@@ -60,7 +67,7 @@ class ConventionsTest {
     private static String format(Row row) {
         String kind = switch (row.kind()) {
             case QUEUE, EXCHANGE, BINDING, CONSUMER -> capitalize(row.kind()) + " argument";
-            case DESTINATION, HEADER, ATTRIBUTE -> capitalize(row.kind());
+            case DESTINATION, SELECTOR, HEADER, ATTRIBUTE -> capitalize(row.kind());
         };
         return "| " + kind + " | " + row.names().stream().map(name -> "`" + name + "`").collect(joining(", ")) + " | "
                 + (capitalize(row.support()) + ". " + row.note()).strip() + " |\n";

@@ -48,6 +48,8 @@ final class ChannelConsumeHandler {
             (tag, delivery, consumer) -> settle(delivery, consumer, Outcome.REJECTED);
     private final UnackedDeliveries.Visitor<Delivery, @Nullable ChannelConsumer> requeue =
             (tag, delivery, consumer) -> settle(delivery, consumer, Outcome.REQUEUED);
+    /** Requeues without counting a failure, because the application may not have seen the message. */
+    private final UnackedDeliveries.Visitor<Delivery, @Nullable ChannelConsumer> release = this::releaseMarked;
     private final UnackedDeliveries.Visitor<Delivery, @Nullable ChannelConsumer> addToTransaction =
             this::addToTransaction;
     private final UnackedDeliveries.Visitor<Delivery, @Nullable ChannelConsumer> resend = this::resend;
@@ -59,6 +61,7 @@ final class ChannelConsumeHandler {
     private long maxRevokedTag;
     /** Whether a Qpid JMS client has shown that it distinguishes failed from prefetched messages. */
     private boolean reportsFailures;
+    private int recoveredFailures;
 
     ChannelConsumeHandler(Amqp091Channel channel, Amqp091Connection connection) {
         this.channel = channel;
@@ -519,7 +522,7 @@ final class ChannelConsumeHandler {
 
     void settle(int method, long deliveryTag, boolean multiple, Outcome requested) {
         Outcome outcome = method == MethodId.BASIC_REJECT && connection.peer().qpidJms()
-                ? qpidRejectOutcome(requested == Outcome.REQUEUED)
+                ? qpidRejectOutcome(deliveryTag, requested == Outcome.REQUEUED)
                 : requested;
         boolean all = multiple && deliveryTag == 0;
         if (!all && !unacked.contains(deliveryTag)) {
@@ -548,11 +551,18 @@ final class ChannelConsumeHandler {
 
     /**
      * With {@code rejectbehaviour='server'}, Qpid JMS clears the flag for a failed delivery and leaves the decision to
-     * the broker. It then sets the flag only for messages that the application has not seen.
+     * the broker. Otherwise it rejects the prefetched messages first, while the older ones that the application has
+     * received are still unacknowledged.
      */
-    private Outcome qpidRejectOutcome(boolean requeue) {
+    private Outcome qpidRejectOutcome(long tag, boolean requeue) {
         reportsFailures |= !requeue;
-        return requeue && reportsFailures ? Outcome.RELEASED : Outcome.REQUEUED;
+        boolean received = !reportsFailures && unacked.isOldest(tag) && !consumers.isEmpty();
+        return !requeue || received ? Outcome.REQUEUED : Outcome.RELEASED;
+    }
+
+    private void releaseMarked(long tag, Delivery delivery, @Nullable ChannelConsumer consumer) {
+        delivery.origin().markRedelivered();
+        settle(delivery, consumer, Outcome.RELEASED);
     }
 
     /** Qpid JMS rejects prefetched messages before a rollback and expects that to bypass the transaction. */
@@ -565,7 +575,7 @@ final class ChannelConsumeHandler {
             case ACCEPTED -> accept;
             case REJECTED, POISONED -> reject;
             case REQUEUED -> requeue;
-            case RELEASED -> (_, delivery, consumer) -> settle(delivery, consumer, Outcome.RELEASED);
+            case RELEASED -> release;
             case RETURNED, FILTERED, REQUEUED_ELSEWHERE, RELEASED_ELSEWHERE, RETURNED_ELSEWHERE ->
                 throw new IllegalArgumentException("outcome is not available in AMQP 0-9-1: " + outcome);
         };
@@ -614,13 +624,16 @@ final class ChannelConsumeHandler {
                 || connection.version() == WireVersion.AMQP_0_8 && connection.peer().qpidJms()) {
             FrameEncoder.basicRecoverSyncOk(connection.out(), channel.number());
         }
+        recoveredFailures = 0;
         unacked.removeUpTo(lastDeliveryTag, requeues ? requeue : resend);
         limiter.dispatch();
     }
 
     private void resend(long tag, Delivery delivery, @Nullable ChannelConsumer consumer) {
         if (consumer == null || consumer.ended() || delivery.hasRedeliveryPolicy()) {
-            settle(delivery, consumer, Outcome.REQUEUED);
+            // Of the messages that Qpid JMS recovers, all but the oldest may have been only prefetched.
+            boolean failed = !connection.peer().qpidJms() || !reportsFailures && recoveredFailures++ == 0;
+            (failed ? requeue : release).visit(tag, delivery, consumer);
         } else {
             limiter.onSettled();
             limiter.offerAgain(consumer, new ResentDelivery(delivery));
@@ -650,7 +663,7 @@ final class ChannelConsumeHandler {
         if (transaction != null) {
             unacked.restore(transaction.discard());
         }
-        unacked.removeUpTo(lastDeliveryTag, requeue);
+        unacked.removeUpTo(lastDeliveryTag, connection.peer().qpidJms() ? release : requeue);
     }
 
     private void cancelAtRelease(ChannelConsumer consumer) {

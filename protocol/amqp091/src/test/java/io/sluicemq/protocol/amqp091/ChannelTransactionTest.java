@@ -218,11 +218,11 @@ class ChannelTransactionTest {
         session.deliver("2");
         qpid.frames();
         qpid.send(RawFrames.reject(1, 2, true));
-        assertThat(broker.settled).asString().isEqualTo("[2=REQUEUED]");
+        assertThat(broker.settled).asString().isEqualTo("[2=RELEASED]");
         qpid.send(RawFrames.ack(1, 1, false));
         assertThat(broker.settled).hasSize(1);
         qpid.send(RawFrames.txRollback(1));
         qpid.expect(1, MethodId.TX_ROLLBACK_OK);
-        assertThat(broker.settled).asString().isEqualTo("[2=REQUEUED, 1=REQUEUED]");
+        assertThat(broker.settled).asString().isEqualTo("[2=RELEASED, 1=REQUEUED]");
     }
 }

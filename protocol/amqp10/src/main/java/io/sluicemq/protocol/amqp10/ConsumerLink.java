@@ -54,6 +54,7 @@ sealed class ConsumerLink extends TerminusLink implements ConsumerTarget, Output
     private static final int MAX_RESOLVE_ATTEMPTS = 20;
 
     private static final Symbol PRIORITY = Symbol.valueOf("priority");
+    private static final Symbol RABBITMQ_PRIORITY = Symbol.valueOf("rabbitmq:priority");
     private static final Symbol TXN_ID = Symbol.valueOf("txn-id");
 
     private final boolean presettles;
@@ -187,7 +188,8 @@ sealed class ConsumerLink extends TerminusLink implements ConsumerTarget, Output
 
     private int priority() {
         Map<Symbol, Object> properties = remoteAttach().getProperties();
-        return properties != null && properties.get(PRIORITY) instanceof Number number ? number.intValue() : 0;
+        Object value = properties == null ? null : properties.getOrDefault(PRIORITY, properties.get(RABBITMQ_PRIORITY));
+        return value instanceof Number number ? number.intValue() : 0;
     }
 
     private Attach attachResponse() {

@@ -16,16 +16,11 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.function.Predicate;
-import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
 /** Subscribes a consumer to every queue that its destination stands for, including those that match a wildcard later. */
 @LoopOwned
 final class ConsumerOpener {
-    /** A string literal, or else a name that only ActiveMQ's selectors give a value or a meaning. */
-    private static final Pattern SELECTOR_EXTENSION = Pattern.compile("'[^']*+'|\\b(JMSXDeliveryCount|JMSXProducerTXID"
-            + "|JMSXGroupFirstForConsumer|convert_string_expressions(?=:))\\b");
-
     private final OpenWireConnection connection;
     private final BrokerSession session;
     private final OpenWireDestinations destinations;
@@ -45,8 +40,8 @@ final class ConsumerOpener {
     }
 
     void open(CommandSteps steps) {
-        if (unsupportedFeature() instanceof String feature) {
-            steps.fail(OpenWireError.unsupported(feature));
+        if (command.network()) {
+            steps.fail(OpenWireError.unsupported("consumer.networkSubscription or consumer.additionalPredicate"));
             return;
         }
         try {
@@ -74,17 +69,6 @@ final class ConsumerOpener {
         if (!wildcards.isEmpty()) {
             watch(wildcards, steps);
         }
-    }
-
-    private @Nullable String unsupportedFeature() {
-        if (command.network()) {
-            return "consumer.networkSubscription or consumer.additionalPredicate";
-        }
-        return SELECTOR_EXTENSION.matcher(command.selector()).results()
-                .filter(token -> token.group(1) != null)
-                .map(token -> token.group(1) + " in a selector")
-                .findFirst()
-                .orElse(null);
     }
 
     private void openPart(JmsDestination part, CommandSteps steps) {

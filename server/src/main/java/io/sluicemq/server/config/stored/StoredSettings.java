@@ -48,6 +48,7 @@ public record StoredSettings(
             "default-consumer-window-size",
             "default-last-value-key",
             "default-non-destructive",
+            "non-durable-subscription-dead-letters",
             "non-durable-subscription-limit",
             "routing-type",
             "x-consistent-hash",

@@ -11,12 +11,14 @@ import io.sluicemq.interop.contract.ContractSession.AckMode;
 import io.sluicemq.interop.contract.ContractSession.Receiver;
 import io.sluicemq.interop.qpid.QpidClient;
 import io.sluicemq.server.SluiceMQ;
+import io.sluicemq.testkit.Checkout;
 import jakarta.jms.Connection;
 import jakarta.jms.DeliveryMode;
 import jakarta.jms.Destination;
 import jakarta.jms.Message;
 import jakarta.jms.MessageConsumer;
 import jakarta.jms.Session;
+import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -25,14 +27,20 @@ import java.util.Map;
 import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicIntegerArray;
+import java.util.stream.Stream;
+import org.apache.activemq.ActiveMQConnectionFactory;
 import org.apache.qpid.jms.JmsConnectionFactory;
+import org.apache.qpid.jms.message.JmsMessage;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.Arguments;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.EnumSource;
+import org.junit.jupiter.params.provider.MethodSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** Behavior that applications rely on because Artemis, Broker-J or RabbitMQ has it. */
@@ -48,6 +56,7 @@ class PeerSemanticsTest {
               - {match: "own.#", dead-letter-address: "failed.{name}", max-delivery-attempts: 2}
               - {match: "discarding", dead-letter-address: none}
               - {match: "prices", default-last-value-key: product, default-non-destructive: true}
+              - {match: "jms.topic.alerts", dead-letter-address: missed, non-durable-subscription-dead-letters: false}
               - {match: "jms.topic.news", non-durable-subscription-limit: 3}
             """;
 
@@ -97,7 +106,11 @@ class PeerSemanticsTest {
     }
 
     private Session qpid(String version, String path, int mode) throws Exception {
-        String url = "amqp://guest:guest@id/" + path + "?rejectbehaviour='server'&brokerlist='tcp://127.0.0.1:"
+        return qpid(version, path, "server", mode);
+    }
+
+    private Session qpid(String version, String path, String rejects, int mode) throws Exception {
+        String url = "amqp://guest:guest@id/" + path + "?rejectbehaviour='" + rejects + "'&brokerlist='tcp://127.0.0.1:"
                 + server.amqpPort() + "?sasl_mechs='PLAIN''";
         return open(JavaxJmsAdapter.adapt(QpidClient.openUrl(url, version)), mode);
     }
@@ -142,6 +155,130 @@ class PeerSemanticsTest {
         session.commit();
         eventually(() -> assertThat(server.counters().queues()).isEqualTo(2));
         eventually(() -> assertThat(admin.messageCount("failed.own.q")).isOne());
+    }
+
+    /** The queue discards a message after one failure. */
+    @ParameterizedTest
+    @CsvSource({"normal, rollback", "server, rollback", "normal, recover", "server, recover", "normal, close"})
+    void shouldNotCountPrefetchedMessagesOfQpidAsFailed(String rejects, String action) throws Exception {
+        admin.queueDeclare("q", true, false, false, Map.of("x-qpid-maximum-delivery-count", 1));
+        for (int i = 1; i <= 3; i++) {
+            publish("q", i, 0);
+        }
+        admin.waitForConfirmsOrDie(TIMEOUT_MILLIS);
+        Session session = qpid("0-91", "", rejects,
+                action.equals("rollback") ? Session.SESSION_TRANSACTED : Session.CLIENT_ACKNOWLEDGE);
+        MessageConsumer consumer =
+                session.createConsumer(session.createQueue("BURL:direct://amq.direct//q?durable='true'"));
+        assertThat(consumer.receive(TIMEOUT_MILLIS).getJMSPriority()).isOne();
+        eventually(() -> assertThat(server.counters().unsettledMessages()).isEqualTo(3));
+
+        switch (action) {
+            case "rollback" -> session.rollback();
+            case "recover" -> session.recover();
+            default -> session.close();
+        }
+
+        if (action.equals("close")) {
+            eventually(() -> assertThat(admin.messageCount("q")).isEqualTo(3));
+        } else {
+            assertThat(consumer.receive(TIMEOUT_MILLIS).getJMSPriority()).isEqualTo(2);
+            awaitStored(2);
+        }
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"core", "openwire", "amqp10"})
+    void shouldGiveAClosedGroupToAnotherConsumer(String client) throws Exception {
+        Session session = switch (client) {
+            case "core" -> core(Session.CLIENT_ACKNOWLEDGE);
+            case "amqp10" -> amqp10("", Session.CLIENT_ACKNOWLEDGE);
+            default -> open(new ActiveMQConnectionFactory("tcp://127.0.0.1:" + server.amqpPort())
+                    .createConnection(USER, USER), Session.CLIENT_ACKNOWLEDGE);
+        };
+        Destination queue = session.createQueue("q");
+        List<Integer> received = new ArrayList<>();
+        MessageConsumer owner = session.createConsumer(queue);
+        for (int sequence : List.of(1, 2, -1, 1)) {
+            Message message = session.createTextMessage("m");
+            message.setStringProperty("JMSXGroupID", "g");
+            message.setIntProperty("JMSXGroupSeq", sequence);
+            session.createProducer(queue).send(message);
+            if (received.size() < 3) {
+                received.add(owner.receive(TIMEOUT_MILLIS).getIntProperty("JMSXGroupSeq"));
+            }
+            if (received.size() == 1) { // this consumer is preferred for every group that has no owner
+                admin.basicConsume("q", true, Map.of("x-priority", 10), (_, _) -> {}, _ -> {});
+            }
+        }
+
+        assertThat(received).containsExactly(1, 2, -1);
+        awaitStored(3);
+    }
+
+    @Test
+    void shouldDeadLetterOnlyForDurableSubscriptionsIfConfigured() throws Exception {
+        Session session = amqp10("?jms.clientID=id&jms.prefetchPolicy.all=0", Session.AUTO_ACKNOWLEDGE);
+        session.createConsumer(session.createTopic("alerts"));
+        session.createDurableSubscriber(session.createTopic("alerts"), "all");
+
+        session.createProducer(session.createTopic("alerts"))
+                .send(session.createTextMessage("m"), DeliveryMode.PERSISTENT, 4, 1);
+
+        eventually(() -> assertThat(admin.messageCount("missed")).isOne());
+        awaitStored(1);
+    }
+
+    @Test
+    void shouldRouteByTheRoutingTypeAnnotationOfArtemis() throws Exception {
+        Session session = amqp10("", Session.AUTO_ACKNOWLEDGE);
+        MessageConsumer subscriber = session.createConsumer(session.createTopic("both"));
+        JmsMessage message = (JmsMessage) session.createTextMessage("m");
+        message.getFacade().setTracingAnnotation("x-opt-routing-type", (byte) 0);
+
+        session.createProducer(null).send(session.createQueue("both"), message);
+
+        assertThat(subscriber.receive(TIMEOUT_MILLIS)).isNotNull();
+    }
+
+    /** The core refuses arguments, destinations and selectors from the list itself, but only protocols see these. */
+    static Stream<Arguments> refusedHeadersAndAttributes() throws IOException {
+        return Files.readAllLines(Checkout.root().resolve("broker/src/main/resources/io/sluicemq/broker/conventions.txt"))
+                .stream().map(line -> line.split(" *\\| *", -1))
+                .filter(row -> row.length == 5 && row[1].matches("header|attribute") && row[3].equals("refused"))
+                .flatMap(row -> Stream.of(row[2].split(", ")).map(name -> Arguments.of(row[0] + " " + row[1], name)));
+    }
+
+    @ParameterizedTest
+    @MethodSource("refusedHeadersAndAttributes")
+    void shouldRefuseAListedHeaderOrAttributeByName(String kind, String name) throws Exception {
+        Session session = name.startsWith("x-opt-")
+                ? amqp10("", Session.AUTO_ACKNOWLEDGE)
+                : kind.startsWith("Artemis")
+                        ? core(Session.AUTO_ACKNOWLEDGE)
+                        : open(new ActiveMQConnectionFactory("tcp://127.0.0.1:" + server.amqpPort())
+                                .createConnection(USER, USER), Session.AUTO_ACKNOWLEDGE);
+        String value = name.equals("enabled")
+                ? "false"
+                : name.matches(".*(-delay|-count|-buckets|before-dispatch|REPEAT)") ? "2" : "true";
+
+        assertThatThrownBy(() -> {
+            if (name.equals("consumer.additionalPredicate")) { // it has no text form, and shares its error
+                session.createConsumer(session.createQueue("q?consumer.networkSubscription=true"));
+            } else if (kind.equals("Artemis attribute")) {
+                session.createProducer(session.createQueue("q?" + name + "=" + value));
+            } else if (kind.endsWith("attribute")) {
+                session.createConsumer(session.createQueue("q?" + name + "=" + value));
+            } else {
+                Message message = session.createMessage();
+                if (message instanceof JmsMessage amqp) {
+                    amqp.getFacade().setTracingAnnotation(name, value);
+                } else {
+                    message.setStringProperty(name, name.endsWith("CRON") ? "0 * * * *" : value);
+                }
+                session.createProducer(session.createQueue("q")).send(message);
+            }
+        }).hasStackTraceContaining(name);
     }
 
     @ParameterizedTest

@@ -38,6 +38,7 @@ public final class Amqp10MessageParser {
     private static final byte[] DUPLICATE_ID = ascii(DuplicateId.HEADER);
     private static final byte[] JMS_USER_ID = ascii(JmsRules.USER_ID);
     private static final byte[] SCHEDULER_PREFIX = ascii(ScheduledSend.PREFIX);
+    private static final byte[] ROUTING_TYPE = ascii("x-opt-routing-type");
     private static final byte[] DELIVERY_REPEAT = ascii("x-opt-delivery-repeat");
     private static final byte[] DELIVERY_CRON = ascii("x-opt-delivery-cron");
     private static final byte[] DELIVERY_PERIOD = ascii("x-opt-delivery-period");
@@ -65,6 +66,7 @@ public final class Amqp10MessageParser {
     private int deliveryDelayAt;
     private int ccAt;
     private int destinationAt;
+    private int routingTypeAt;
     private int jmsUserIdAt;
     private boolean hasDuplicateId;
     private long scheduledDelayMillis;
@@ -132,6 +134,7 @@ public final class Amqp10MessageParser {
         deliveryDelayAt = -1;
         ccAt = -1;
         destinationAt = -1;
+        routingTypeAt = -1;
         jmsUserIdAt = -1;
         hasDuplicateId = false;
         scheduledDelayMillis = 0;
@@ -299,6 +302,8 @@ public final class Amqp10MessageParser {
             deliveryDelayAt = integerAt(value, "x-opt-delivery-delay");
         } else if (EncodedValueReader.isText(bytes, key, JMS_DESTINATION)) {
             destinationAt = value;
+        } else if (EncodedValueReader.isText(bytes, key, ROUTING_TYPE)) {
+            routingTypeAt = value;
         } else if (EncodedValueReader.isText(bytes, key, CC)) {
             if (!StringListReader.isStringList(bytes, value)) {
                 throw new MalformedMessageException("the annotation x-cc is not a list of strings");
@@ -421,6 +426,10 @@ public final class Amqp10MessageParser {
 
     /** Returns the destination type from {@code x-opt-jms-dest}, or null. */
     public @Nullable Byte jmsDestination() {
+        if (routingTypeAt >= 0 && EncodedValueReader.isInteger(bytes, routingTypeAt)) {
+            // Artemis' routing type overrides it. There, 0 is multicast and 1 is anycast.
+            return (byte) (EncodedValueReader.integer(bytes, routingTypeAt) == 0 ? 1 : 0);
+        }
         if (destinationAt < 0 || !EncodedValueReader.isInteger(bytes, destinationAt)) {
             return null;
         }

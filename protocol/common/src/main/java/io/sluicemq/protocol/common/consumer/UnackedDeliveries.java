@@ -109,6 +109,10 @@ public final class UnackedDeliveries<D, C extends @Nullable Object> {
         return slot < slots && ids[at] == id && deliveries[at] != null ? at : -1;
     }
 
+    public boolean isOldest(long id) {
+        return slots > 0 && ids[head] == id;
+    }
+
     public boolean contains(long id) {
         return find(id) >= 0;
     }
