@@ -3,6 +3,7 @@ package io.sluicemq.bridge;
 import static java.util.Objects.requireNonNull;
 
 import io.sluicemq.api.Callback;
+import io.sluicemq.api.admin.BrokerEvent;
 import io.sluicemq.api.auth.UserPrincipal;
 import io.sluicemq.api.blocking.BlockingEpisode.Subject;
 import io.sluicemq.api.bridge.BridgeOperations;
@@ -108,6 +109,7 @@ final class BridgedPeer implements PeerConnection.Handler, RunningEntry {
     private @Nullable Runnable afterRoutes;
     private boolean closing;
     private long openedMillis;
+    private boolean announced;
     private long linkNames;
     private long sent;
     private long received;
@@ -289,10 +291,16 @@ final class BridgedPeer implements PeerConnection.Handler, RunningEntry {
             opened.close(null);
         } else {
             running = true;
+            emit(BrokerEvent.Kind.LINK_CONNECTED, "");
             topics.start();
             watchQueues();
             resolveInDoubt();
         }
+    }
+
+    private void emit(BrokerEvent.Kind kind, String text) {
+        announced = kind == BrokerEvent.Kind.LINK_CONNECTED;
+        environment().admin().recordEvent(kind, session().virtualHost(), entry.name(), text);
     }
 
     /** Reads the peer's identity and limits; returns why the entry cannot run with it, or null. */
@@ -504,6 +512,9 @@ final class BridgedPeer implements PeerConnection.Handler, RunningEntry {
 
     @Override
     public void onClosed(String reason, boolean refused, Runnable released) {
+        if (announced) {
+            emit(BrokerEvent.Kind.LINK_DISCONNECTED, LinkProperties.printable(reason));
+        }
         closing = true;
         drainTimeout.cancel();
         stopRoutes(() -> {

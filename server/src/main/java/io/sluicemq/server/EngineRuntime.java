@@ -14,6 +14,7 @@ import io.sluicemq.broker.engine.BrokerEngine;
 import io.sluicemq.broker.recovery.RecoveredBrokerState;
 import io.sluicemq.protocol.amqp091.Amqp091MessageFormat;
 import io.sluicemq.protocol.amqp10.Amqp10Provider;
+import io.sluicemq.protocol.amqp10.message.Amqp10MessageFormat;
 import io.sluicemq.protocol.artemis.CoreClusterView;
 import io.sluicemq.security.SaslClients;
 import io.sluicemq.server.config.ServerConfig;
@@ -114,6 +115,7 @@ final class EngineRuntime {
         engine.connectionMemory().limit(config.limits().connectionMemory());
         engine.blockedPublishDisk().limit(withinStorage(config, config.limits().blockedPublishDisk(), 8));
         operations = engine.operations(Amqp091MessageFormat::message);
+        engine.startServices(Amqp10MessageFormat::message);
         linkConnector = new TcpConnector(loops, factory.settings().handshakeTimeout());
         links = new BridgeEngine(new BridgeEnvironment(
                 engine, operations, authenticator, Amqp10Provider.options(factory.settings()), loops.all(),

@@ -69,6 +69,11 @@ public enum Counter {
     /** Parked messages dropped because their connection closed. */
     DROPPED_UNCONFIRMED,
 
+    // ---- events
+
+    EVENTS_PUBLISHED("sluicemq_events_published_total", "Event messages added to the queues of their subscribers."),
+    EVENTS_DROPPED("sluicemq_events_dropped_total", "Event messages dropped because a subscriber was too far behind."),
+
     // ---- flow control
 
     PRODUCERS_BLOCKED("sluicemq_producers_blocked", "Producers blocked waiting for address capacity or credit."),

@@ -26,6 +26,9 @@ public interface Broker {
     /** Returns 16 hexadecimal digits that a client cannot compute from the text. They do not change with a restart. */
     String sign(String text);
 
+    /** Reports that a client's authentication failed. Call on {@code loop}. */
+    default void onLoginFailed(Loop loop, String connection) {}
+
     /** Adjusts the counts of suspended links and their deliveries by the given deltas. Call on {@link #homeLoop}. */
     void onSuspendedLinksChanged(int links, int deliveries);
 

@@ -15,6 +15,7 @@ import io.sluicemq.api.topology.PublishDestination;
 import io.sluicemq.api.topology.PublishDestination.UnroutableOutcome;
 import io.sluicemq.api.topology.Route;
 import io.sluicemq.api.topology.RoutingType;
+import io.sluicemq.api.topology.ServiceNames;
 import io.sluicemq.api.topology.SubscriptionInfo;
 import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
 import io.sluicemq.base.LoopOwned;
@@ -87,7 +88,7 @@ final class AddressResolver {
         String name = destination.name();
         RoutingType type = destination.type();
         RoutingTable<QueueProxy> table = host.table();
-        if (isInvalid(name) || unsupported(name) != null) {
+        if (isInvalid(name) || unsupported(name) != null || ServiceNames.isEventTopic(name)) {
             return null;
         } else if (qualified(destination) instanceof QualifiedName qualified) {
             return belongs(qualified) ? toQueue(qualified.queue()) : null;
@@ -232,7 +233,10 @@ final class AddressResolver {
         Route route = route(destination);
         PublishDestination to = route.current();
         String name = destination.name();
-        if (!to.exchange().isEmpty()) {
+        if (ServiceNames.isEventTopic(name)) {
+            callback.onFailure(
+                    new BrokerError.NotAllowed(Kind.ADDRESS, name, host.name(), "only the broker publishes events"));
+        } else if (!to.exchange().isEmpty()) {
             if (!to.scope().includesAnycast() || !rejectIfDenied("", name, callback)) {
                 openExchange(route, callback);
             }
@@ -333,7 +337,7 @@ final class AddressResolver {
         String name = destination.name();
         return destination.type() != null
                 ? destination.type() == RoutingType.MULTICAST
-                : !supports(name, RoutingType.ANYCAST)
+                : ServiceNames.isEventTopic(name) || !supports(name, RoutingType.ANYCAST)
                         && (supports(name, RoutingType.MULTICAST) || isExchange(name) && !operations.queueExists(name));
     }
 

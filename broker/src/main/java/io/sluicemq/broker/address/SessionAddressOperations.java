@@ -9,6 +9,7 @@ import io.sluicemq.api.topology.Destination;
 import io.sluicemq.api.topology.PublishDestination;
 import io.sluicemq.api.topology.Route;
 import io.sluicemq.api.topology.RoutingType;
+import io.sluicemq.api.topology.ServiceNames;
 import io.sluicemq.api.topology.SubscriptionInfo;
 import io.sluicemq.api.topology.TopologyOperations;
 import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
@@ -61,6 +62,8 @@ public final class SessionAddressOperations implements AddressOperations {
     public TopicRoute topic(String name) {
         if (isRemote(name)) {
             return new TopicRoute(name, null, "");
+        } else if (ServiceNames.isEventTopic(name)) {
+            return new TopicRoute(ServiceNames.EVENT_TOPIC_EXCHANGE, name, name);
         }
         Exchange<QueueProxy> exchange = host.table().exchange(name);
         return exchange == null

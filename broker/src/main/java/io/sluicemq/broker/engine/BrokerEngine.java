@@ -5,12 +5,14 @@ import static java.util.Objects.requireNonNull;
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.Callback;
 import io.sluicemq.api.admin.BrokerAdmin;
+import io.sluicemq.api.admin.BrokerEvent;
 import io.sluicemq.api.admin.Counter;
 import io.sluicemq.api.blocking.BlockingEpisodeBuffer;
 import io.sluicemq.api.bridge.BridgeBroker;
 import io.sluicemq.api.bridge.BridgeOperations;
 import io.sluicemq.api.bridge.InDoubtMessages;
 import io.sluicemq.api.message.DuplicateId;
+import io.sluicemq.api.message.MessageEncoder;
 import io.sluicemq.api.session.BrokerSession;
 import io.sluicemq.api.topology.TopologyOperations;
 import io.sluicemq.base.ConcurrentCounter;
@@ -40,6 +42,7 @@ import io.sluicemq.broker.memory.Budget;
 import io.sluicemq.broker.memory.MemoryBudget;
 import io.sluicemq.broker.memory.ResourceAlarm;
 import io.sluicemq.broker.metrics.BrokerCounters;
+import io.sluicemq.broker.notification.EventPublisher;
 import io.sluicemq.broker.recovery.RecoveredBrokerState;
 import io.sluicemq.broker.session.ServerSession;
 import io.sluicemq.broker.session.SessionRegistry;
@@ -355,6 +358,20 @@ public final class BrokerEngine implements BridgeBroker {
         for (LoopContext context : contexts) {
             context.loop.execute(() -> context.metrics.history.start(now));
         }
+    }
+
+    /** Starts to publish events to their subscribers. Call once, before clients connect. */
+    public void startServices(MessageEncoder encoder) {
+        EventPublisher publisher = new EventPublisher(hosts, contexts, sessions, encoder);
+        for (LoopContext context : contexts) {
+            context.loop.execute(() -> context.metrics.events.setSubscribers(publisher));
+        }
+    }
+
+    @Override
+    public void onLoginFailed(Loop loop, String connection) {
+        contexts[loop.index()].metrics.events.emit(
+                BrokerEvent.Kind.LOGIN_FAILED, "", connection, "", Map.of(BrokerEvent.Field.CONNECTION, connection));
     }
 
     /** Returns the admin interface of this broker. */

@@ -1,17 +1,25 @@
 package io.sluicemq.broker.queue;
 
 import io.sluicemq.api.BrokerError;
-import io.sluicemq.api.BrokerError.Kind;
+import io.sluicemq.api.admin.BrokerEvent;
+import io.sluicemq.api.admin.BrokerEvent.Field;
+import io.sluicemq.api.admin.BrokerEvent.Kind;
 import io.sluicemq.api.admin.Counter;
 import io.sluicemq.api.consumer.ConsumerHandle;
 import io.sluicemq.api.message.ConnectionIdentity;
+import io.sluicemq.api.message.MessageFilter;
+import io.sluicemq.api.topology.RoutingType;
+import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
 import io.sluicemq.base.LoopOwned;
+import io.sluicemq.broker.event.EventSource;
 import io.sluicemq.broker.queue.dispatch.Dispatcher;
 import io.sluicemq.broker.queue.entry.PrefetchWindow;
 import io.sluicemq.broker.queue.entry.QueueConsumer;
 import io.sluicemq.broker.queue.entry.QueueEntry;
 import io.sluicemq.broker.settings.AddressLimits;
 import java.util.List;
+import java.util.Map;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /** Adds, controls and removes a queue's consumers, and serves its gets. Call on the queue's loop. */
@@ -39,7 +47,7 @@ public final class QueueConsumerOperations {
     public @Nullable BrokerError subscribe(QueueConsumer consumer) {
         queue.loop().assertCurrent();
         if (queue.isRemoved()) {
-            return new BrokerError.NotFound(Kind.QUEUE, queue.name(), queue.account().virtualHost());
+            return new BrokerError.NotFound(BrokerError.Kind.QUEUE, queue.name(), queue.account().virtualHost());
         }
         boolean shared = queue.consumers.hasLocal() || queue.options().singleActiveConsumer();
         if (consumer.isLocal() && (queue.consumers.hasExclusive() || consumer.spec().exclusive() && shared)) {
@@ -56,9 +64,47 @@ public final class QueueConsumerOperations {
         }
         queue.consumers.add(consumer);
         queue.slowConsumers.onConsumerAdded(consumer);
-        queue.services.counters().add(Counter.CONSUMERS, 1);
+        count(consumer, 1);
         queue.expiryTimer.stop();
         return null;
+    }
+
+    /** Counts a consumer that was added (1) or removed (-1), and emits its event. */
+    void count(QueueConsumer consumer, int delta) {
+        queue.services.counters().add(Counter.CONSUMERS, delta);
+        QueueSpec spec = queue.facade.spec();
+        if (consumer.isAdmin()) {
+            return;
+        } else if (spec.routingType() == RoutingType.MULTICAST && delta > 0) {
+            queue.services.topicConsumers().acquire(spec.address());
+        } else if (spec.routingType() == RoutingType.MULTICAST) {
+            queue.services.topicConsumers().release(spec.address());
+        }
+        if (queue.services.events().isObserved(queue.account().virtualHost())) {
+            queue.services.events().emit(event(delta > 0 ? Kind.CONSUMER_CREATED : Kind.CONSUMER_CLOSED, consumer));
+        }
+    }
+
+    /** Returns the events that announced the current consumers. */
+    public Stream<BrokerEvent> creationEvents() {
+        return queue.consumers.all().stream().filter(each -> !each.isAdmin())
+                .map(each -> event(Kind.CONSUMER_CREATED, each));
+    }
+
+    private BrokerEvent event(Kind kind, QueueConsumer consumer) {
+        QueueSpec spec = queue.facade.spec();
+        Map<Field, Object> fields = EventSource.fieldsOf(spec);
+        fields.put(Field.CONNECTION, consumer.client().toString());
+        fields.put(Field.CONSUMER_TAG, consumer.spec().tag());
+        fields.put(Field.CONSUMER_COUNT, spec.routingType() == RoutingType.MULTICAST
+                ? (int) queue.services.topicConsumers().get(spec.address())
+                : queue.consumers.size());
+        MessageFilter filter = consumer.spec().filter() == null ? queue.options().filter() : consumer.spec().filter();
+        if (filter != null) {
+            fields.put(Field.SELECTOR, filter.text());
+        }
+        return new BrokerEvent(
+                queue.loop().currentTimeMillis(), kind, queue.account().virtualHost(), spec.name(), "", fields);
     }
 
     /** Starts dispatch to a new consumer. Separate from {@link #subscribe} so that the response is sent first. */
@@ -75,7 +121,7 @@ public final class QueueConsumerOperations {
             return;
         }
         end(consumer);
-        queue.services.counters().add(Counter.CONSUMERS, -1);
+        count(consumer, -1);
         boolean delete = queue.slowConsumers.onConsumerRemoved(consumer);
         if (!queue.consumers.hasLocal()) {
             queue.throttle.release();

@@ -1,17 +1,21 @@
 package io.sluicemq.broker.queue;
 
 import io.sluicemq.api.Completion;
+import io.sluicemq.api.admin.BrokerEvent;
+import io.sluicemq.api.admin.BrokerEvent.Field;
 import io.sluicemq.api.admin.Counter;
 import io.sluicemq.api.consumer.ConsumerTarget;
 import io.sluicemq.api.consumer.Delivery;
 import io.sluicemq.api.consumer.DeliveryConstraint;
 import io.sluicemq.api.message.ConnectionIdentity;
+import io.sluicemq.api.message.DeadLetterEvent;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.message.RemovalReason;
 import io.sluicemq.base.LogEvent;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.capacity.CapacityAccount;
+import io.sluicemq.broker.event.EventSource;
 import io.sluicemq.broker.history.TrafficSeries;
 import io.sluicemq.broker.queue.bridge.QueueBridges;
 import io.sluicemq.broker.queue.context.QueueCounters;
@@ -35,6 +39,7 @@ import io.sluicemq.broker.queue.pending.QueueState;
 import io.sluicemq.broker.queue.slowconsumer.SlowConsumerDetector;
 import io.sluicemq.broker.queue.slowconsumer.SlowConsumerEvent;
 import java.util.ArrayList;
+import java.util.Map;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
@@ -100,6 +105,24 @@ final class QueueCoordinator extends QueueState {
     @Override
     public boolean isPaused() {
         return consumerOperations.isDispatchPaused();
+    }
+
+    @Override
+    public void emit(BrokerEvent.Kind kind, @Nullable Message message, DeadLetterEvent.Reason reason) {
+        if (!services.events().isObserved(account().virtualHost())) {
+            return;
+        }
+        Map<Field, Object> fields = EventSource.fieldsOf(facade.spec());
+        fields.put(Field.REASON, reason.label());
+        if (message != null && message.hasContent()) {
+            if (message.format().selectorValue(message, EventSource.KIND_HEADER) != null) {
+                return; // an event about an event message could cause the next one for ever
+            }
+            if (message.format().selectorValue(message, "JMSMessageID") instanceof String id && id.length() <= 1024) {
+                fields.put(Field.MESSAGE_ID, id);
+            }
+        }
+        services.events().emit(kind, account().virtualHost(), name(), "", fields);
     }
 
     @Override
@@ -303,7 +326,7 @@ final class QueueCoordinator extends QueueState {
         for (QueueConsumer consumer : new ArrayList<>(consumers.all())) {
             consumers.remove(consumer);
             consumerOperations.end(consumer);
-            services.counters().add(Counter.CONSUMERS, -1);
+            consumerOperations.count(consumer, -1);
             ConsumerTarget sink = consumer.sink();
             consumer.send(loop(), () -> sink.onCancelled("queue '" + name() + "' was deleted"));
         }

@@ -5,6 +5,7 @@ import static java.util.Objects.requireNonNull;
 import io.sluicemq.api.bridge.BridgeQueueSpec;
 import io.sluicemq.api.topology.AddressOperations;
 import io.sluicemq.api.topology.RoutingType;
+import io.sluicemq.api.topology.ServiceNames;
 import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
 import io.vavr.collection.HashMap;
 import io.vavr.collection.HashSet;
@@ -34,7 +35,9 @@ public final class RoutingTable<Q> {
             ExchangeSpec.durable("amq.fanout", ExchangeType.FANOUT),
             ExchangeSpec.durable("amq.topic", ExchangeType.TOPIC),
             ExchangeSpec.durable("amq.headers", ExchangeType.HEADERS),
-            ExchangeSpec.durable("amq.match", ExchangeType.HEADERS));
+            ExchangeSpec.durable("amq.match", ExchangeType.HEADERS),
+            eventExchange(ServiceNames.EVENT_EXCHANGE),
+            eventExchange(ServiceNames.EVENT_TOPIC_EXCHANGE));
 
     private static final Set<String> PREDECLARED_NAMES =
             Set.copyOf(PREDECLARED.stream().map(ExchangeSpec::name).toList());
@@ -66,6 +69,10 @@ public final class RoutingTable<Q> {
         this.toQueues = toQueues;
         this.toExchanges = toExchanges;
         this.queuesStamp = queuesStamp;
+    }
+
+    private static ExchangeSpec eventExchange(String name) {
+        return new ExchangeSpec(name, ExchangeType.TOPIC, true, false, true, null, RoutingArguments.NONE);
     }
 
     /** Returns a table with the default exchange and the predeclared {@code amq.*} exchanges (0-9-1 §3.1.3). */
@@ -175,9 +182,10 @@ public final class RoutingTable<Q> {
                 .toList();
     }
 
-    /** Returns an unordered copy. */
+    /** Returns an unordered copy, without the event exchanges that have no bindings. */
     public List<Exchange<Q>> exchanges() {
-        return exchanges.values().toJavaList();
+        return exchanges.values().filter(each -> each.bindingCount() > 0 || !ServiceNames.isEventExchange(each.name()))
+                .toJavaList();
     }
 
     /** Returns an unordered copy. */
@@ -186,7 +194,13 @@ public final class RoutingTable<Q> {
     }
 
     public int exchangeCount() {
-        return exchanges.size();
+        return exchanges.size() - 2 + boundEventExchanges();
+    }
+
+    /** Returns how many of the two event exchanges have bindings. */
+    public int boundEventExchanges() {
+        return Integer.signum(requireNonNull(exchange(ServiceNames.EVENT_EXCHANGE)).bindingCount())
+                + Integer.signum(requireNonNull(exchange(ServiceNames.EVENT_TOPIC_EXCHANGE)).bindingCount());
     }
 
     public int queueCount() {

@@ -8,6 +8,7 @@ import io.sluicemq.api.auth.UserPrincipal;
 import io.sluicemq.api.auth.VirtualHostPermissions;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.topology.Ownership;
+import io.sluicemq.api.topology.ServiceNames;
 import io.sluicemq.api.topology.SubscriptionInfo;
 import io.sluicemq.api.topology.TopologyOperations.BindingSpec;
 import io.sluicemq.api.topology.TopologyOperations.ExchangeSpec;
@@ -35,6 +36,7 @@ import org.jspecify.annotations.Nullable;
  * to its temporary destinations, and anyone may send a reply to them. A subscription needs only read permission on its
  * topic, and belongs to the user who created it.
  * <li>A lookup needs some permission for the resource, or an admin role.
+ * <li>Reading events needs an admin role and no permission. Nobody may write to an event exchange.
  * </ul>
  *
  * <p>No rule depends on the form of a name, and an argument can only require more permissions.
@@ -112,6 +114,9 @@ final class Authorizer {
     @Nullable
     BrokerError bind(BindingSpec binding) {
         String destination = binding.destination();
+        if (binding.toExchange() && ServiceNames.isEventExchange(destination)) {
+            return deny(Permission.WRITE, Kind.EXCHANGE, destination);
+        }
         boolean writes = binding.toExchange()
                 ? permissions().allowsKey(Permission.WRITE, destination, null) || ownsTopic(destination)
                 : (permissions().allows(Permission.WRITE, destination) && !isInternal(destination))
@@ -259,6 +264,8 @@ final class Authorizer {
         String topic = Objects.requireNonNullElse(info.topic(), "");
         if (queue.arguments().containsKey(QueueSpec.ANYCAST)) {
             return permissions().allows(Permission.READ, topic);
+        } else if (ServiceNames.isEventTopic(topic)) {
+            return mayReadFrom(ServiceNames.EVENT_TOPIC_EXCHANGE, topic);
         }
         return host.table().exchange(topic) != null
                 ? mayReadFrom(topic, info.key())
@@ -304,7 +311,9 @@ final class Authorizer {
 
     private boolean mayPublish(String exchange, @Nullable String key, @Nullable RoutingTable<QueueProxy> table) {
         VirtualHostPermissions granted = permissions();
-        if (table != null && key != null && (acceptsReplies(table, exchange, key)
+        if (ServiceNames.isEventExchange(exchange)) {
+            return false;
+        } else if (table != null && key != null && (acceptsReplies(table, exchange, key)
                 || (exchange.equals(DEFAULT_EXCHANGE) ? ownsTemporaryQueue(key) : ownsTopic(exchange)))) {
             return true;
         } else if (exchange.equals(DEFAULT_EXCHANGE)) {
@@ -328,6 +337,9 @@ final class Authorizer {
 
     /** @param key the binding key, or null to require permission for all keys */
     private boolean mayReadFrom(String exchange, @Nullable String key) {
+        if (ServiceNames.isEventExchange(exchange)) {
+            return user.access().get().monitor();
+        }
         return permissions().allowsKey(Permission.READ, exchange, key) || ownsTopic(exchange);
     }
 

@@ -215,7 +215,7 @@ public final class SessionTopology implements TopologyOperations {
         boolean reserved = DeferralQueue.isName(queue.name()) || queue.name().startsWith(BridgeQueueSpec.PREFIX);
         if (rejectIf(refusal == null && reserved ? authorizer.refuseName(queue.name()) : refusal, callback)
                 || !session.addresses().queueExists(queue.name())
-                        && rejectIf(Conventions.checkDestination(queue.address(), host.name()), callback)
+                        && rejectIf(Conventions.checkQueue(queue, host.name()), callback)
                 || rejectIf(ArgumentValidator.QUEUE.check(queue.name(), host.name(), queue.arguments()), callback)) {
             return;
         }

@@ -110,8 +110,10 @@ public final class AddressWriter {
         if (home.journal() != null && canJournal()) {
             home.requireJournal().append(record(name, types));
         }
-        published.publish(published.get().withAddress(name, types));
+        RoutingTable<QueueProxy> before = published.get();
+        published.publish(before.withAddress(name, types));
         host.routesChanged();
+        host.events.onAddressChanged(name, before);
     }
 
     private boolean canJournal() {

@@ -65,6 +65,9 @@ public final class VirtualHost implements RoutingView {
     private final ClientIdRegistry clientIds = new ClientIdRegistry();
     private final StreamMarkRegistry streamMarks = new StreamMarkRegistry(this);
     private final Set<TopologyListener> topologyListeners = new LinkedHashSet<>();
+    final TopologyEvents events = new TopologyEvents(this);
+    /** The consumers of all subscriptions of each topic. */
+    final PerNameCounter topicConsumers = new PerNameCounter();
     private final LoopContext home;
     private final VirtualHostShard[] shards;
     private final LoopContext[] contexts;
@@ -106,6 +109,7 @@ public final class VirtualHost implements RoutingView {
         this.nodeId = brokerId + ":" + name;
         this.replyRoutes = new ReplyRoutes(this);
         this.home = home;
+        topologyListeners.add(events);
         this.xa = new XaBranchRegistry(name, home, contexts, shares.of(Budget.XA), queueIds::getAndIncrement);
         this.config = config;
         this.queueIds = queueIds;
@@ -251,11 +255,13 @@ public final class VirtualHost implements RoutingView {
     /** Updates the settings that depend on bindings. Call on the topology's loop, after publishing the table. */
     void onBound(Binding binding) {
         slowConsumerSettings.bound(binding, table.get());
+        events.onBound(binding);
     }
 
     /** Like {@link #onBound}, for removed bindings. */
     void onUnbound(List<Binding> bindings, RoutingTable<QueueProxy> before) {
         slowConsumerSettings.unbound(bindings, before, table.get());
+        bindings.forEach(binding -> events.onAddressChanged(binding.routingKey(), before));
     }
 
     MulticastRecount recount() {

@@ -42,7 +42,7 @@ public final class VirtualHostShard implements QueueHost {
         this.services = new QueueServices(
                 context.loop, context.memory, context.counters, context.metrics.history, context.metrics::limitExceeded,
                 new LogRateLimiter(TimeUnit.SECONDS.toNanos(10)), context.matching, host.shares().of(Budget.TOPOLOGY),
-                host.shares().of(Budget.UNACKNOWLEDGED));
+                host.shares().of(Budget.UNACKNOWLEDGED), context.metrics.events, host.topicConsumers);
         this.deadLetters = new DeadLetterPublisher(host, context, host::addRouteWatchers, host::createOnDemand);
     }
 

@@ -282,7 +282,7 @@ final class ActiveMqTranslator {
                     .find(attribute).ifPresent(list -> roles.put(permission, Set.copyOf(list.words()))));
             List<String> patterns = entryPatterns(entry);
             if (patterns.stream().allMatch(pattern -> pattern.startsWith(TOPICS + "ActiveMQ.Advisory."))) {
-                entry.skip(Kind.NOT_NEEDED, "advisory topics need no permission");
+                entry.skip(Kind.NOT_NEEDED, "advisory topics need no permission; their subscribers need a 'role'");
             } else {
                 patterns.forEach(each -> config.access.rule(new RolePermissions.AccessRule(entry, each, roles, false)));
             }

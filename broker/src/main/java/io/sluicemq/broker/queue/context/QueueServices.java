@@ -2,8 +2,10 @@ package io.sluicemq.broker.queue.context;
 
 import io.sluicemq.base.LogRateLimiter;
 import io.sluicemq.base.Loop;
+import io.sluicemq.base.PerNameCounter;
 import io.sluicemq.base.SharedBudget.Share;
 import io.sluicemq.base.WorkScheduler;
+import io.sluicemq.broker.event.EventSource;
 import io.sluicemq.broker.history.TrafficHistory;
 import io.sluicemq.broker.queue.entry.UnackedAllowance;
 import java.util.function.Consumer;
@@ -16,11 +18,12 @@ import java.util.function.Consumer;
  * @param matching schedules the selector evaluations on the loop
  * @param topologyMemory the virtual host's memory for definitions
  * @param unackedMemory the virtual host's memory for the entries of unacknowledged messages
+ * @param topicConsumers the consumers of all subscriptions of each topic
  */
 public record QueueServices(
         Loop loop, QueueMemoryAccounting memory, QueueCounters counters, TrafficHistory history,
         Consumer<String> limitAudit, LogRateLimiter skipLog, WorkScheduler matching, Share topologyMemory,
-        Share unackedMemory) {
+        Share unackedMemory, EventSource events, PerNameCounter topicConsumers) {
 
     /** @param onAvailable runs whenever the allowance is no longer exhausted */
     public UnackedAllowance newAllowance(Runnable onAvailable) {

@@ -4,6 +4,9 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static java.util.Objects.requireNonNull;
 
 import io.sluicemq.api.BrokerError;
+import io.sluicemq.api.topology.RoutingType;
+import io.sluicemq.api.topology.ServiceNames;
+import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.UncheckedIOException;
@@ -97,6 +100,15 @@ public final class Conventions {
                 throw new IllegalArgumentException(token + " in a selector is not supported");
             }
         });
+    }
+
+    /** Returns the error if a new queue would have the name or the address of a service, or null. */
+    public static @Nullable BrokerError checkQueue(QueueSpec queue, String virtualHost) {
+        String address = queue.address();
+        return ServiceNames.isEventTopic(address) && queue.routingType() != RoutingType.MULTICAST
+                ? new BrokerError.NotAllowed(BrokerError.Kind.ADDRESS, address, virtualHost,
+                        "'" + address + "' is a topic of events, not a queue")
+                : checkDestination(address, virtualHost);
     }
 
     /** Returns the error for a name at which another broker offers a service that this one lacks, or null. */

@@ -1,5 +1,6 @@
 package io.sluicemq.broker.queue.paging;
 
+import io.sluicemq.api.admin.BrokerEvent;
 import io.sluicemq.api.message.DeadLetterEvent;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.message.MessageCapacityCharge;
@@ -131,7 +132,11 @@ public final class PagedMessageRemover {
             queue.memory.release(expired.message);
             queue.dequeue.deadLetter(expired.message, DeadLetterEvent.Reason.EXPIRED, QueueEntry.NOT_JOURNALED, 0,
                     expired.expiresAtMillis, null);
-        } else if (deadLetters) {
+            return;
+        }
+        queue.emit(BrokerEvent.Kind.MESSAGE_EXPIRED, null, DeadLetterEvent.Reason.EXPIRED);
+        if (deadLetters) {
+            queue.emit(BrokerEvent.Kind.MESSAGE_DEAD_LETTERED, null, DeadLetterEvent.Reason.EXPIRED);
             queue.journaled.addDeadLetter(
                     DeadLetterMark.EXPIRED, expired.level, expired.location, expired.share, expired.headerBytes,
                     expired.bodyBytes, expired.expiresAtMillis);

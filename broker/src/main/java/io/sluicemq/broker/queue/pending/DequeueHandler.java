@@ -1,6 +1,7 @@
 package io.sluicemq.broker.queue.pending;
 
 import io.sluicemq.api.Completion;
+import io.sluicemq.api.admin.BrokerEvent;
 import io.sluicemq.api.message.DeadLetterEvent;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.message.MessageCapacityCharge;
@@ -200,6 +201,9 @@ public final class DequeueHandler {
     private void deadLetter(
             Message message, DeadLetterEvent.Reason reason, @Nullable String description, long position, int share,
             long expiresAtMillis, boolean committed, @Nullable Completion completion) {
+        if (reason == DeadLetterEvent.Reason.EXPIRED) {
+            queue.emit(BrokerEvent.Kind.MESSAGE_EXPIRED, message, reason);
+        }
         // Producers keep causing overflow, so these dead letters must not accumulate without bound.
         if (queue.options().deadLetters(reason)
                 && (reason != DeadLetterEvent.Reason.MAX_LENGTH || !isDeadLetterBacklogFull())) {
@@ -207,6 +211,7 @@ public final class DequeueHandler {
                     DeadLetterMark.of(reason, description), queue.ready.level(message.priority()), position, share,
                     message.headerBytes(), message.bodyBytes(), expiresAtMillis);
             hasDeadLettered = true;
+            queue.emit(BrokerEvent.Kind.MESSAGE_DEAD_LETTERED, message, reason);
             boolean recorded = committed || queue.options().deadLettersAtLeastOnce(reason);
             deadLetterBacklog.add(message, reason, description, position, share, recorded ? null : completion);
             if (recorded) {

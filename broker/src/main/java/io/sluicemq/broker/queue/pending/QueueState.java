@@ -1,6 +1,8 @@
 package io.sluicemq.broker.queue.pending;
 
+import io.sluicemq.api.admin.BrokerEvent;
 import io.sluicemq.api.message.ConnectionIdentity;
+import io.sluicemq.api.message.DeadLetterEvent;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
@@ -132,6 +134,9 @@ public abstract class QueueState implements QueueEntryOwner, TopicRing.Member {
 
     /** Returns the broker's counters for a change of traffic. The call schedules the queue's next history sample. */
     public abstract QueueCounters counters();
+
+    /** Emits an event about a message of this queue. The message is null if it is paged out. */
+    public abstract void emit(BrokerEvent.Kind kind, @Nullable Message message, DeadLetterEvent.Reason reason);
 
     /** Returns whether deliveries are paused by an operator or because too many redeliveries are delayed. */
     public abstract boolean isPaused();

@@ -12,6 +12,7 @@ import io.sluicemq.api.message.PortableMessage.Body;
 import io.sluicemq.api.session.ConnectionDetails;
 import io.sluicemq.api.session.ConnectionMemory;
 import io.sluicemq.api.topology.AddressOperations;
+import io.sluicemq.api.topology.ServiceNames;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.protocol.common.address.JmsDestination;
 import io.sluicemq.protocol.common.address.JmsSourceResolver;
@@ -45,6 +46,7 @@ final class ConsumerSource extends CreditedConsumer {
 
     /** Whether the consumer continues without this queue. */
     private final boolean optional;
+    private final boolean advisory;
 
     /** The deliveries in the client's prefetch buffer. */
     private int prefetched;
@@ -66,6 +68,7 @@ final class ConsumerSource extends CreditedConsumer {
         this.consumer = consumer;
         this.source = source;
         this.optional = optional;
+        this.advisory = part.topic() && part.name().startsWith(ServiceNames.ADVISORY_PREFIX);
         this.groups = part.topic() || consumer.isBrowser() ? null : new LinkedHashSet<>(0);
         this.destination = part.topic() && DestinationSyntax.isWildcard(part.name())
                 ? null
@@ -185,8 +188,12 @@ final class ConsumerSource extends CreditedConsumer {
         int redeliveries = Math.max(delivery.deliveryCount(), delivery.redelivered() ? 1 : 0);
         Message message = delivery.message();
         long now = connection.loop().currentTimeMillis();
-        header.writeTail(out, redeliveries).int64(message.publishedMillis() == 0 ? now : message.publishedMillis());
-        out.int64(now);
+        if (advisory) {
+            header.writeAdvisoryTail(out, redeliveries, connection.handshake().isLegacy());
+        } else {
+            header.writeTail(out, redeliveries);
+        }
+        out.int64(message.publishedMillis() == 0 ? now : message.publishedMillis()).int64(now);
         if (!connection.handshake().isLegacy()) {
             out.bool(message.group() instanceof String group && startsGroup(group, header.groupSequence() < 0));
         }

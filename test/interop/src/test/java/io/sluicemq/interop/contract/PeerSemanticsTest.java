@@ -455,8 +455,8 @@ class PeerSemanticsTest {
         assertThatThrownBy(() -> session.send(ContractDestination.queue("$management"), "request"))
                 .hasStackTraceContaining("'$management' is not supported");
         assertThatThrownBy(() -> session.consume(
-                new ContractDestination(ContractDestination.Kind.TOPIC, "activemq.notifications", null)))
-                .hasStackTraceContaining("'activemq.notifications' is not supported");
+                new ContractDestination(ContractDestination.Kind.TOPIC, "hornetq.notifications", null)))
+                .hasStackTraceContaining("'hornetq.notifications' is not supported");
         assertThat(server.counters().queues()).isZero();
     }
 }

@@ -162,8 +162,8 @@ class OpenWireConventionTest extends OpenWireTestBase {
     }
 
     @ParameterizedTest
-    @ValueSource(strings = {"ActiveMQ.Advisory.Connection", "ActiveMQ.Advisory.>", "ActiveMQ.Statistics.Broker",
-        "ActiveMQ.Scheduler.Management"})
+    @ValueSource(strings = {"ActiveMQ.Advisory.Producer.Queue.q", "ActiveMQ.Advisory.MessageConsumed.>",
+        "ActiveMQ.Agent"})
     void shouldRefuseManagementDestinationsByName(String name) throws Exception {
         Session session = session(connect(""));
         for (Destination destination : List.of(session.createTopic(name), session.createQueue(name))) {

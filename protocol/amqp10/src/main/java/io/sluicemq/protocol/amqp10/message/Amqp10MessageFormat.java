@@ -1,14 +1,19 @@
 package io.sluicemq.protocol.amqp10.message;
 
+import static java.nio.charset.StandardCharsets.UTF_8;
+
 import io.sluicemq.api.message.DeadLetterEvent;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.message.PortableMessage;
+import io.sluicemq.api.message.PortableMessage.Body;
 import io.sluicemq.api.message.PortableMessage.Property;
 import io.sluicemq.api.value.Symbol;
 import io.sluicemq.protocol.common.conversion.BodyDecoder;
 import io.sluicemq.protocol.common.conversion.BodyEncoder;
+import io.sluicemq.protocol.common.conversion.JmsMessageType;
 import io.sluicemq.protocol.common.jms.JmsMessageFormat;
 import io.sluicemq.protocol.common.jms.JmsRules;
+import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
@@ -22,6 +27,27 @@ public final class Amqp10MessageFormat extends JmsMessageFormat<byte[]> {
     public static final Amqp10MessageFormat INSTANCE = new Amqp10MessageFormat();
 
     private Amqp10MessageFormat() {}
+
+    /** Creates a transient message in this format. Text is a string value, which every client library decodes. */
+    public static Message message(String exchange, String routingKey, PortableMessage content) {
+        byte[] none = {};
+        Amqp10ValueWriter out = new Amqp10ValueWriter(512);
+        PortableToAmqp10Converter.writeBeforeBody(out, content,
+                new Message(INSTANCE, exchange, routingKey, List.of(), none, none, false, 0, Message.NO_TTL, null));
+        int headerBytes = out.length();
+        if (content.body() instanceof Body.Data text && JmsMessageType.of(content) == JmsMessageType.TEXT) {
+            out.section(MessageSectionCode.AMQP_VALUE).string(new String(text.bytes(), text.from(), text.length(), UTF_8));
+        } else if (content.body() instanceof Body.Empty) {
+            out.section(MessageSectionCode.AMQP_VALUE).nullValue();
+        } else {
+            Body.Data rest = PortableToAmqp10Converter.writeBody(out, content);
+            out.copy(rest.bytes(), rest.from(), rest.from() + rest.length());
+        }
+        return new Message(
+                INSTANCE, exchange, routingKey, List.of(), Arrays.copyOf(out.bytes(), headerBytes),
+                Arrays.copyOfRange(out.bytes(), headerBytes, out.length()), false, content.jmsPriority(), Message.NO_TTL,
+                null);
+    }
 
     @Override
     public String name() {

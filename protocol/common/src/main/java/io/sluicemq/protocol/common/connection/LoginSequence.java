@@ -85,7 +85,10 @@ public final class LoginSequence {
     }
 
     private void evaluate(SaslExchange exchange, byte @Nullable [] response, Listener listener) {
-        exchange.respond(response, pausing(step -> onStep(exchange, step, listener), late -> {}, listener::onRefused));
+        exchange.respond(response, pausing(step -> onStep(exchange, step, listener), late -> {}, error -> {
+            broker.onLoginFailed(connection.loop(), connection.transport().name());
+            listener.onRefused(error);
+        }));
     }
 
     private void onStep(SaslExchange exchange, SaslStep step, Listener listener) {

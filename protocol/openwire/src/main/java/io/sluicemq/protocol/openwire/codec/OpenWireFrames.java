@@ -118,8 +118,7 @@ public final class OpenWireFrames {
             out.destination(topic).zeros(2); // transactionId, originalDestination
             out.begin(OpenWireType.MESSAGE_ID).zeros(legacy ? 0 : 1).producerId("ID:advisory", producer);
             out.int64(sequence).int64(0).zeros(EMPTY_HEADERS_BYTES);
-            out.bool(true).command(OpenWireType.DESTINATION_INFO).bool(false).destination(subject);
-            out.int8(added ? 0 : 1).zeros(Long.BYTES + 1); // timeout, brokerPath
+            AdvisoryCommands.destinationInfo(out, subject, added);
             out.zeros(EMPTY_TRAILER_BYTES - (legacy ? 1 : 0)).int32(0);
         };
     }

@@ -382,8 +382,18 @@ public final class OpenWireHeader {
 
     /** Writes the fields after the content, up to but excluding brokerInTime. */
     public OpenWireWriter writeTail(OpenWireWriter out, int redeliveries) {
+        return writeTail(out, propertiesAt, redeliveries);
+    }
+
+    /** Like {@link #writeTail}, and embeds the command that corresponds to an advisory's properties. */
+    public OpenWireWriter writeAdvisoryTail(OpenWireWriter out, int redeliveries, boolean legacy) {
+        AdvisoryCommands.write(out.raw(bytes, propertiesAt, trailerAt()), properties(), legacy);
+        return writeTail(out, trailerAt() + 1, redeliveries);
+    }
+
+    private OpenWireWriter writeTail(OpenWireWriter out, int from, int redeliveries) {
         int counterAt = trailerAt() + BEFORE_REDELIVERY_BYTES;
-        out.raw(bytes, propertiesAt, counterAt).int32(redeliveries);
+        out.raw(bytes, from, counterAt).int32(redeliveries);
         return out.raw(bytes, counterAt + Integer.BYTES, bytes.length - DISPATCH_FIELDS_BYTES);
     }
 }
