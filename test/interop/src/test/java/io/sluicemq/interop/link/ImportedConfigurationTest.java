@@ -18,6 +18,7 @@ import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.security.MessageDigest;
+import java.util.ArrayList;
 import java.util.Base64;
 import java.util.List;
 import java.util.Map;
@@ -29,6 +30,7 @@ import org.apache.activemq.artemis.jms.client.ActiveMQJMSConnectionFactory;
 import org.apache.qpid.jms.JmsConnectionFactory;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** Brokers that run the output of {@code sluicemq import} behave as the documents of the source brokers describe. */
@@ -237,8 +239,9 @@ class ImportedConfigurationTest extends LinkedBrokers {
 
     /** ARTEMIS-4314: the window of the address also applies to clients, which would otherwise prefetch the backlog. */
     @ParameterizedTest
-    @ValueSource(strings = {"artemis", "hornetq", "openwire", "amqp10"})
-    void shouldFederateOnlyWhatIsConsumedWithADefaultWindowOfZero(String client) throws Exception {
+    @CsvSource({"artemis, false", "artemis, true", "hornetq, true", "openwire, true", "amqp10, true"})
+    void shouldFederateOnlyWhatIsConsumedWithADefaultWindowOfZero(String client, boolean consumerOnEach)
+            throws Exception {
         String settings = imported("""
                 <address-settings><address-setting match="#">
                   <default-consumer-window-size>0</default-consumer-window-size>
@@ -247,23 +250,32 @@ class ImportedConfigurationTest extends LinkedBrokers {
         Node a = start("a", settings).declare("q");
         Node b = start("b", settings + entry("federations", a.port(), "queues: [q], duplex: true")).declare("q");
         a.publish("q", 0, 300);
-        Connection connection = closing(switch (client) {
-            case "artemis" -> CoreClient.ARTEMIS.connect(b.port(), "guest", "guest", Map.of());
-            case "hornetq" -> CoreClient.HORNETQ.connect(b.port(), "guest", "guest", Map.of());
-            case "openwire" ->
-                new ActiveMQConnectionFactory("tcp://127.0.0.1:" + b.port()).createConnection("guest", "guest");
-            default -> new JmsConnectionFactory("amqp://127.0.0.1:" + b.port()).createConnection("guest", "guest");
-        });
-        connection.start();
-        Session session = connection.createSession(false, Session.AUTO_ACKNOWLEDGE);
-        MessageConsumer consumer = session.createConsumer(session.createQueue("q"));
+        List<MessageConsumer> consumers = new ArrayList<>(List.of(defaultConsumer(client, b)));
+        if (consumerOnEach) {
+            consumers.add(defaultConsumer(client, a));
+        }
 
         for (int i = 0; i < 10; i++) {
-            assertThat(consumer.receive(30_000)).isNotNull();
+            for (MessageConsumer consumer : consumers) {
+                assertThat(consumer.receive(30_000)).isNotNull();
+            }
         }
 
         a.awaitLink("q", BridgeState.NO_CAPACITY);
-        assertThat(b.status().received()).isBetween(10L, 60L);
+        assertThat(a.status().received() + b.status().received()).isBetween(10L, 60L);
+    }
+
+    private MessageConsumer defaultConsumer(String client, Node node) throws Exception {
+        String address = "://127.0.0.1:" + node.port();
+        Connection connection = closing(switch (client) {
+            case "artemis" -> CoreClient.ARTEMIS.connect(node.port(), "guest", "guest", Map.of());
+            case "hornetq" -> CoreClient.HORNETQ.connect(node.port(), "guest", "guest", Map.of());
+            case "openwire" -> new ActiveMQConnectionFactory("tcp" + address).createConnection("guest", "guest");
+            default -> new JmsConnectionFactory("amqp" + address).createConnection("guest", "guest");
+        });
+        connection.start();
+        Session session = connection.createSession(false, Session.AUTO_ACKNOWLEDGE);
+        return session.createConsumer(session.createQueue("q"));
     }
 
     @Test
