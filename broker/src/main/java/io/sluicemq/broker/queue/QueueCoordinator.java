@@ -218,6 +218,10 @@ final class QueueCoordinator extends QueueState {
     public void onSettled(QueueEntry entry, Delivery.Outcome outcome, @Nullable Completion completion,
             boolean committed) {
         assert loop().isCurrent();
+        if (entry.isUnsettledCopy()) {
+            dispatcher.settleCopy(entry, outcome, completion);
+            return;
+        }
         consumerTimeouts.onSettled(entry);
         QueueConsumer consumer = entry.assignedConsumer();
         boolean requeued = acks.settle(entry, outcome, completion, committed);

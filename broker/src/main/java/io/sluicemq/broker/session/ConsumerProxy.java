@@ -95,7 +95,7 @@ final class ConsumerProxy implements ConsumerHandle {
     @Override
     public void exclude(Delivery delivery, Callback<@Nullable Void> callback) {
         session.runOn(proxy, callback, (Queue queue, CrossLoopCallback<@Nullable Void> response) -> {
-            if (delivery.origin() instanceof QueueEntry entry) {
+            if (delivery.origin() instanceof QueueEntry entry && !entry.isUnsettledCopy()) {
                 queue.consumers().refuse(consumer, entry);
             }
             response.done(queue.loop(), null);

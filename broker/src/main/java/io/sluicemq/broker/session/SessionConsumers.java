@@ -18,6 +18,7 @@ import io.sluicemq.broker.memory.MemoryBudget;
 import io.sluicemq.broker.metrics.ProtocolCounters;
 import io.sluicemq.broker.queue.Queue;
 import io.sluicemq.broker.queue.entry.QueueConsumer;
+import io.sluicemq.broker.queue.entry.UnsettledCopies;
 import io.sluicemq.broker.queue.options.ArgumentValidator;
 import io.sluicemq.broker.vhost.VirtualHost;
 import java.util.HashSet;
@@ -83,6 +84,9 @@ public final class SessionConsumers implements ConsumerOperations {
         CrossLoopCallback<ConsumerHandle> response = session.crossLoop(callback);
         QueueConsumer consumer = proxy.newConsumer(
                 keepsMessages(proxy) ? consumerSpec.browsing() : consumerSpec, target, context.loop, session);
+        if (keepsMessages(proxy) && !consumerSpec.settled() && !consumerSpec.browseOnly()) {
+            consumer.copies = new UnsettledCopies();
+        }
         ConsumerProxy handle = new ConsumerProxy(session, proxy, consumer, target);
         consumers.add(handle);
         protocol.consumers++;

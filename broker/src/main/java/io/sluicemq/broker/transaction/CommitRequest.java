@@ -98,7 +98,8 @@ final class CommitRequest extends NetAdmissionRequest implements PublishDeferrer
         List<QueueEntry> entries = new ArrayList<>();
         for (PendingSettlement settlement : acks) {
             for (Delivery delivery : settlement.deliveries()) {
-                if (delivery.origin() instanceof QueueEntry entry && filter.test(entry, settlement.outcome())) {
+                if (delivery.origin() instanceof QueueEntry entry && !entry.isUnsettledCopy()
+                        && filter.test(entry, settlement.outcome())) {
                     entries.add(entry);
                 }
             }

@@ -177,7 +177,7 @@ final class XaParticipant {
         Map<Queue, AdmittedTransaction.Batch> batches = result.batches();
         Map<Queue, List<QueueEntry>> entries = new HashMap<>();
         for (Delivery delivery : deliveries) {
-            if (delivery.origin() instanceof QueueEntry entry) {
+            if (delivery.origin() instanceof QueueEntry entry && !entry.isUnsettledCopy()) {
                 Queue queue = Queue.of(entry);
                 entries.computeIfAbsent(queue, _ -> new ArrayList<>()).add(entry);
                 batches.putIfAbsent(queue, NO_SENDS);

@@ -1,12 +1,17 @@
 package io.sluicemq.broker.queue.dispatch;
 
+import static java.util.Objects.requireNonNull;
+
+import io.sluicemq.api.Completion;
 import io.sluicemq.api.admin.Counter;
+import io.sluicemq.api.consumer.Delivery.Outcome;
 import io.sluicemq.api.message.ConnectionIdentity;
 import io.sluicemq.api.message.DeadLetterEvent;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.queue.entry.QueueConsumer;
 import io.sluicemq.broker.queue.entry.QueueEntry;
+import io.sluicemq.broker.queue.entry.UnsettledCopies;
 import io.sluicemq.broker.queue.paging.QueuePager;
 import io.sluicemq.broker.queue.pending.QueueState;
 import java.util.List;
@@ -373,7 +378,23 @@ public final class Dispatcher {
         consumerMemory.onDelivered(consumer, copy.message);
         consumerMemory.updateInFlight(consumer);
         queue.counters().add(Counter.DELIVERED, 1);
+        if (consumer.copies != null && consumer.copies.add(copy)) {
+            queue.memory.adjust(UnsettledCopies.COPY_BYTES);
+        }
         copy.deliver(queue.loop());
+    }
+
+    /** Applies the outcome of one of a consumer's {@link UnsettledCopies}. */
+    public void settleCopy(QueueEntry copy, Outcome outcome, @Nullable Completion completion) {
+        QueueConsumer consumer = copy.assignedConsumer();
+        queue.memory.adjust(-UnsettledCopies.COPY_BYTES);
+        if (requireNonNull(consumer.copies).settle(copy, outcome)) {
+            consumer.cursor().onRequeued(queue.ready.level(copy), copy.sequence);
+            reoffer(consumer);
+        }
+        if (completion != null) {
+            completion.succeed(queue.loop());
+        }
     }
 
     /** Dispatches to a consumer that may have gained capacity. */

@@ -85,6 +85,8 @@ public final class QueueConsumer {
     /** Null until its first unacknowledged delivery, and without paging. */
     public @Nullable UnackedAllowance allowance;
 
+    /** Null unless it acknowledges the messages of a non-destructive queue. */
+    public @Nullable UnsettledCopies copies;
     /** Null unless its address limits the prefetch. */
     public @Nullable PrefetchWindow prefetchWindow;
 

@@ -31,6 +31,9 @@ public final class QueueEntry implements Delivery, Runnable {
     private static final byte SETTLING = 3;
     private static final byte REMOVED = 4;
     private static final byte DELAYED = 5;
+    /** The {@link #slot} of an unsettled copy. A field of its own would add 8 bytes to the padded entry. */
+    private static final long COPY_SLOT = Long.MIN_VALUE;
+
     private static final Outcome[] OUTCOMES = Outcome.values();
 
     public final QueueEntryOwner queue;
@@ -128,6 +131,15 @@ public final class QueueEntry implements Delivery, Runnable {
         return groupHash < 0 ? null : Short.toString(groupHash);
     }
 
+    /** Returns whether it is one of its consumer's {@link UnsettledCopies}, and therefore not part of the queue. */
+    public boolean isUnsettledCopy() {
+        return slot == COPY_SLOT;
+    }
+
+    void markUnsettledCopy() {
+        slot = COPY_SLOT;
+    }
+
     public boolean isReady() {
         return state == READY;
     }
@@ -211,7 +223,9 @@ public final class QueueEntry implements Delivery, Runnable {
     @Override
     public void releaseMessage() {
         delivered = null;
-        if (assignedConsumer().hasEnded()) {
+        if (isUnsettledCopy()) {
+            message = message.withoutContent();
+        } else if (assignedConsumer().hasEnded()) {
             // Gets and ended consumers report no written bytes, which would otherwise notify the queue.
             queue.loop().execute(queue::onMessageReleased);
         }
@@ -222,6 +236,8 @@ public final class QueueEntry implements Delivery, Runnable {
         Message current = message;
         if (current.hasContent()) {
             callback.accept(current);
+        } else if (isUnsettledCopy()) {
+            callback.accept(null);
         } else {
             caller.send(queue.loop(), () -> queue.readUnacked(this, caller, callback));
         }
@@ -267,12 +283,12 @@ public final class QueueEntry implements Delivery, Runnable {
 
     @Override
     public boolean hasRedeliveryPolicy() {
-        return queue.options().hasDeliveryLimit() || queue.options().redelivery().isEnabled();
+        return isUnsettledCopy() || queue.options().hasDeliveryLimit() || queue.options().redelivery().isEnabled();
     }
 
     @Override
     public boolean settled() {
-        return assignedConsumer().isPresettled();
+        return assignedConsumer().isPresettled() && !isUnsettledCopy();
     }
 
     @Override
@@ -288,7 +304,7 @@ public final class QueueEntry implements Delivery, Runnable {
     @Override
     @SuppressWarnings("EnumOrdinal") // never leaves this object
     public void settle(Outcome outcome, @Nullable Completion completion) {
-        if (state != DELIVERED || assignedConsumer().isPresettled()) {
+        if (state != DELIVERED || settled()) {
             throw new IllegalStateException("delivery is already settled");
         }
         this.outcome = (byte) outcome.ordinal();

@@ -424,7 +424,11 @@ class PeerSemanticsTest {
         first.take("b1", "a2");
         ContractSession transacted = session(client, AckMode.TRANSACTED);
         Receiver second = transacted.consume(queue);
-        second.take("b1", "a2");
+        second.expect("b1", "a2");
+        transacted.rollback();
+        second.expect("b1");
+        assertThat(second.receive()).returns("a2", ContractMessage::text).returns(true, ContractMessage::redelivered);
+        second.settle();
         transacted.commit();
 
         sender.send(queue, ContractMessage.of("b2", Map.of("product", "b")));

@@ -1,0 +1,62 @@
+package io.sluicemq.broker.queue.entry;
+
+import io.sluicemq.api.consumer.Delivery.Outcome;
+import io.sluicemq.api.message.Message;
+import io.sluicemq.base.LoopOwned;
+import io.sluicemq.broker.queue.options.QueueOptions;
+import java.util.LinkedHashMap;
+import java.util.SequencedMap;
+
+/**
+ * The unacknowledged copies that one consumer of a non-destructive queue has received. The consumer receives a message
+ * again if it returns the copy. No outcome affects the message itself or other consumers.
+ */
+@LoopOwned
+public final class UnsettledCopies {
+
+    /** The heap size of a copy without its content. */
+    public static final int COPY_BYTES = 2 * Message.OVERHEAD_BYTES;
+
+    /** Further copies are pre-settled, so that a consumer which never acknowledges uses bounded memory. */
+    private static final int MAX_COPIES = 1024;
+
+    private record Key(int priority, long sequence) {}
+
+    /** The failed deliveries of the messages that are due again. A replaced message leaves its entry behind. */
+    private final SequencedMap<Key, Integer> failures = new LinkedHashMap<>(0);
+    private int unsettled;
+
+    /** Prepares a copy for its delivery, and returns whether the consumer must settle it. */
+    public boolean add(QueueEntry copy) {
+        if (!failures.isEmpty() && failures.remove(keyOf(copy)) instanceof Integer count) {
+            copy.redelivered = true;
+            copy.deliveryCount = count;
+        }
+        if (unsettled == MAX_COPIES) {
+            return false;
+        }
+        unsettled++;
+        copy.markUnsettledCopy();
+        return true;
+    }
+
+    /** Returns whether the consumer must receive the message again. */
+    public boolean settle(QueueEntry copy, Outcome outcome) {
+        unsettled--;
+        int count = copy.deliveryCount + (outcome == Outcome.REQUEUED ? 1 : 0);
+        QueueOptions options = copy.queue.options();
+        boolean again = (outcome == Outcome.REQUEUED || outcome == Outcome.RELEASED || outcome == Outcome.RETURNED)
+                && !(options.hasDeliveryLimit() && count > options.deliveryLimit());
+        if (again && (count > 0 || copy.redelivered)) {
+            failures.put(keyOf(copy), count);
+            if (failures.size() > MAX_COPIES) {
+                failures.pollFirstEntry();
+            }
+        }
+        return again;
+    }
+
+    private static Key keyOf(QueueEntry copy) {
+        return new Key(copy.message.priority(), copy.sequence);
+    }
+}
