@@ -10,12 +10,13 @@ import io.sluicemq.cli.admin.ClusterCommand;
 import io.sluicemq.cli.admin.DeclareCommand;
 import io.sluicemq.cli.admin.DeleteCommand;
 import io.sluicemq.cli.admin.DescribeCommand;
+import io.sluicemq.cli.admin.ExportMessagesCommand;
+import io.sluicemq.cli.admin.ImportMessagesCommand;
 import io.sluicemq.cli.admin.ListResourcesCommand;
-import io.sluicemq.cli.admin.MoveCommand;
+import io.sluicemq.cli.admin.MessageOperationCommand;
 import io.sluicemq.cli.admin.QueueActionCommand;
 import io.sluicemq.cli.admin.ReceiveCommand;
 import io.sluicemq.cli.admin.ReloadCommand;
-import io.sluicemq.cli.admin.RetryDeadLettersCommand;
 import io.sluicemq.cli.admin.SendCommand;
 import io.sluicemq.cli.admin.ShellCompletionCommand;
 import io.sluicemq.cli.admin.StatusCommand;
@@ -59,7 +60,8 @@ public final class Main implements Runnable {
     private static final List<String> COMMANDS = List.of(
             "serve", "user", "group",
             "status", "get", "describe", "top", "why", "declare", "delete", "send",
-            "receive", "browse", "purge", "move", "retry", "pause", "resume", "close", "limit", "link", "xa", "cluster",
+            "receive", "browse", "purge", "move", "copy", "retry", "deliver", "export-messages", "import-messages",
+            "pause", "resume", "close", "limit", "link", "xa", "cluster",
             "reload",
             "bench", "config", "import", "backup", "journal", "aot-cache", "completion", "help", "version");
 
@@ -119,8 +121,12 @@ public final class Main implements Runnable {
             case "receive" -> new ReceiveCommand();
             case "browse" -> new BrowseCommand();
             case "purge" -> new QueueActionCommand.Purge();
-            case "move" -> new MoveCommand();
-            case "retry" -> new RetryDeadLettersCommand();
+            case "move" -> new MessageOperationCommand.Move();
+            case "copy" -> new MessageOperationCommand.Copy();
+            case "retry" -> new MessageOperationCommand.Retry();
+            case "deliver" -> new MessageOperationCommand.Deliver();
+            case "export-messages" -> new ExportMessagesCommand();
+            case "import-messages" -> new ImportMessagesCommand();
             case "pause" -> new QueueActionCommand.Pause();
             case "resume" -> new QueueActionCommand.Resume();
             case "close" -> new CloseConnectionCommand();

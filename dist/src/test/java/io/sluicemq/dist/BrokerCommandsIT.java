@@ -458,7 +458,7 @@ class BrokerCommandsIT {
         shell.runOk("send", "q", "x", "--count", "7");
 
         InProcessCli.Result moved = shell.runOk("move", "q", "--to", "old", "--count", "5", "-o", "json");
-        assertThat(moved.json().path("moved").asInt()).isEqualTo(5);
+        assertThat(moved.json().path("processed").asInt()).isEqualTo(5);
         assertThat(moved.err()).isEqualTo("5 messages moved, 2 remaining\n");
         assertThat(shell.runOk("move", "old", "--exchange", "amq.default", "--key", "q").out()).isEmpty();
         assertThat(shell.run("move", "q", "--to", "none").err()).contains("no queue 'none'");

@@ -26,10 +26,10 @@ record InternalHttpRoutes(BrokerRuntime runtime) {
         return List.of(
                 HttpRoute.get(UsersFileEditor.USERS_FILE_PATH, AdminRole.ADMINISTRATOR, "The path of the users file",
                         _ -> usersFile()),
-                HttpRoute.post(UsersFileEditor.EDIT_PATH, AdminRole.ADMINISTRATOR, "Changes a user", "a `UserEdit`",
+                HttpRoute.post(UsersFileEditor.EDIT_PATH, AdminRole.ADMINISTRATOR, "Changes a user", "a UserEdit",
                         this::editUser),
                 HttpRoute.post(CONFIGURATION_PATH, AdminRole.ADMINISTRATOR, "Replaces the cluster's configuration",
-                        "`configuration`, `actor`", this::configure));
+                        "the configuration and the actor", this::configure));
     }
 
     private ApiResponse usersFile() {

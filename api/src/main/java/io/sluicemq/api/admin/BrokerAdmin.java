@@ -25,7 +25,7 @@ import org.jspecify.annotations.Nullable;
  * never complete after the broker has stopped. Synchronous queries throw {@link OperationRejectedException} for an unknown virtual host.
  * Lists are unordered unless stated otherwise.
  */
-public interface BrokerAdmin {
+public interface BrokerAdmin extends MessageAdmin {
 
     // ---- queries
 
@@ -188,17 +188,6 @@ public interface BrokerAdmin {
         /** Dead-letters them, or drops them if the queue has no dead-letter destination. */
         REJECT
     }
-
-    /** Returns up to {@code max} (at least 1) ready messages with truncated bodies, without removing them. */
-    CompletableFuture<List<MessageView>> browse(
-            AdminCaller caller, String virtualHost, String queue, int max, int maxBodyBytes);
-
-    /**
-     * Moves up to {@code max} messages from a queue's head, possibly including ones that arrive meanwhile. Each batch
-     * is one transaction, so no message is lost or duplicated. The future fails only if no message was moved.
-     */
-    CompletableFuture<MessageMoveResult> move(AdminCaller caller, String virtualHost, String queue, long max,
-            MoveTarget to);
 
     /** Pauses or resumes dispatch. A paused queue still accepts messages. A durable queue keeps the state. */
     CompletableFuture<@Nullable Void> pause(AdminCaller caller, String virtualHost, String queue, boolean paused);

@@ -1,20 +1,17 @@
 package io.sluicemq.api.admin;
 
-import io.sluicemq.api.message.DeadLetterEvent;
-import io.sluicemq.api.message.PortableMessage;
-import java.util.List;
+import io.sluicemq.api.message.Message;
 
 /**
- * A message as shown by the admin API.
+ * A message as the admin API returns it. The caller decodes it with {@code message.format()}, outside the event loops.
  *
- * @param format the name of the format in which it was published
- * @param message the decoded message; its body is {@link #body}, or a typed value if it is one and is not truncated
- * @param body the body, possibly truncated
- * @param bodyBytes the full body length
- * @param remaining the number of ready messages behind it when it was fetched
- * @param deaths the dead-letter history, newest first
+ * @param id identifies the message in its queue until the broker restarts or fails over, or until a scheduled message
+ *     becomes due; empty for the result of a get
+ * @param cursor the value of {@link MessageAdmin.Browse#after} for the messages that follow this one
+ * @param message a copy that has the requested part of the stored body
+ * @param bodyBytes the length of the whole stored body
+ * @param remaining the number of ready messages behind it when a get fetched it
  */
 public record MessageView(
-        String format, String exchange, String routingKey, boolean redelivered, int deliveryCount, boolean durable,
-        PortableMessage message, byte[] body, int bodyBytes, long remaining, long publishedMillis,
-        List<DeadLetterEvent> deaths) {}
+        String id, String cursor, MessageState state, Message message, int bodyBytes, boolean redelivered,
+        int deliveryCount, long remaining) {}

@@ -129,6 +129,18 @@ public sealed class Message {
                 .group(group).withChunksOf(this);
     }
 
+    /**
+     * Returns a copy that an operator sends to an address. It keeps the dead-letter history, the expiry time and a
+     * delivery time in the future.
+     */
+    public Message republished(String exchange, String routingKey, long nowMillis) {
+        long elapsedMillis = publishedMillis == 0 ? 0 : Math.max(0, nowMillis - publishedMillis);
+        long remainingMillis = ttlMillis < 0 || !deaths.isEmpty() ? NO_TTL : Math.max(0, ttlMillis - elapsedMillis);
+        return new Message(
+                format, exchange, routingKey, List.of(), header, body, durable, priority(), remainingMillis, null,
+                deaths).group(group).notBefore(notBeforeMillis > nowMillis ? notBeforeMillis : 0).withChunksOf(this);
+    }
+
     /** Returns a copy that has arrived from another broker with this {@link #path} and dead-letter history. */
     public Message forwarded(List<String> nodes, List<DeadLetterEvent> history) {
         return forwarded(nodes, history, extraKeys);

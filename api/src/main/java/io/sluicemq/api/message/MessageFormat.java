@@ -1,7 +1,9 @@
 package io.sluicemq.api.message;
 
+import java.io.InputStream;
 import java.util.List;
 import java.util.Map;
+import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /** Decodes one protocol's {@linkplain Message#header header bytes}. Stateless; called on any event loop. */
@@ -13,6 +15,22 @@ public interface MessageFormat {
     /** Returns whether this format can decode header bytes that another broker has sent. */
     default boolean isValidHeader(byte[] header) {
         return true;
+    }
+
+    /** Returns a check of an imported body. It receives the pieces in order, and returns false if they are invalid. */
+    default Predicate<byte[]> bodyValidator(int bodyBytes) {
+        return _ -> true;
+    }
+
+    /**
+     * Decodes a message for an operator, with at least about {@code maxBytes} of its body. Never deserializes an object.
+     *
+     * @param message has the first {@code maxBytes} plus {@link BodyStore#THRESHOLD_BYTES} of its body, or all of it
+     * @param bodyBytes the length of the whole stored body
+     */
+    default DecodedMessage decode(Message message, int bodyBytes, int maxBytes) {
+        return new DecodedMessage(
+                toPortable(message), "bytes", message.bodyBytes() < bodyBytes ? InputStream::transferTo : null);
     }
 
     /** The application's headers: names and values as plain Java types; empty if there are none. */

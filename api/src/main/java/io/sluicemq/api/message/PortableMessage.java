@@ -96,6 +96,10 @@ public record PortableMessage(
         record Encoded(Data sections) implements Body {}
     }
 
+    public PortableMessage withBody(Body other) {
+        return new PortableMessage(priority, properties, annotations, headers, deaths, other);
+    }
+
     /** Returns a property's value, or null. */
     public @Nullable Object get(Property property) {
         return properties.get(property);

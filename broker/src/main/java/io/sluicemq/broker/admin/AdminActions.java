@@ -107,6 +107,16 @@ record AdminActions(Broker engine, LoopContext[] contexts, AdminMessageFactory m
             return alarm != null;
         }
 
+        boolean failIfTooLarge(int bodyBytes) {
+            long max = session().producers().maxMessageBytes();
+            if (bodyBytes > max) {
+                session().producers().onMessageTooLarge();
+                failed(new BrokerError.LimitReached(
+                        "bytes of a message", session().user(), session().virtualHost(), max));
+            }
+            return bodyBytes > max;
+        }
+
         @Override
         public void onCloseRequested(String reason) {
             failed(new BrokerError.Unavailable(reason));
@@ -163,11 +173,7 @@ record AdminActions(Broker engine, LoopContext[] contexts, AdminMessageFactory m
                 && action.failIfAlarm()) {
             return;
         }
-        long max = action.session().producers().maxMessageBytes();
-        if (message.bodyBytes() > max) {
-            action.session().producers().onMessageTooLarge();
-            action.failed(
-                    new BrokerError.LimitReached("bytes of a message", action.session().user(), virtualHost, max));
+        if (action.failIfTooLarge(message.bodyBytes())) {
             return;
         }
         int[] reached = new int[1];

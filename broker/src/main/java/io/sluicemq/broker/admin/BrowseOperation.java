@@ -1,95 +1,92 @@
 package io.sluicemq.broker.admin;
 
-import static java.util.Objects.requireNonNull;
-
 import io.sluicemq.api.BrokerError;
+import io.sluicemq.api.Callback;
+import io.sluicemq.api.admin.MessageAdmin;
 import io.sluicemq.api.admin.MessageView;
-import io.sluicemq.api.consumer.ConsumerHandle;
-import io.sluicemq.api.consumer.ConsumerSpec;
-import io.sluicemq.api.consumer.ConsumerTarget;
-import io.sluicemq.api.consumer.Delivery;
+import io.sluicemq.api.message.Message;
 import io.sluicemq.base.LoopOwned;
-import io.sluicemq.broker.queue.entry.QueueConsumer;
+import io.sluicemq.broker.queue.MessageScan.Match;
+import io.sluicemq.broker.queue.MessageScan.Slice;
+import java.util.ArrayDeque;
+import java.util.ArrayList;
 import java.util.List;
-import java.util.Map;
-import java.util.SortedMap;
-import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
-/** Reads a queue's first messages for an admin request without removing them. Owned by the session's loop. */
+/** Collects one page of a queue's messages for an admin request. Owned by the session's loop. */
 @LoopOwned
-final class BrowseOperation implements ConsumerTarget {
+final class BrowseOperation {
 
-    private final AdminActions.AdminAction<List<MessageView>> action;
-    private final String queue;
-    private final int max;
-    private final int maxBodyBytes;
-    /** By delivery number, because a chunked body must first be read. */
-    private final SortedMap<Integer, MessageView> views = new TreeMap<>();
-    private @Nullable ConsumerHandle consumer;
+    /** The approximate limit on the memory of the messages in one response. */
+    static final long MAX_BYTES = 16L << 20;
+
+    private static final int MAX_SLICE = 1000;
+
+    private final AdminActions.AdminAction<MessageAdmin.Page> action;
+    private final MessageAdmin.Browse request;
+    private final MessageCursor messages;
+    private final long startNanos;
+    private final ArrayDeque<Match> unloaded = new ArrayDeque<>();
+    private final List<MessageView> views = new ArrayList<>();
+    private @Nullable String next;
+    private long omitted;
     private long bytes;
-    private int received;
-    private boolean ended;
+    private long examined;
+    private long unreadable;
 
-    BrowseOperation(AdminActions.AdminAction<List<MessageView>> action, String queue, int max, int maxBodyBytes) {
+    BrowseOperation(AdminActions.AdminAction<MessageAdmin.Page> action, String queue, MessageAdmin.Browse request) {
         this.action = action;
-        this.queue = queue;
-        this.max = max;
-        this.maxBodyBytes = maxBodyBytes;
+        this.request = request;
+        this.messages = new MessageCursor(action.session(), queue, request.selection(), request.after(), false);
+        this.startNanos = action.loop().nanoTime();
     }
 
-    void start() {
-        ConsumerSpec spec = new ConsumerSpec(
-                queue, "operator", true, false, false, 0, ConsumerSpec.CreditMode.LIMIT, 0, true, null,
-                Map.of(QueueConsumer.ADMIN_ARGUMENT, true));
-        action.session().consumers().subscribe(spec, this, action.then(subscribed -> {
-            consumer = subscribed;
-            subscribed.limit(max);
-            subscribed.drain(action.then(_ -> subscribed.cancel(action.then(_ -> {
-                ended = true;
-                completeIfLoaded();
-            }))));
-        }));
+    void fetch() {
+        long missing = Math.min(MAX_SLICE, request.selection().limit() - views.size()) + request.offset() - omitted;
+        messages.next(Math.clamp(missing, 1, MAX_SLICE), slice -> action.guarded(() -> onSlice(slice)));
     }
 
-    @Override
-    public void deliver(Delivery delivery) {
-        if (action.isDone()) {
-            return;
+    private void onSlice(Slice slice) {
+        examined += slice.examined();
+        unreadable += slice.unreadable();
+        next = slice.cursor();
+        unloaded.addAll(slice.matches());
+        for (; omitted < request.offset() && !unloaded.isEmpty(); omitted++) {
+            unloaded.remove().release();
         }
-        if (bytes >= MessageViewMapper.MAX_BYTES) {
-            requireNonNull(consumer).written(delivery.windowBytes());
-            return;
+        if (slice.error() instanceof BrokerError error) {
+            action.failed(error);
         }
-        int number = received++;
-        MessageViewMapper.load(action, delivery, maxBodyBytes, view -> {
-            views.put(number, view);
-            bytes += MessageViewMapper.heapBytes(view, delivery);
-            if (!action.isDone() && !ended) {
-                requireNonNull(consumer).written(delivery.windowBytes());
-            }
-            completeIfLoaded();
-        }, action::failed);
+        loadNext();
     }
 
-    private void completeIfLoaded() {
-        if (ended && views.size() == received && !action.isDone()) {
-            action.done(List.copyOf(views.values()));
+    private void loadNext() {
+        if (!unloaded.isEmpty() && (action.isDone() || bytes >= MAX_BYTES)) {
+            next = views.isEmpty() ? null : views.getLast().cursor();
+            unloaded.forEach(Match::release);
+            unloaded.clear();
+        }
+        if (unloaded.poll() instanceof Match match) {
+            action.session().context().bodies.loadPart(match.message(), request.bodyFrom(), request.maxBodyBytes(),
+                    Callback.of(message -> onLoaded(match, message), _ -> onLoaded(match, null)));
+            match.release();
+        } else if (next == null || action.isDone() || bytes >= MAX_BYTES || views.size() >= request.selection().limit()
+                || (omitted == request.offset()
+                        && action.loop().nanoTime() - startNanos >= request.maxDuration().toNanos())) {
+            action.done(new MessageAdmin.Page(List.copyOf(views), next, examined, unreadable));
+        } else {
+            fetch();
         }
     }
 
-    @Override
-    public void onCancelled(String reason) {
-        action.failed(new BrokerError.Unavailable(reason));
-    }
-
-    @Override
-    public void disconnectSlowConsumer(DisconnectScope cut) {
-        // Browsers are exempt from slow consumer detection.
-    }
-
-    @Override
-    public long sentBytes() {
-        return bytes;
+    private void onLoaded(Match match, @Nullable Message message) {
+        if (message == null) {
+            unreadable++;
+        } else {
+            bytes += message.memoryBytes();
+            views.add(new MessageView(match.id(), match.cursor(), match.state(), message, match.message().bodyBytes(),
+                    match.redelivered(), match.deliveryCount(), 0));
+        }
+        action.loop().execute(() -> action.guarded(this::loadNext));
     }
 }

@@ -14,11 +14,12 @@ import io.sluicemq.api.admin.ConnectionView;
 import io.sluicemq.api.admin.ConsumerView;
 import io.sluicemq.api.admin.ExchangeView;
 import io.sluicemq.api.admin.LimitsView;
-import io.sluicemq.api.admin.MessageMoveResult;
+import io.sluicemq.api.admin.MessageAction;
+import io.sluicemq.api.admin.MessageOperationStatus;
 import io.sluicemq.api.admin.MessageRates;
+import io.sluicemq.api.admin.MessageSelection;
 import io.sluicemq.api.admin.MessageView;
 import io.sluicemq.api.admin.MetricsSnapshot;
-import io.sluicemq.api.admin.MoveTarget;
 import io.sluicemq.api.admin.OperationRejectedException;
 import io.sluicemq.api.admin.QueueDescriptor;
 import io.sluicemq.api.admin.QueueView;
@@ -31,7 +32,9 @@ import io.sluicemq.api.admin.VirtualHostView;
 import io.sluicemq.api.admin.XaBranchView;
 import io.sluicemq.api.blocking.BlockingHistory;
 import io.sluicemq.api.message.AddressScope;
+import io.sluicemq.api.message.Message;
 import io.sluicemq.api.message.MessageFilter;
+import io.sluicemq.api.message.MessageFormat;
 import io.sluicemq.api.session.Broker;
 import io.sluicemq.api.session.XaId;
 import io.sluicemq.api.session.XaResult;
@@ -44,6 +47,7 @@ import io.sluicemq.api.topology.TopologyOperations.ExchangeSpec;
 import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
 import io.sluicemq.api.topology.TopologyOperations.QueueStatus;
 import io.sluicemq.base.AuditLogger;
+import io.sluicemq.base.CountFormat;
 import io.sluicemq.base.LogEvent;
 import io.sluicemq.broker.capacity.CapacityAccount;
 import io.sluicemq.broker.eventloop.BatchedLoopQuery;
@@ -70,6 +74,7 @@ import java.util.Objects;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.BiFunction;
+import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
@@ -487,17 +492,52 @@ public final class EngineAdmin implements BrokerAdmin {
     }
 
     @Override
-    public CompletableFuture<List<MessageView>> browse(
-            AdminCaller actor, String virtualHost, String queue, int max, int maxBodyBytes) {
-        return actions.begin(actor, virtualHost,
-                action -> new BrowseOperation(action, queue, max, maxBodyBytes).start());
+    public CompletableFuture<Page> browse(AdminCaller actor, String virtualHost, String queue, Browse request) {
+        return actions.begin(actor, virtualHost, action -> new BrowseOperation(action, queue, request).fetch());
     }
 
     @Override
-    public CompletableFuture<MessageMoveResult> move(
-            AdminCaller actor, String virtualHost, String queue, long max, MoveTarget to) {
-        return audited(actor, virtualHost, queue, "moved messages from the queue",
-                actions.begin(actor, virtualHost, action -> new MoveOperation(action, queue, max, to).start()));
+    public CompletableFuture<MessageOperationStatus> apply(
+            AdminCaller actor, String virtualHost, String queue, MessageSelection selection, MessageAction what,
+            Consumer<MessageOperationStatus> progress, CompletableFuture<?> cancellation) {
+        OperationAudit audit = new OperationAudit(
+                selection, what, description -> audit(actor, virtualHost, queue, description));
+        return actions.begin(actor, virtualHost, action -> new MessageOperation(
+                action, queue, what, progress.andThen(audit::onProgress), audit::onEnd, cancellation).start(selection));
+    }
+
+    @Override
+    public Optional<MessageFormat> messageFormat(String name) {
+        return hosts.values().stream().findAny().map(host -> host.config().format(name));
+    }
+
+    @Override
+    public CompletableFuture<MessageOperationStatus> importMessages(
+            AdminCaller actor, String virtualHost, String queue, List<Message> messages,
+            CompletableFuture<?> cancellation) {
+        return actions.begin(actor, virtualHost, action -> {
+            if (messages.stream().noneMatch(each -> action.failIfTooLarge(each.bodyBytes()))) {
+                new MessageOperation(action, queue, MessageAction.toQueue(MessageAction.Kind.COPY, queue), _ -> {},
+                        result -> {
+                            if (result.processed() > 0) {
+                                audit(actor, virtualHost, queue, "imported "
+                                        + CountFormat.format(result.processed(), "message") + " into the queue");
+                            }
+                        }, cancellation).start(messages);
+            }
+        });
+    }
+
+    @Override
+    public CompletableFuture<BodyUpload> upload(AdminCaller actor, String virtualHost, String queue, int bodyBytes) {
+        return actions.begin(actor, virtualHost, action -> {
+            if (action.session().producers().checkPublishAccess("", queue) instanceof BrokerError refusal) {
+                action.failed(refusal);
+            } else if (!action.failIfTooLarge(bodyBytes)) {
+                action.done(new UploadOperation(action.session().context(), (message, cancellation) -> importMessages(
+                        actor, virtualHost, queue, List.of(message), cancellation)));
+            }
+        });
     }
 
     @Override
@@ -526,13 +566,17 @@ public final class EngineAdmin implements BrokerAdmin {
     private <T extends @Nullable Object> CompletableFuture<T> audited(
             AdminCaller actor, String virtualHost, String subject, String description, CompletableFuture<T> action) {
         CompletableFuture<T> recorded = action.thenApply(result -> {
-            recordEvent(BrokerEvent.Kind.ADMIN_ACTION, virtualHost, subject, actor + " " + description);
-            AuditLogger.logChange(LogEvent.ADMIN_ACTION, actor.toString(),
-                    description + " '" + subject + "' in vhost '" + virtualHost + "'");
+            audit(actor, virtualHost, subject, description);
             return result;
         });
         recorded.whenComplete((_, _) -> action.cancel(false)); // passes on a cancellation; otherwise the action is done
         return recorded;
+    }
+
+    private void audit(AdminCaller actor, String virtualHost, String subject, String description) {
+        recordEvent(BrokerEvent.Kind.ADMIN_ACTION, virtualHost, subject, actor + " " + description);
+        AuditLogger.logChange(LogEvent.ADMIN_ACTION, actor.toString(),
+                description + " '" + subject + "' in vhost '" + virtualHost + "'");
     }
 
     @Override

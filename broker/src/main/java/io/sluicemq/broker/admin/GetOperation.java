@@ -4,8 +4,10 @@ import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.Callback;
 import io.sluicemq.api.Completion;
 import io.sluicemq.api.admin.BrokerAdmin.GetMode;
+import io.sluicemq.api.admin.MessageState;
 import io.sluicemq.api.admin.MessageView;
 import io.sluicemq.api.consumer.Delivery;
+import io.sluicemq.api.message.Message;
 import io.sluicemq.base.LoopOwned;
 import java.util.ArrayList;
 import java.util.List;
@@ -62,14 +64,16 @@ final class GetOperation {
             handOver();
             return;
         }
-        MessageViewMapper.load(action, delivery, maxBodyBytes, view -> onView(delivery, view), this::fail);
+        action.session().context().bodies.loadPart(
+                delivery.message(), 0, maxBodyBytes, Callback.of(message -> onLoaded(delivery, message), this::fail));
     }
 
-    private void onView(Delivery delivery, MessageView view) {
-        views.add(view);
-        bytes += MessageViewMapper.heapBytes(views.getLast(), delivery);
+    private void onLoaded(Delivery delivery, Message message) {
+        views.add(new MessageView("", "", MessageState.READY, message, delivery.message().bodyBytes(),
+                delivery.redelivered(), delivery.deliveryCount(), delivery.remaining()));
+        bytes += message.memoryBytes();
         delivery.releaseMessage();
-        if (action.isDone() || taken.size() < max && bytes < MessageViewMapper.MAX_BYTES) {
+        if (action.isDone() || taken.size() < max && bytes < BrowseOperation.MAX_BYTES) {
             action.loop().execute(() -> action.guarded(this::resume)); // yield to other work
         } else {
             handOver();

@@ -222,6 +222,10 @@ public final class AdmissionController {
                 request.onAdmitted();
                 return null;
             }
+            if (request.declines(AdmissionRequest.policy(full))) {
+                request.onRejected(full.fullError());
+                return null;
+            }
             switch (request.alwaysBlocks() ? AddressFullPolicy.BLOCK : AdmissionRequest.policy(full)) {
                 case DROP -> request.dropFor(full);
                 case FAIL -> {

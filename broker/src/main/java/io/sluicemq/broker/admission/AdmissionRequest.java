@@ -88,6 +88,11 @@ public abstract class AdmissionRequest {
         return null;
     }
 
+    /** Whether the request fails instead of having this policy applied. That does not count as a refusal. */
+    protected boolean declines(AddressFullPolicy policy) {
+        return false;
+    }
+
     /** Whether the request blocks under the fail and drop policies too. Only for the broker's own requests. */
     protected boolean alwaysBlocks() {
         return false;

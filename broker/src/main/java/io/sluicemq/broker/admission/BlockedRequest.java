@@ -68,7 +68,7 @@ public final class BlockedRequest implements CapacityRequest.Requester {
     }
 
     /** Call after {@link #block}. */
-    CapacityAccount account() {
+    public CapacityAccount account() {
         return requireNonNull(account);
     }
 

@@ -283,13 +283,23 @@ public final class LoopBodyStore implements BodyStore {
 
     @Override
     public void load(Message message, int maxBytes, Callback<Message> callback) {
-        int bytes = Math.min(maxBytes, message.bodyBytes());
-        if (!(message.chunks() instanceof ChunkedBody body)) {
+        if (message.chunks() == null) {
             callback.onSuccess(message);
-        } else if (bytes <= message.bodyPrefix().length) {
-            callback.onSuccess(message.withBody(Arrays.copyOf(message.bodyPrefix(), bytes)));
         } else {
-            new BodyLoader(message, body, bytes, callback).onReadable();
+            loadPart(message, 0, maxBytes, callback);
+        }
+    }
+
+    /** Passes a copy of any message, with up to {@code maxBytes} of its body from an offset on, to the callback. */
+    public void loadPart(Message message, int offset, int maxBytes, Callback<Message> callback) {
+        int from = Math.min(offset, message.bodyBytes());
+        int bytes = Math.min(maxBytes, message.bodyBytes() - from);
+        if (message.chunks() instanceof ChunkedBody body && from + bytes > message.bodyPrefix().length) {
+            BodyLoader loader = new BodyLoader(message, body, bytes, callback);
+            loader.reader.seek(from);
+            loader.onReadable();
+        } else {
+            callback.onSuccess(message.withBody(Arrays.copyOfRange(message.bodyPrefix(), from, from + bytes)));
         }
     }
 

@@ -105,6 +105,12 @@ public final class DeadLetterPublisher {
             }
 
             @Override
+            public List<Message> blockedMessages() {
+                return admission.blockedRequests(queue).stream()
+                        .map(each -> ((DeadLetterRequest) each.request()).source.message()).toList();
+            }
+
+            @Override
             public long blockedDeadLetterBytes() {
                 return router.heldBytes(queue) + blockedBytes.getOrDefault(queue, 0L);
             }

@@ -2,8 +2,10 @@ package io.sluicemq.broker.queue;
 
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.BrokerError.Kind;
+import io.sluicemq.api.admin.MessageSelection;
 import io.sluicemq.api.message.ConnectionIdentity;
 import io.sluicemq.api.message.Message;
+import io.sluicemq.api.message.MessageFilter;
 import io.sluicemq.api.producer.Producer;
 import io.sluicemq.api.topology.TopologyOperations.QueueLocks;
 import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
@@ -17,6 +19,7 @@ import io.sluicemq.broker.queue.context.QueueDefinition;
 import io.sluicemq.broker.queue.context.QueueJournal;
 import io.sluicemq.broker.queue.enqueue.OverflowPolicyHandler;
 import io.sluicemq.broker.queue.entry.CommittedMessage;
+import io.sluicemq.broker.queue.entry.QueueConsumer;
 import io.sluicemq.broker.queue.entry.QueueEntry;
 import io.sluicemq.broker.queue.options.QueueOptions;
 import io.sluicemq.broker.queue.paging.PageOutBudget;
@@ -165,6 +168,22 @@ public final class Queue {
     /** Charges the stored messages to topics and exchanges that do not count them yet, in the background. */
     public void recount(StoredMessageCharges charges, Runnable onDone) {
         new StoredMessageScan(parts, charges, onDone).start();
+    }
+
+    /**
+     * Starts a scan for an admin operation.
+     *
+     * @param after a cursor, or empty
+     * @param taker receives the selected messages as unsettled deliveries; null to leave them in the queue
+     * @param unique a random value, from which the first scan derives the prefix of the queue's message IDs
+     */
+    public MessageScan scan(
+            MessageSelection selection, @Nullable MessageFilter filter, String after, @Nullable QueueConsumer taker,
+            int unique) {
+        if (parts.messageIdPrefix == null) {
+            parts.messageIdPrefix = Integer.toUnsignedString(unique, Character.MAX_RADIX);
+        }
+        return new MessageScan(parts, selection, filter, after, taker);
     }
 
     /** Applies new slow-consumer settings, also to existing consumers; null disables detection. */

@@ -77,6 +77,10 @@ final class QueueCoordinator extends QueueState {
     PreparedMessages prepared;
     /** Whether a {@link StoredMessageScan} has skipped the messages of a prepared branch. */
     boolean hasUncountedPrepared;
+    /** Null until the first {@link MessageScan}. */
+    @Nullable
+    String messageIdPrefix;
+
     /** Null until the queue first changes. */
     @Nullable
     TrafficSeries traffic;
@@ -182,6 +186,11 @@ final class QueueCoordinator extends QueueState {
         if (lastValues != null) {
             lastValues.scan(level, sequence, sequence + 1);
         }
+    }
+
+    @Override
+    public void reschedule(QueueEntry entry) {
+        scheduled.putBack(entry);
     }
 
     @Override

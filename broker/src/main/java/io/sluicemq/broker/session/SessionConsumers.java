@@ -165,6 +165,22 @@ public final class SessionConsumers implements ConsumerOperations {
         });
     }
 
+    /** Returns a queue whose messages an admin operation may read or take, or fails the callback and returns null. */
+    public @Nullable QueueProxy queueToScan(String name, boolean takes, Callback<?> callback) {
+        return rejectIf(takes ? authorizer.control(name) : authorizer.read(name), callback)
+                ? null
+                : session.topology().accessibleQueue(name, callback);
+    }
+
+    /** Creates the consumer that owns the messages which an admin operation takes. It is never subscribed. */
+    public QueueConsumer newTaker(String queue) {
+        QueueConsumer taker = new QueueConsumer(
+                new ConsumerSpec(queue, "", false, false, false, 0, false, 0, Map.of()),
+                new GetTarget(null, _ -> {}, Callback.<@Nullable Delivery>of(_ -> {}, _ -> {})), context.loop, session);
+        taker.end();
+        return taker;
+    }
+
     /** Receives the single message of a get. */
     private record GetTarget(@Nullable DeliveryConstraint constraint, Consumer<String> onTimeout,
             Callback<@Nullable Delivery> callback)

@@ -19,6 +19,7 @@ import io.sluicemq.broker.eventloop.LoopContext;
 import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.queue.entry.CommittedMessage;
 import io.sluicemq.broker.queue.entry.QueueEntry;
+import io.sluicemq.broker.settings.AddressFullPolicy;
 import io.sluicemq.broker.settings.DeferralQueue;
 import io.sluicemq.broker.transaction.LocalTransaction.PendingSettlement;
 import java.util.ArrayList;
@@ -148,6 +149,11 @@ final class CommitRequest extends NetAdmissionRequest implements PublishDeferrer
 
     @Override
     protected void onBlocked(CapacityAccount account) {}
+
+    @Override
+    protected boolean declines(AddressFullPolicy policy) {
+        return transaction.declined.contains(policy);
+    }
 
     @Override
     protected void onAdmitted() {

@@ -13,11 +13,14 @@ import io.sluicemq.broker.admission.MulticastAccounts;
 import io.sluicemq.broker.admission.RoutingView;
 import io.sluicemq.broker.admission.credit.CreditReservation;
 import io.sluicemq.broker.eventloop.LoopContext;
+import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.eventloop.RoutingResult;
 import io.sluicemq.broker.memory.HostShares;
 import io.sluicemq.broker.memory.InputBudget;
+import io.sluicemq.broker.settings.AddressFullPolicy;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Set;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
@@ -80,6 +83,9 @@ public final class LocalTransaction implements Transaction {
     @Nullable
     Consumer<AdmittedTransaction> onAdmitted;
 
+    /** The policies under which a full address fails the commit instead. */
+    Set<AddressFullPolicy> declined = Set.of();
+
     private List<PendingSettlement> settlements = new ArrayList<>();
 
     public LocalTransaction(Owner session, LoopContext here, Consumer<String> onTimeout) {
@@ -124,6 +130,17 @@ public final class LocalTransaction implements Transaction {
             return found;
         }
         return publish(message);
+    }
+
+    /** Adds a message to one queue without routing it. The caller must have authorized that. */
+    public void enqueue(Message message, QueueProxy queue) {
+        uncommitted.add(
+                new PendingPublish(message, RoutingResult.of(queue), MulticastAccounts.of(session.host(), message)));
+    }
+
+    /** Makes the commit fail at a full address that has one of these policies. */
+    public void decline(Set<AddressFullPolicy> policies) {
+        declined = policies;
     }
 
     @Override

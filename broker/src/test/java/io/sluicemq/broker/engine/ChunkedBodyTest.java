@@ -11,8 +11,10 @@ import io.sluicemq.api.Completion;
 import io.sluicemq.api.admin.AdminCaller;
 import io.sluicemq.api.admin.BrokerAdmin;
 import io.sluicemq.api.admin.Counter;
+import io.sluicemq.api.admin.MessageAction;
+import io.sluicemq.api.admin.MessageAdmin;
+import io.sluicemq.api.admin.MessageSelection;
 import io.sluicemq.api.admin.MessageView;
-import io.sluicemq.api.admin.MoveTarget;
 import io.sluicemq.api.admin.ResourceHolderView;
 import io.sluicemq.api.auth.UserAccess;
 import io.sluicemq.api.auth.UserPrincipal;
@@ -376,7 +378,8 @@ class ChunkedBodyTest {
         long end = broker.log().end();
 
         client.settles(client.gets("source"), Outcome.REJECTED).result();
-        settled(broker.engine.operations(null).move(ADMIN, "/", "q", 1, new MoveTarget.ToOrigin()));
+        settled(broker.engine.operations(null)
+                .apply(ADMIN, "/", "q", MessageSelection.ALL, MessageAction.of(MessageAction.Kind.RETRY)));
 
         assertThat(broker.log().end() - end).isLessThan(10_000);
         if (durable) {
@@ -523,13 +526,14 @@ class ChunkedBodyTest {
         client.publishes(JournaledTestBroker.persistent("q", "small"));
         BrokerAdmin admin = broker.engine.operations(null);
 
-        List<MessageView> browsed = settled(admin.browse(ADMIN, "/", "q", 10, 1000));
+        List<MessageView> browsed =
+                settled(admin.browse(ADMIN, "/", "q", new MessageAdmin.Browse(MessageSelection.ALL, 1000))).messages();
         List<MessageView> taken =
-                settled(admin.get(ADMIN, "/", "q", 10, BrokerAdmin.GetMode.ACCEPT, Integer.MAX_VALUE));
+                settled(admin.get(ADMIN, "/", "q", 10, BrokerAdmin.GetMode.ACCEPT, 1 << 20));
 
         assertThat(browsed).extracting(MessageView::bodyBytes).containsExactly(content.length, 5);
-        assertThat(browsed.getFirst().body()).isEqualTo(Arrays.copyOf(content, 1000));
-        assertThat(taken.getFirst().body()).isEqualTo(Arrays.copyOf(content, 1 << 20));
+        assertThat(browsed.getFirst().message().body()).isEqualTo(Arrays.copyOf(content, 1000));
+        assertThat(taken.getFirst().message().body()).isEqualTo(Arrays.copyOf(content, 1 << 20));
         assertNothingLeft();
     }
 

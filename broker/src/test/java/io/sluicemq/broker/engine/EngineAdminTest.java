@@ -13,16 +13,17 @@ import io.sluicemq.api.admin.BackpressureView;
 import io.sluicemq.api.admin.BrokerAdmin;
 import io.sluicemq.api.admin.BrokerAdmin.GetMode;
 import io.sluicemq.api.admin.Counter;
-import io.sluicemq.api.admin.MessageMoveResult;
+import io.sluicemq.api.admin.MessageAction;
+import io.sluicemq.api.admin.MessageAdmin;
+import io.sluicemq.api.admin.MessageOperationStatus;
+import io.sluicemq.api.admin.MessageSelection;
 import io.sluicemq.api.admin.MessageView;
-import io.sluicemq.api.admin.MoveTarget;
 import io.sluicemq.api.admin.OperationRejectedException;
 import io.sluicemq.api.admin.QueueDescriptor;
 import io.sluicemq.api.admin.QueueView;
 import io.sluicemq.api.auth.UserAccess;
 import io.sluicemq.api.auth.UserPrincipal;
 import io.sluicemq.api.message.Message;
-import io.sluicemq.api.message.PortableMessage;
 import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
 import io.sluicemq.broker.admin.BatchedQueueQuery;
 import io.sluicemq.broker.admin.EngineAdmin;
@@ -84,11 +85,18 @@ class EngineAdminTest {
     }
 
     private List<String> bodies(CompletableFuture<List<MessageView>> messages) {
-        return settled(messages).stream().map(each -> new String(each.body(), StandardCharsets.UTF_8)).toList();
+        return settled(messages).stream().map(each -> new String(each.message().body(), StandardCharsets.UTF_8))
+                .toList();
     }
 
     private List<String> browsed(String queue) {
-        return bodies(operations.browse(ANN, "/", queue, 100, 1000));
+        return bodies(operations.browse(ANN, "/", queue, new MessageAdmin.Browse(MessageSelection.ALL, 1000))
+                .thenApply(MessageAdmin.Page::messages));
+    }
+
+    private CompletableFuture<MessageOperationStatus> move(String from, long count, String to) {
+        return operations.apply(
+                ANN, "/", from, MessageSelection.ALL.first(count), MessageAction.toQueue(MessageAction.Kind.MOVE, to));
     }
 
     @Test
@@ -244,19 +252,18 @@ class EngineAdminTest {
         settled(operations.publish(ANN, "/", to("held", "first")));
         settled(operations.publish(ANN, "/", to("from", "a")));
 
-        CompletableFuture<MessageMoveResult> moved =
-                operations.move(ANN, "/", "from", 10, new MoveTarget.ToExchange("", "held"));
+        CompletableFuture<MessageOperationStatus> moved =
+                move("from", 10, "held");
         CompletableFuture<Integer> published = operations.publish(ANN, "/", to("held", "b"));
         broker.settle();
         assertThat(moved).isNotDone();
-        broker.loops.advance(TimeUnit.SECONDS.toNanos(5));
-        broker.settle();
-        assertNoRoom(moved, 5000);
-        assertThat(published).isNotDone();
-        broker.loops.advance(TimeUnit.SECONDS.toNanos(5));
+        broker.loops.advance(TimeUnit.SECONDS.toNanos(10));
         broker.settle();
         assertNoRoom(published, 10_000);
-
+        assertThat(moved).isNotDone();
+        broker.loops.advance(TimeUnit.SECONDS.toNanos(50));
+        broker.settle();
+        assertNoRoom(moved, 60_000);
         assertThat(browsed("from")).containsExactly("a");
         assertThat(browsed("held")).containsExactly("first");
         assertThat(broker.counters().get(Counter.DROPPED_UNCONFIRMED)).as("messages of disconnected clients").isZero();
@@ -281,8 +288,8 @@ class EngineAdminTest {
                         .with(ADDRESS_FULL_POLICY, AddressFullPolicy.BLOCK))));
         settled(operations.publish(ANN, "/", to("held", "first")));
         settled(operations.publish(ANN, "/", to("from", "a")));
-        CompletableFuture<MessageMoveResult> moved =
-                operations.move(ANN, "/", "from", 10, new MoveTarget.ToExchange("", "held"));
+        CompletableFuture<MessageOperationStatus> moved =
+                move("from", 10, "held");
         broker.settle();
 
         moved.cancel(false);
@@ -302,7 +309,7 @@ class EngineAdminTest {
         MessageView view = settled(operations.get(ANN, "/", "q", 1, GetMode.ACCEPT, 10)).getFirst();
 
         assertThat(view.bodyBytes()).isEqualTo(100);
-        assertThat(((PortableMessage.Body.Data) view.message().body()).bytes()).hasSize(10);
+        assertThat(view.message().body()).hasSize(10);
     }
 
     @Test
@@ -335,8 +342,7 @@ class EngineAdminTest {
             test.settled(test.operations.publish(ANN, "/", to("from", Integer.toString(i))));
         }
         test.broker.schedule = random;
-        CompletableFuture<MessageMoveResult> moved = test.operations.move(
-                ANN, "/", "from", random.nextLong(1, 500), new MoveTarget.ToExchange("", "to"));
+        CompletableFuture<MessageOperationStatus> moved = test.move("from", random.nextLong(1, 500), "to");
         CompletableFuture<List<MessageView>> taken =
                 test.operations.get(ANN, "/", "from", 50, GetMode.ACCEPT, 10);
         for (int i = random.nextInt(200); cancels && i > 0; i--) {
@@ -348,14 +354,14 @@ class EngineAdminTest {
         test.broker.settle();
         int gone = test.settled(taken).size();
 
-        List<String> left = test.bodies(test.operations.browse(ANN, "/", "from", 1000, 10));
-        List<String> there = test.bodies(test.operations.browse(ANN, "/", "to", 1000, 10));
+        List<String> left = test.browsed("from");
+        List<String> there = test.browsed("to");
         assertThat(left).doesNotHaveDuplicates();
         assertThat(Collections.disjoint(left, there)).isTrue();
         assertThat(there).doesNotHaveDuplicates();
         assertThat(left.size() + there.size() + gone).isEqualTo(count);
         if (!cancels) {
-            assertThat(moved.join().messages()).isEqualTo(there.size());
+            assertThat(moved.join().processed()).isEqualTo(there.size());
         }
         assertThat(test.broker.counters().unsettledMessages()).isZero();
     }

@@ -26,6 +26,9 @@ import io.sluicemq.management.http.resource.AddressHttpRoutes;
 import io.sluicemq.management.http.resource.BindingHttpRoutes;
 import io.sluicemq.management.http.resource.ConnectionHttpRoutes;
 import io.sluicemq.management.http.resource.ExchangeHttpRoutes;
+import io.sluicemq.management.http.resource.MessageHttpRoutes;
+import io.sluicemq.management.http.resource.MessageImportHttpRoutes;
+import io.sluicemq.management.http.resource.MessageOperationHttpRoutes;
 import io.sluicemq.management.http.resource.QueueHttpRoutes;
 import io.sluicemq.management.http.resource.XaHttpRoutes;
 import io.sluicemq.management.http.route.ApiException;
@@ -98,6 +101,9 @@ public final class HttpApi {
         routes.addAll(new PolicyHttpRoutes(server, true).routes());
         routes.addAll(new LimitHttpRoutes(broker, server).routes());
         routes.addAll(new QueueHttpRoutes(broker, snapshots, server).routes());
+        routes.addAll(new MessageHttpRoutes(broker).routes());
+        routes.addAll(new MessageOperationHttpRoutes(broker).routes());
+        routes.addAll(new MessageImportHttpRoutes(broker).routes());
         routes.addAll(new AddressHttpRoutes(broker).routes());
         routes.addAll(new ExchangeHttpRoutes(broker, server.provisioning()).routes());
         routes.addAll(new BindingHttpRoutes(broker).routes());
@@ -229,9 +235,11 @@ public final class HttpApi {
         CsrfGuard.check(request);
         // Never buffer the body of an unauthenticated request.
         Body body = login == null ? Body.NONE : request.body();
-        return route.handler().handle(new ApiRequest(
+        ApiRequest call = new ApiRequest(
                 match.path(), request.query(), request.headers(), body.read(), login,
-                request.peer().address(), virtualHosts, timeout));
+                request.peer().address(), virtualHosts, timeout);
+        RequestValidator.check(route, request.query().keySet(), call);
+        return route.handler().handle(call);
     }
 
     private AdminLogin login(Request request) {

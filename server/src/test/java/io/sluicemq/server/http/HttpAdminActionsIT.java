@@ -248,8 +248,9 @@ class HttpAdminActionsIT {
 
         assertThat(http.post("/api/exchanges/%2F/amq.topic/publish", longest).status()).isEqualTo(200);
         assertThat(http.post("/api/exchanges/%2F/amq.topic/publish", tooLong).status()).isEqualTo(400);
-        assertThat(http.post("/api/bindings/%2F/e/amq.topic/q/q", longest).status()).isEqualTo(201);
-        assertThat(http.post("/api/bindings/%2F/e/amq.topic/q/q", tooLong).status()).isEqualTo(400);
+        String binding = "/api/bindings/%2F/e/amq.topic/q/q";
+        assertThat(http.post(binding, longest.replace("\"payload\":\"\",", "")).status()).isEqualTo(201);
+        assertThat(http.post(binding, tooLong.replace("\"payload\":\"\",", "")).reason()).contains("255 bytes");
     }
 
     @Test
@@ -307,7 +308,7 @@ class HttpAdminActionsIT {
         publish("from", bodies);
 
         JsonNode moved = http.post("/api/queues/%2F/from/move", "{\"queue\":\"to\",\"count\":240}").json();
-        assertThat(moved.toString()).isEqualTo("{\"moved\":240,\"remaining\":10,\"stopped\":\"\"}");
+        assertThat(moved.toString()).contains("\"state\":\"completed\"", "\"processed\":240,", "\"remaining\":10}");
         assertThat(bodiesIn("to")).isEqualTo(expected.toString().strip());
 
         HttpTestClient.Response nowhere = http.post("/api/queues/%2F/from/move", "{\"queue\":\"nowhere\"}");
@@ -334,7 +335,7 @@ class HttpAdminActionsIT {
 
         JsonNode moved = http.post("/api/queues/%2F/letters/retry", "{}").json();
 
-        assertThat(moved.path("moved").asInt()).isEqualTo(2);
+        assertThat(moved.path("processed").asInt()).isEqualTo(2);
         assertThat(bodiesIn("work")).isEqualTo("one two");
         assertThat(bodiesIn("letters")).isEqualTo("alive");
     }

@@ -146,11 +146,18 @@ public final class JournaledMessages {
 
     /** Like {@link #onPagedIn}, for a message that stays paged. */
     public void copyDeliveryState(QueueEntry copy, long location) {
-        long position = PagedIndex.position(location);
-        Integer count = (isLostOnRestart(location) ? failedTransient : failed).get(position);
-        copy.redelivered = count != null || !isLostOnRestart(location) && position <= recoveredUpTo;
+        int failures = failedDeliveries(location);
+        copy.redelivered = failures >= 0;
         copy.acquired = copy.sequence <= acquiredUpTo;
-        copy.deliveryCount = count == null ? 0 : count;
+        copy.deliveryCount = Math.max(0, failures);
+    }
+
+    /** Returns the delivery count of a paged message, or -1 if it has never been delivered. */
+    public int failedDeliveries(long location) {
+        long position = PagedIndex.position(location);
+        return isLostOnRestart(location)
+                ? failedTransient.getOrDefault(position, -1)
+                : failed.getOrDefault(position, position <= recoveredUpTo ? 0 : -1);
     }
 
     public void onRemoved(long position) {

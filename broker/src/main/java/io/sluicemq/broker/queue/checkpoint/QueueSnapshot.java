@@ -88,6 +88,7 @@ public final class QueueSnapshot {
         this.scheduled = scheduled;
     }
 
+    /** @param scheduled a list that the snapshot takes over */
     public static QueueSnapshot of(long id, JournaledMessages journaled, List<ScheduledMessage> scheduled) {
         ReadyMessages ready = journaled.ready();
         long deliveredUpTo = journaled.deliveredUpTo();
@@ -104,7 +105,9 @@ public final class QueueSnapshot {
                     BEFORE_ALL, each.position, each.share, each.headerBytes, each.bodyBytes, each.expiresAtMillis));
         }
         for (QueueEntry entry = journaled.unsettled().oldest(); entry != null; entry = entry.next) {
-            if (entry.isJournaled()) {
+            if (entry.isJournaled() && entry.isScheduled()) {
+                scheduled.add(ScheduledMessage.of(entry, ready.level(entry)));
+            } else if (entry.isJournaled()) {
                 add(levels, ready.level(entry), entry, deliveredUpTo, failed);
             }
         }

@@ -3,6 +3,7 @@ package io.sluicemq.broker.queue.context;
 import io.sluicemq.api.Completion;
 import io.sluicemq.api.message.DeadLetterEvent;
 import io.sluicemq.api.message.Message;
+import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /** Receives the messages that one queue dead-letters. Called on the queue's loop. */
@@ -24,6 +25,9 @@ public interface DeadLetterSink {
 
     /** Returns the number of dead letters waiting for a target or its capacity. */
     int blockedDeadLetters();
+
+    /** Returns the dead letters waiting for the capacity of an address, in order. */
+    List<Message> blockedMessages();
 
     /** Returns the size of the dead letters waiting in memory for address or journal capacity. */
     long blockedDeadLetterBytes();

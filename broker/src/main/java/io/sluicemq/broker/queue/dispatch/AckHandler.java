@@ -185,6 +185,10 @@ public final class AckHandler {
     }
 
     private void requeue(QueueEntry entry) {
+        if (entry.isScheduled()) {
+            queue.reschedule(entry);
+            return;
+        }
         queue.onReady(queue.ready.level(entry), entry.sequence);
         pager.topics().addToRing(entry.message.charge(), queue.ready.level(entry), entry.sequence, 0, true);
         if (!entry.message.hasContent() || queue.ready.belongsInPagedIndex(entry)) {

@@ -266,6 +266,16 @@ public final class Dispatcher {
         }
     }
 
+    /** Gives an admin operation an entry that is no longer ready, without counting a delivery. */
+    public void handOver(QueueEntry entry, QueueConsumer taker) {
+        entry.assignTo(taker);
+        taker.onDelivered(entry.windowBytes());
+        queue.unacked.add(entry);
+        queue.counters().add(Counter.UNSETTLED_MESSAGES, 1);
+        queue.expiryIndex.onRemoved(entry);
+        entry.deliver(queue.loop());
+    }
+
     private void awaitAck(QueueEntry entry, QueueConsumer consumer) {
         entry.slot = consumer.writtenBytes() + consumer.unwrittenBytes();
         queue.unacked.add(entry);

@@ -138,9 +138,23 @@ public final class RedeliveryScheduler {
         queue.onRedeliveriesChanged();
     }
 
+    /** Ends one delay without dispatching; returns false if the entry is not delayed. */
+    public boolean requeueNow(QueueEntry entry) {
+        if (heap == null || !heap.removeIf(each -> each.entry == entry)) {
+            return false;
+        }
+        endDelay(entry);
+        restartTimer();
+        queue.loop().execute(queue::onRedeliveriesChanged);
+        return true;
+    }
+
     private void requeueFirst() {
-        QueueEntry entry = requireNonNull(heap).remove().entry;
-        if (heap.isEmpty()) {
+        endDelay(requireNonNull(heap).remove().entry);
+    }
+
+    private void endDelay(QueueEntry entry) {
+        if (requireNonNull(heap).isEmpty()) {
             heap = null;
         }
         String group = entry.group();

@@ -1,5 +1,8 @@
 package io.sluicemq.broker.queue.enqueue;
 
+import static java.util.Objects.requireNonNull;
+
+import io.sluicemq.api.admin.Counter;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
@@ -9,6 +12,7 @@ import io.sluicemq.broker.queue.entry.QueueEntry;
 import io.sluicemq.broker.queue.index.PagedIndex;
 import io.sluicemq.broker.queue.index.ScheduledMessage;
 import io.sluicemq.broker.queue.paging.PageOutBudget;
+import io.sluicemq.broker.queue.paging.PagedEntryMapper;
 import io.sluicemq.broker.queue.pending.QueueState;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
@@ -178,6 +182,34 @@ public final class ScheduledDeliveryHandler {
         return heap == null ? List.of() : List.copyOf(heap);
     }
 
+    /** Removes a message for an admin operation, which settles the entry. It stays in the queue's account. */
+    public QueueEntry take(ScheduledMessage scheduled, Message content, PagedEntryMapper mapper) {
+        queue.memory.retain(content);
+        requireNonNull(heap).remove(scheduled);
+        onRemoved(scheduled);
+        queue.counters().add(Counter.DELAYED_MESSAGES, -1);
+        if (scheduled.message == null) {
+            queue.dequeue.correctSize(content.charge(scheduled.charge), scheduled.sizeBytes());
+        }
+        scheduled.message = null; // a page-out in progress must skip it
+        return mapper.toEntry(
+                content, QueueEntry.SCHEDULED, scheduled.location, scheduled.share, scheduled.expiresAtMillis);
+    }
+
+    /** Reverses {@link #take}. */
+    public void putBack(QueueEntry entry) {
+        ScheduledMessage scheduled = ScheduledMessage.of(entry, queue.ready.level(entry));
+        entry.markRemoved();
+        add(scheduled);
+        queue.counters().add(Counter.DELAYED_MESSAGES, 1);
+        startTimer();
+        if (scheduled.message == null) {
+            queue.dequeue.releaseMemory(entry.message);
+        } else {
+            queue.memory.adjust(-memoryBytes(scheduled)); // the entry had retained the same amount
+        }
+    }
+
     private void onRemoved(ScheduledMessage entry) {
         entry.removed = true;
         sizeBytes -= entry.sizeBytes();
@@ -267,7 +299,7 @@ public final class ScheduledDeliveryHandler {
     /** Returns the messages that a checkpoint must include. */
     public List<ScheduledMessage> journaled() {
         if (heap == null) {
-            return List.of();
+            return new ArrayList<>(0);
         }
         List<ScheduledMessage> journaled = new ArrayList<>(heap.size());
         for (ScheduledMessage entry : heap) {

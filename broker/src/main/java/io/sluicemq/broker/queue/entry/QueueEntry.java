@@ -22,6 +22,9 @@ public final class QueueEntry implements Delivery, Runnable {
     /** The position of a message that is only in memory. */
     public static final long NOT_JOURNALED = -1;
 
+    /** The sequence number of a scheduled message that an admin operation has taken. */
+    public static final long SCHEDULED = -1;
+
     /** Paging out a smaller unacknowledged message would free less memory than its entry keeps. */
     public static final int MIN_PAGEABLE_BYTES = 2 * Message.OVERHEAD_BYTES;
 
@@ -138,6 +141,11 @@ public final class QueueEntry implements Delivery, Runnable {
 
     void markUnsettledCopy() {
         slot = COPY_SLOT;
+    }
+
+    /** Returns whether the message must wait for its delivery time again if it is requeued or recovered. */
+    public boolean isScheduled() {
+        return sequence == SCHEDULED;
     }
 
     public boolean isReady() {

@@ -2,6 +2,7 @@ package io.sluicemq.broker.queue.index;
 
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.message.MessageCapacityCharge;
+import io.sluicemq.broker.queue.entry.QueueEntry;
 import java.nio.ByteBuffer;
 import org.jspecify.annotations.Nullable;
 
@@ -42,6 +43,14 @@ public final class ScheduledMessage implements Comparable<ScheduledMessage> {
         this.notBeforeMillis = notBeforeMillis;
         this.message = message;
         this.charge = charge;
+    }
+
+    /** Converts an entry that {@linkplain QueueEntry#isScheduled is scheduled}. */
+    public static ScheduledMessage of(QueueEntry entry, int level) {
+        Message message = entry.message;
+        return new ScheduledMessage(
+                level, entry.position, entry.share, message.headerBytes(), message.bodyBytes(), entry.expiresAtMillis,
+                message.notBeforeMillis(), entry.hasRecord() ? null : message, message.charge());
     }
 
     /** Returns the delivery time or the expiry time, whichever is earlier. */

@@ -30,7 +30,7 @@ public final class PagedEntryMapper {
     }
 
     /** Creates the entry for a message that leaves the paged index. */
-    QueueEntry toEntry(Message message, long sequence, long location, int share, long expiresAtMillis) {
+    public QueueEntry toEntry(Message message, long sequence, long location, int share, long expiresAtMillis) {
         QueueEntry entry = new QueueEntry(queue, message, sequence, expiresAtMillis);
         if (location >= 0) {
             entry.position = location;

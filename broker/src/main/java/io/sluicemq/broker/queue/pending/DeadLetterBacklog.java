@@ -14,6 +14,7 @@ import io.sluicemq.broker.queue.index.PagedIndex;
 import io.sluicemq.broker.queue.index.ScheduledMessage;
 import java.io.IOException;
 import java.util.ArrayDeque;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
@@ -37,7 +38,7 @@ public final class DeadLetterBacklog {
      * @param message null if it is paged out
      * @param location its {@link PagedIndex} location when it was added
      */
-    private record WaitingDeadLetter(
+    public record WaitingDeadLetter(
             @Nullable Message message, long location, int share, int sizeBytes, @Nullable MessageCapacityCharge charge,
             DeadLetterEvent.Reason reason, @Nullable String description, @Nullable Completion completion) {
 
@@ -68,6 +69,16 @@ public final class DeadLetterBacklog {
     int blockedCount() {
         int blocked = queue.deadLetters.blockedDeadLetters();
         return blocked == 0 ? 0 : blocked + waiting.size();
+    }
+
+    /** Returns the dead letters that a full address blocks, and those that wait behind them, in order. */
+    public List<WaitingDeadLetter> all() {
+        List<WaitingDeadLetter> all = new ArrayList<>();
+        queue.deadLetters.blockedMessages().forEach(message -> all.add(new WaitingDeadLetter(
+                message, PagedIndex.IN_MEMORY, 0, message.sizeBytes(), null, DeadLetterEvent.Reason.EXPIRED, null,
+                null)));
+        all.addAll(waiting);
+        return all;
     }
 
     private long freeBytes() {
@@ -147,7 +158,7 @@ public final class DeadLetterBacklog {
         resume();
     }
 
-    private long currentPosition(WaitingDeadLetter deadLetter) {
+    public long currentPosition(WaitingDeadLetter deadLetter) {
         return queue.journaled.deadLetterPosition(PagedIndex.position(deadLetter.location));
     }
 

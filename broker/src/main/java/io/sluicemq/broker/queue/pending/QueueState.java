@@ -168,6 +168,9 @@ public abstract class QueueState implements QueueEntryOwner, TopicRing.Member {
     /** Called when a message with an expiry time has become resident again. */
     public abstract void onExpiringPagedIn(QueueEntry entry);
 
+    /** Returns an entry that {@linkplain QueueEntry#isScheduled is scheduled} to the scheduled messages. */
+    public abstract void reschedule(QueueEntry entry);
+
     /** Called after each journal read or scan, and after the back-off that follows a failed read. */
     public abstract void onReadCompleted();
 

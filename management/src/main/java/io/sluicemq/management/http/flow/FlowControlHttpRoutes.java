@@ -77,7 +77,7 @@ public record FlowControlHttpRoutes(
                         "Address limits overridden at run time", this::runtimeOverrides),
                 HttpRoute.put("/api/address-settings/{match}", AdminRole.ADMINISTRATOR,
                         "Overrides the limits of matching addresses",
-                        "names and values as in the configuration's `address-settings`", this::limit),
+                        "names and values as in the configuration's address-settings", this::limit),
                 HttpRoute.delete("/api/address-settings/{match}", AdminRole.ADMINISTRATOR,
                         "Removes the overrides of an address pattern", this::clearLimits),
                 HttpRoute.post("/api/reload", AdminRole.ADMINISTRATOR, "Reloads the configuration", "empty",

@@ -32,7 +32,7 @@ public record AddressHttpRoutes(BrokerAdmin broker) {
                 HttpRoute.get(ONE + "/routing", AdminRole.MONITOR, "The routing types and queues of an address",
                         this::describe),
                 HttpRoute.put(ONE, AdminRole.OPERATOR, "Declares an address, or adds routing types to it",
-                        "`routing_types` (a list of `anycast` and `multicast`)", this::declare),
+                        "`routing_types` (a list of anycast and multicast)", this::declare),
                 HttpRoute.delete(ONE, AdminRole.OPERATOR, "Deletes an address that has no queues", this::delete),
                 HttpRoute.post(ONE + "/publish", AdminRole.OPERATOR, "Publishes a message to an address",
                         "`routing_type` (optional), `payload`, `payload_encoding` (string or base64), `properties`",

@@ -2,8 +2,12 @@ package io.sluicemq.management.http.resource;
 
 import io.sluicemq.api.admin.AdminPublishRequest;
 import io.sluicemq.api.admin.MessageView;
+import io.sluicemq.api.message.BodyStore;
 import io.sluicemq.api.message.DeadLetterEvent;
+import io.sluicemq.api.message.DecodedMessage;
+import io.sluicemq.api.message.Message;
 import io.sluicemq.api.message.PortableMessage;
+import io.sluicemq.api.message.PortableMessage.Body;
 import io.sluicemq.api.message.PortableMessage.Property;
 import io.sluicemq.api.value.Binary;
 import io.sluicemq.management.http.route.ApiException;
@@ -13,6 +17,7 @@ import java.nio.ByteBuffer;
 import java.nio.charset.CharacterCodingException;
 import java.nio.charset.StandardCharsets;
 import java.time.Instant;
+import java.util.Arrays;
 import java.util.Base64;
 import java.util.EnumMap;
 import java.util.Map;
@@ -30,21 +35,64 @@ final class MessageJsonCodec {
 
     // ---- encoding
 
-    static ObjectNode json(MessageView message, boolean base64) {
-        ObjectNode json = ApiJson.object()
-                .put("payload_bytes", message.bodyBytes())
-                .put("redelivered", message.redelivered())
+    /** Returns how much of a stored body {@link #json} needs in order to show {@code maxBytes}. */
+    static int bytesToLoad(int maxBytes) {
+        return maxBytes + BodyStore.THRESHOLD_BYTES;
+    }
+
+    /** @param base64 whether to show text as base64, and a map or list as it is stored */
+    static ObjectNode json(MessageView view, boolean base64, int maxBytes) {
+        Message message = view.message();
+        DecodedMessage decoded = message.format().decode(message, view.bodyBytes(), maxBytes);
+        long published = message.publishedMillis();
+        ObjectNode json = ApiJson.object();
+        if (!view.id().isEmpty()) {
+            json.put("id", view.id()).put("state", view.state().label());
+        }
+        json.put("redelivered", view.redelivered())
                 .put("exchange", message.exchange())
                 .put("routing_key", message.routingKey())
-                .put("message_count", message.remaining())
-                .put("delivery_count", message.deliveryCount())
-                .put("format", message.format())
-                .put("published", message.publishedMillis() > 0 ? (Long) message.publishedMillis() : null);
-        json.set("properties", properties(message));
-        String text = base64 ? null : text(message.body(), message.body().length < message.bodyBytes());
-        json.put("payload", text != null ? text : Base64.getEncoder().encodeToString(message.body()));
-        json.put("payload_encoding", text != null ? "string" : "base64");
+                .put("message_count", view.remaining())
+                .put("delivery_count", view.deliveryCount())
+                .put("format", message.format().name())
+                .put("published", published > 0 ? (Long) published : null)
+                .put("age_ms", published > 0 ? (Long) Math.max(0, System.currentTimeMillis() - published) : null)
+                .put("deliver_at", message.notBeforeMillis() > 0 ? (Long) message.notBeforeMillis() : null)
+                .set("jms_message_id", ApiJson.value(message.format().selectorValue(message, "JMSMessageID")));
+        if (!message.deaths().isEmpty()) {
+            json.set("dead_letter", deaths(message).get(0));
+        }
+        json.set("properties", properties(message, decoded.portable()));
+        putPayload(json, view, decoded, base64, maxBytes);
         return json;
+    }
+
+    private static void putPayload(
+            ObjectNode json, MessageView view, DecodedMessage decoded, boolean base64, int maxBytes) {
+        Body body = decoded.portable().body();
+        Object values = base64 ? null : switch (body) {
+            case Body.Fields map -> map.fields();
+            case Body.Elements list -> list.elements();
+            default -> null;
+        };
+        Body.Data data = values != null ? new Body.Data(ApiJson.bytes(ApiJson.value(values))) : content(view, body);
+        byte[] shown = Arrays.copyOfRange(data.bytes(), data.from(), data.from() + Math.min(data.length(), maxBytes));
+        boolean truncated = decoded.wholeBody() != null || shown.length < data.length();
+        String text = base64 || decoded.type().equals("object") ? null : text(shown, truncated);
+        boolean isJson = values == null && text != null
+                && decoded.portable().text(Property.CONTENT_TYPE) instanceof String type && type.contains("json");
+        json.put("body_type", isJson ? "json" : decoded.type())
+                .put("payload_bytes", values != null || decoded.wholeBody() != null ? view.bodyBytes() : data.length())
+                .put("payload_truncated", truncated)
+                .put("payload", text != null ? text : Base64.getEncoder().encodeToString(shown))
+                .put("payload_encoding", text != null ? "string" : "base64");
+    }
+
+    /** Returns the decoded text or bytes, or any other body as it is stored. */
+    static Body.Data content(MessageView view, Body body) {
+        return body instanceof Body.Data data
+                ? data
+                : new Body.Data(body instanceof Body.Empty ? new byte[0] : view.message().body());
     }
 
     /** Returns null if the bytes are not valid UTF-8. */
@@ -62,9 +110,8 @@ final class MessageJsonCodec {
         return null;
     }
 
-    private static ObjectNode properties(MessageView view) {
-        PortableMessage message = view.message();
-        ObjectNode json = ApiJson.object().put("delivery_mode", view.durable() ? 2 : 1);
+    private static ObjectNode properties(Message stored, PortableMessage message) {
+        ObjectNode json = ApiJson.object().put("delivery_mode", stored.durable() ? 2 : 1);
         if (message.priority() != null) {
             json.put("priority", message.priority());
         }
@@ -94,23 +141,26 @@ final class MessageJsonCodec {
             json.set("app_id", ApiJson.value(appId));
         }
         ObjectNode headers = ApiJson.map(message.headers());
-        if (!view.deaths().isEmpty()) {
-            headers.set("x-death", deaths(view));
+        if (!stored.deaths().isEmpty()) {
+            headers.set("x-death", deaths(stored));
         }
         json.set("headers", headers);
         return json;
     }
 
-    private static ArrayNode deaths(MessageView view) {
+    private static ArrayNode deaths(Message message) {
         ArrayNode all = ApiJson.array();
-        for (DeadLetterEvent death : view.deaths()) {
-            all.addObject()
+        for (DeadLetterEvent death : message.deaths()) {
+            ObjectNode json = all.addObject()
                     .put("queue", death.queue())
                     .put("reason", death.reason().label())
                     .put("count", death.count())
                     .put("exchange", death.exchange())
                     .put("time", death.firstTimeMillis() / 1000)
                     .set("routing-keys", ApiJson.value(death.routingKeys()));
+            if (death.description() != null) {
+                json.put("description", death.description());
+            }
         }
         return all;
     }

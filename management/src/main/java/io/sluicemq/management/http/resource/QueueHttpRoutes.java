@@ -2,10 +2,6 @@ package io.sluicemq.management.http.resource;
 
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.admin.BrokerAdmin;
-import io.sluicemq.api.admin.BrokerAdmin.GetMode;
-import io.sluicemq.api.admin.MessageMoveResult;
-import io.sluicemq.api.admin.MessageView;
-import io.sluicemq.api.admin.MoveTarget;
 import io.sluicemq.api.admin.ProvisioningAdmin;
 import io.sluicemq.api.admin.QueueDescriptor;
 import io.sluicemq.api.admin.QueueView;
@@ -24,37 +20,22 @@ import io.sluicemq.management.http.route.ListPaginator;
 import io.sluicemq.management.http.route.RecordJson;
 import io.sluicemq.management.http.snapshot.BrokerSnapshotCache;
 import io.sluicemq.management.http.snapshot.BrokerSnapshotCache.SortEntry;
-import java.io.IOException;
-import java.io.OutputStream;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
-import java.util.Objects;
-import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.Semaphore;
-import java.util.concurrent.TimeUnit;
 import java.util.function.Function;
-import java.util.function.Supplier;
 import tools.jackson.databind.node.ArrayNode;
 import tools.jackson.databind.node.ObjectNode;
 
-/** HTTP routes for queues and their messages. */
+/** HTTP routes for queues. */
 public final class QueueHttpRoutes {
 
-    private static final int MAX_MESSAGES = 1000;
-    private static final int MAX_BODY_BYTES = 1 << 20;
-    private static final int DEFAULT_BODY_BYTES = 50_000;
-    private static final long SETTLE_TIMEOUT_SECONDS = 10;
     private static final String ONE = "/api/queues/{vhost}/{name}";
 
     private final BrokerAdmin broker;
     private final BrokerSnapshotCache snapshots;
     private final String node;
     private final ProvisioningAdmin provisioning;
-    /** Each response holds up to 16 MiB until the client has read it; together they may use a sixteenth of the heap. */
-    private final Semaphore messageResponses =
-            new Semaphore(Math.clamp(Runtime.getRuntime().maxMemory() / (256L << 20), 1, 32), true);
-
     /** Sort keys that are available without querying the queue's event loop. */
     private final ListPaginator<QueueDescriptor> byDefinition = new ListPaginator<>(
             QueueDescriptor::name,
@@ -109,29 +90,16 @@ public final class QueueHttpRoutes {
                         .paged(),
                 HttpRoute.get(ONE, AdminRole.MONITOR, "A queue", this::one),
                 HttpRoute.put(ONE, AdminRole.OPERATOR, "Declares a queue",
-                        "`durable` (true), `auto_delete` (false), `arguments`", this::declare),
+                        "`durable` (true), `auto_delete` (false), `type`, `arguments`", this::declare),
                 HttpRoute.delete(ONE, AdminRole.OPERATOR, "Deletes a queue", this::delete)
                         .with("if-unused", "boolean", "only if it has no consumers")
                         .with("if-empty", "boolean", "only if it has no messages"),
                 HttpRoute.get(ONE + "/bindings", AdminRole.MONITOR, "The bindings of a queue", this::bindings),
                 HttpRoute.delete(ONE + "/contents", AdminRole.OPERATOR, "Purges a queue's ready messages", this::purge),
-                HttpRoute.post(ONE + "/get", AdminRole.OPERATOR, "Consumes messages from a queue",
-                        "`count` (1 to 1000), `ackmode` (ack_requeue_true, ack_requeue_false, reject_requeue_true or"
-                                + " reject_requeue_false), `encoding` (auto or base64), `truncate` (bytes of each body)",
-                        this::get),
-                HttpRoute.post(ONE + "/browse", AdminRole.OPERATOR,
-                        "Returns a queue's first messages without consuming them",
-                        "`count` (1 to 1000), `encoding` (auto or base64), `truncate` (bytes of each body)",
-                        this::browse),
                 HttpRoute.post(ONE + "/pause", AdminRole.OPERATOR, "Pauses delivery from a queue", "empty",
                         call -> pause(call, true)),
                 HttpRoute.post(ONE + "/resume", AdminRole.OPERATOR, "Resumes delivery from a queue", "empty",
-                        call -> pause(call, false)),
-                HttpRoute.post(ONE + "/move", AdminRole.OPERATOR, "Moves messages to another queue or an exchange",
-                        "`queue`, or `exchange` and `routing_key`; `count` (all)", this::move),
-                HttpRoute.post(ONE + "/retry", AdminRole.OPERATOR,
-                        "Returns dead-lettered messages to their original queues", "`count` (all)",
-                        call -> move(call, new MoveTarget.ToOrigin())));
+                        call -> pause(call, false)));
     }
 
     // ---- lists
@@ -271,122 +239,9 @@ public final class QueueHttpRoutes {
         return ApiResponse.of(204);
     }
 
-    private ApiResponse get(ApiRequest call) {
-        QueueDescriptor info = find(call);
-        GetMode mode = switch (call.text("ackmode", "ack_requeue_true")) {
-            case "ack_requeue_true", "reject_requeue_true" -> GetMode.REQUEUE;
-            case "ack_requeue_false" -> GetMode.ACCEPT;
-            case "reject_requeue_false" -> GetMode.REJECT;
-            default ->
-                throw ApiException.badRequest("ackmode is '" + call.text("ackmode")
-                        + "': expected one of ack_requeue_true, ack_requeue_false, reject_requeue_true,"
-                        + " reject_requeue_false");
-        };
-        if (mode == GetMode.REQUEUE) {
-            return messages(call, () -> broker.get(
-                    call.actor(), info.virtualHost(), info.name(), count(call), mode, truncate(call)));
-        }
-        return consume(call, info, mode);
-    }
-
-    /** Removes the messages only after the client has been sent them, so that an aborted response loses none. */
-    private ApiResponse consume(ApiRequest call, QueueDescriptor info, GetMode mode) {
-        var fetched = new CompletableFuture<List<MessageView>>();
-        var sent = new CompletableFuture<Boolean>();
-        var settled = new CompletableFuture<Boolean>();
-        ApiResponse.BodyWriter body = Objects.requireNonNull(messages(call, () -> {
-            broker.get(call.actor(), info.virtualHost(), info.name(), count(call), mode, truncate(call),
-                    views -> fetched.complete(views) ? sent : CompletableFuture.completedFuture(false))
-                    .whenComplete((_, failure) -> {
-                        settled.complete(true);
-                        if (failure != null) {
-                            fetched.completeExceptionally(failure);
-                        }
-                    });
-            return fetched;
-        }).stream());
-        return ApiResponse.streamedJson(new ApiResponse.ConfirmedBody() {
-            @Override
-            public void writeTo(OutputStream out) throws IOException {
-                body.writeTo(out);
-            }
-
-            /** If the removal fails now, the client has the messages and they are delivered again. */
-            @Override
-            public void onSent(boolean complete) {
-                sent.complete(complete);
-                settled.completeOnTimeout(false, SETTLE_TIMEOUT_SECONDS, TimeUnit.SECONDS).join();
-            }
-        });
-    }
-
-    private ApiResponse browse(ApiRequest call) {
-        QueueDescriptor info = find(call);
-        return messages(call, () -> broker.browse(
-                call.actor(), info.virtualHost(), info.name(), count(call), truncate(call)));
-    }
-
-    private static int count(ApiRequest call) {
-        return (int) call.bodyNumber("count", 1, MAX_MESSAGES, 1);
-    }
-
-    private static int truncate(ApiRequest call) {
-        return (int) call.bodyNumber("truncate", 0, MAX_BODY_BYTES, DEFAULT_BODY_BYTES);
-    }
-
-    /** Validates the request first, because {@code read} may remove the messages from their queue. */
-    private ApiResponse messages(ApiRequest call, Supplier<CompletableFuture<List<MessageView>>> read) {
-        boolean base64 = switch (call.text("encoding", "auto")) {
-            case "auto" -> false;
-            case "base64" -> true;
-            default -> throw ApiException.badRequest("encoding is '" + call.text("encoding")
-                    + "': expected auto or base64");
-        };
-        call.acquire(messageResponses, "too many concurrent requests for messages");
-        List<MessageView> messages;
-        try {
-            messages = call.await(read.get());
-        } catch (RuntimeException e) {
-            messageResponses.release();
-            throw e;
-        }
-        return ApiResponse.streamedJson(out -> {
-            try {
-                ApiJson.writeArray(out, messages, message -> MessageJsonCodec.json(message, base64));
-            } finally {
-                messageResponses.release();
-            }
-        });
-    }
-
     private ApiResponse pause(ApiRequest call, boolean paused) {
         QueueDescriptor info = find(call);
         call.await(broker.pause(call.actor(), info.virtualHost(), info.name(), paused));
         return ApiResponse.of(204);
-    }
-
-    private ApiResponse move(ApiRequest call) {
-        String queue = call.textOrNull("queue");
-        String exchange = call.textOrNull("exchange");
-        if ((queue == null) == (exchange == null)) {
-            throw ApiException.badRequest("expected either queue, or exchange and routing_key, in the body");
-        }
-        return move(call, queue != null
-                ? new MoveTarget.ToExchange("", queue)
-                : new MoveTarget.ToExchange(
-                        ExchangeHttpRoutes.resolveName(Objects.requireNonNull(exchange)),
-                        call.routingKey()));
-    }
-
-    private ApiResponse move(ApiRequest call, MoveTarget to) {
-        QueueDescriptor info = find(call);
-        MessageMoveResult moved = call.await(broker.move(
-                call.actor(), info.virtualHost(), info.name(),
-                call.bodyNumber("count", 1, Long.MAX_VALUE, Long.MAX_VALUE),
-                to));
-        return ApiResponse.of(ApiJson.object()
-                .put("moved", moved.messages())
-                .put("remaining", moved.remaining())
-                .put("stopped", moved.stopReason()));
     }
 }

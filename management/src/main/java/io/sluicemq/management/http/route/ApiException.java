@@ -2,6 +2,7 @@ package io.sluicemq.management.http.route;
 
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.users.UserChangeException;
+import java.util.Collection;
 import java.util.Objects;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
@@ -24,6 +25,11 @@ public final class ApiException extends RuntimeException {
 
     public static ApiException badRequest(@Nullable String reason) {
         return new ApiException(400, "bad_request", reason);
+    }
+
+    public static ApiException unknown(String kind, String name, Collection<String> known) {
+        return badRequest("unknown " + kind + " '" + name + "': expected "
+                + (known.isEmpty() ? "none" : "one of " + String.join(", ", known)));
     }
 
     public static ApiException notFound(@Nullable String reason) {
@@ -129,6 +135,10 @@ public final class ApiException extends RuntimeException {
 
     public int status() {
         return status;
+    }
+
+    public String error() {
+        return error;
     }
 
     public ApiResponse toResponse() {

@@ -1,5 +1,9 @@
 package io.sluicemq.management.http.route;
 
+import io.sluicemq.api.value.Array;
+import io.sluicemq.api.value.Binary;
+import io.sluicemq.api.value.Symbol;
+import io.sluicemq.api.value.UnsignedInteger;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.util.Base64;
@@ -111,6 +115,10 @@ public final class ApiJson {
             case Float _,Double _ -> decimal(((Number) value).doubleValue());
             case byte[] bytes ->
                 MAPPER.getNodeFactory().stringNode(Base64.getEncoder().encodeToString(bytes));
+            case Binary binary -> value(binary.bytes());
+            case Symbol symbol -> value(symbol.name());
+            case UnsignedInteger number -> value(number.value());
+            case Array array -> value(array.elements());
             case Map<?, ?> map -> map(map);
             case Collection<?> list -> array().addAll(list.stream().map(ApiJson::value).toList());
             default -> MAPPER.getNodeFactory().stringNode(value.toString());

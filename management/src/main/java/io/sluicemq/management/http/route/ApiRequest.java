@@ -7,6 +7,7 @@ import io.sluicemq.api.auth.Authenticator.Peer;
 import io.sluicemq.api.users.AdminRole;
 import io.sluicemq.api.value.FieldValueConverter;
 import java.time.Duration;
+import java.util.Collection;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
@@ -16,6 +17,7 @@ import java.util.concurrent.ExecutionException;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
+import java.util.function.Predicate;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import tools.jackson.databind.JsonNode;
@@ -34,7 +36,8 @@ public final class ApiRequest {
     private final @Nullable AdminLogin login;
     private final String peer;
     private final Supplier<List<String>> virtualHosts;
-    private final long deadlineNanos;
+    private final Duration timeout;
+    private long deadlineNanos;
     private @Nullable ObjectNode json;
 
     /**
@@ -51,7 +54,13 @@ public final class ApiRequest {
         this.login = login;
         this.peer = peer;
         this.virtualHosts = virtualHosts;
-        this.deadlineNanos = System.nanoTime() + timeout.toNanos();
+        this.timeout = timeout;
+        restartTimeout();
+    }
+
+    /** Gives the next part of a streamed response as much time as a request. */
+    public void restartTimeout() {
+        deadlineNanos = System.nanoTime() + timeout.toNanos();
     }
 
     /** Returns a request whose body is a part of this one's, for reading its fields. */
@@ -242,6 +251,25 @@ public final class ApiRequest {
             throw ApiException.badRequest(name + " is " + value + ": expected a number from " + min + " to " + max);
         }
         return number;
+    }
+
+    /** Returns a field of the body that is absent, or an array of at least one string. */
+    public List<String> texts(String name) {
+        JsonNode value = json().path(name);
+        if (!value.isMissingNode() && !value.isNull()
+                && (!value.isArray() || value.isEmpty() || !value.valueStream().allMatch(JsonNode::isString))) {
+            throw ApiException.badRequest(name + " is " + value + ": expected an array of at least one string");
+        }
+        return value.valueStream().map(JsonNode::asString).toList();
+    }
+
+    /** Rejects a body that has any other field, unless that is null. */
+    public void requireOnly(Collection<String> fields, Predicate<String> tolerated) {
+        json().forEachEntry((name, value) -> {
+            if (!fields.contains(name) && !value.isNull() && !tolerated.test(name)) {
+                throw ApiException.unknown("field", name, fields);
+            }
+        });
     }
 
     /** Returns an object field of the body as an argument table; empty if absent. */

@@ -58,7 +58,11 @@ public record ApiResponse(
     }
 
     public static ApiResponse streamedJson(BodyWriter stream) {
-        return new ApiResponse(200, JSON, EMPTY, Map.of(), stream);
+        return streamed(JSON, stream);
+    }
+
+    public static ApiResponse streamed(String contentType, BodyWriter stream) {
+        return new ApiResponse(200, contentType, EMPTY, Map.of(), stream);
     }
 
     public static ApiResponse of(JsonNode json) {

@@ -3,6 +3,8 @@ package io.sluicemq.management.http.route;
 import io.sluicemq.api.users.AdminRole;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Optional;
+import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -12,11 +14,13 @@ import org.jspecify.annotations.Nullable;
  * @param path a template: {@code {name}} matches one decoded segment, and {@code {name*}} the rest of the path
  * @param role the required role; null if no authentication is required
  * @param anonymous whether a request without credentials is served despite {@code role}
- * @param body a description of the request body; null if there is none
+ * @param body a description of the request body, which defines the {@link #bodyFields}; null if there is none
  */
 public record HttpRoute(
         String method, String path, @Nullable AdminRole role, boolean anonymous, String summary, List<Parameter> query,
         @Nullable String body, Handler handler) {
+
+    private static final Pattern FIELD = Pattern.compile("`([^`]+)`");
 
     public HttpRoute {
         query = List.copyOf(query);
@@ -80,6 +84,16 @@ public record HttpRoute(
     public boolean authenticates(@Nullable String authorization) {
         return !anonymous || (role != null && authorization != null
                 && authorization.regionMatches(true, 0, "Basic ", 0, "Basic ".length()));
+    }
+
+    /**
+     * Returns the only fields that the body may have: the names in backticks in its description, or none if that is
+     * {@code empty}. The result is absent if there is no such name, in which case the handler checks the body.
+     */
+    public Optional<List<String>> bodyFields() {
+        return Optional.ofNullable(body)
+                .map(text -> FIELD.matcher(text).results().map(field -> field.group(1)).toList())
+                .filter(fields -> !fields.isEmpty() || "empty".equals(body));
     }
 
     List<String> segments() {

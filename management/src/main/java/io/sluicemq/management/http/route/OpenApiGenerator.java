@@ -72,7 +72,9 @@ public final class OpenApiGenerator {
                 .put("type", each.type()));
         if (route.body() != null) {
             ObjectNode body = operation.putObject("requestBody").put("description", route.body());
-            body.putObject("content").putObject(ApiResponse.JSON).putObject("schema").put("type", "object");
+            ObjectNode schema =
+                    body.putObject("content").putObject(ApiResponse.JSON).putObject("schema").put("type", "object");
+            route.bodyFields().ifPresent(fields -> fields.forEach(schema.putObject("properties")::putObject));
         }
         ObjectNode responses = operation.putObject("responses");
         responses.putObject("2XX").put("description", "Success");

@@ -54,8 +54,8 @@ export const ACTIONS = {
             const body = {...(where === 'queue' ? {queue: to} : {}), ...(count ? {count: Number(count)} : {})};
             const moved = await api.post(
                 api.path('queues', queue.vhost, queue.name, where === 'queue' ? 'move' : 'retry'), body);
-            return 'Moved ' + f.plural(moved.moved, 'message') + '; ' + f.count(moved.remaining) + ' remain.'
-                + (moved.stopped ? ' Stopped early: ' + moved.stopped : '');
+            return 'Moved ' + f.plural(moved.processed, 'message') + '; ' + f.count(moved.remaining) + ' remain.'
+                + (moved.reason ? ' Stopped early: ' + moved.reason : '');
         },
     }),
     delete: queue => ({

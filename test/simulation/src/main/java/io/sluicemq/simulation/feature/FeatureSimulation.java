@@ -50,7 +50,7 @@ public final class FeatureSimulation {
         workloads = List.of(
                 new XaWorkload(this), new LastValueWorkload(this), new DuplicateIdWorkload(this),
                 new DeferralWorkload(this), new ConsumerTimeoutWorkload(this), new SpoolWorkload(this),
-                new AddressWorkload(this), policies);
+                new MessageOperationWorkload(this), new AddressWorkload(this), policies);
     }
 
     /** Runs consecutive seeds, prints each failure and the counts, and returns whether all seeds passed. */

@@ -26,11 +26,17 @@ final class HttpPermissionClient extends ExchangeModelClient {
 
     HttpPermissionClient(PermissionRound round, ModelUser user) {
         super("HTTP", round, user);
+        operations.put("delete messages", () -> {
+            String queue = round.name();
+            call("POST", path("queues", queue) + "/delete", Map.of("count", 1));
+            check(model.mayPurge(user, queue), Violation.CONFIGURE, "deleted messages of '" + queue + "'");
+        });
         operations.put("move", () -> {
             String queue = round.name();
             String to = round.name();
             boolean allowed = model.move(user, queue, to);
-            int moved = call("POST", path("queues", queue) + "/move", Map.of("queue", to)).path("moved").asInt();
+            String action = round.pick(List.of("/move", "/copy"));
+            int moved = call("POST", path("queues", queue) + action, Map.of("queue", to)).path("processed").asInt();
             check(allowed || moved == 0, Violation.WRITE, "moved messages from '" + queue + "' to '" + to + "'");
         });
         operations.put("pause", () -> {

@@ -562,7 +562,7 @@ class ConsoleTest {
         browser.eval("document.querySelector('dialog [name=where]').value = 'queue'");
         submit();
         awaitDialogError(
-                "Rejected: queue 'letters' in vhost '/': cannot move messages: the destination routes to no queue (400)");
+                "Rejected: queue 'letters' in vhost '/': the destination routes a message to no queue (400)");
         browser.eval("document.querySelector('dialog')?.close()");
         browser.drainErrors(); // discard the expected HTTP 400
         channel.queueDelete("letters"); // other tests count the queues

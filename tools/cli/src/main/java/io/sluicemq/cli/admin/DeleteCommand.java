@@ -17,6 +17,7 @@ import tools.jackson.databind.JsonNode;
 /** {@code sluicemq delete}: deletes queues, exchanges and bindings. */
 @Command(
         name = "delete",
+        subcommands = MessageOperationCommand.Delete.class,
         description = "Delete a queue, exchange, binding, virtual host or limit.",
         footer = {
             "",

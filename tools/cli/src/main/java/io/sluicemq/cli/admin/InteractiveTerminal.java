@@ -60,14 +60,20 @@ final class InteractiveTerminal implements AutoCloseable {
         out.flush();
     }
 
+    /** Returns false if the hook runs anyway, because the JVM is shutting down. */
+    static boolean removeShutdownHook(Thread hook) {
+        try {
+            return Runtime.getRuntime().removeShutdownHook(hook);
+        } catch (IllegalStateException shuttingDown) {
+            return false;
+        }
+    }
+
     @Override
     public void close() throws IOException {
-        try {
-            Runtime.getRuntime().removeShutdownHook(shutdownHook);
-        } catch (IllegalStateException shuttingDown) {
-            return; // the shutdown hooks restore the terminal
+        if (removeShutdownHook(shutdownHook)) { // otherwise the shutdown hooks restore the terminal
+            leaveFullScreen();
+            terminal.close();
         }
-        leaveFullScreen();
-        terminal.close();
     }
 }

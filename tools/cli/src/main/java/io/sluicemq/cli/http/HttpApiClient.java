@@ -5,6 +5,7 @@ import io.sluicemq.management.AdminSocketClient;
 import io.sluicemq.management.AdminSocketClient.Response;
 import io.sluicemq.management.AdminSocketUnreachableException;
 import java.io.IOException;
+import java.io.InputStream;
 import java.net.ConnectException;
 import java.net.URI;
 import java.net.URLEncoder;
@@ -125,6 +126,30 @@ public final class HttpApiClient implements AutoCloseable {
         return call("POST", path, body, Map.of()).json();
     }
 
+    /** Posts JSON Lines, and returns the response even if it is an error. */
+    public JsonNode postLines(String path, byte[] lines) {
+        return parse(exchange(HttpRequest.newBuilder(request("POST", path, JsonYamlCodec.object(), Map.of()),
+                (_, _) -> true).POST(BodyPublishers.ofByteArray(lines)).build())).json();
+    }
+
+    public interface ResponseReader<T> {
+        T read(InputStream body) throws IOException;
+    }
+
+    /** Sends a GET, or a POST if there is a body, and reads the response as it arrives. */
+    public <T> T read(String path, @Nullable JsonNode body, ResponseReader<T> reader) {
+        HttpResponse<InputStream> response =
+                exchange(request(body == null ? "GET" : "POST", path, body, Map.of()), BodyHandlers.ofInputStream());
+        try (InputStream in = response.body()) {
+            if (response.statusCode() != 200) {
+                requireSuccess(parse(response.statusCode(), in.readAllBytes()));
+            }
+            return reader.read(in);
+        } catch (IOException e) {
+            throw new RequestFailedException(500, "the transfer is incomplete: " + e);
+        }
+    }
+
     public JsonNode delete(String path, Map<String, String> query, Map<String, String> headers) {
         return call("DELETE", path + query(query), null, headers).json();
     }
@@ -166,9 +191,12 @@ public final class HttpApiClient implements AutoCloseable {
     public record ListResult(List<JsonNode> items, long total) {}
 
     private Response call(String method, String path, @Nullable JsonNode body, Map<String, String> headers) {
-        Response response = data == null
+        return requireSuccess(data == null
                 ? parse(exchange(request(method, path, body, headers)))
-                : callAdminSocket(data, method, path, body, headers);
+                : callAdminSocket(data, method, path, body, headers));
+    }
+
+    private Response requireSuccess(Response response) {
         if (response.isSuccess()) {
             return response;
         }
@@ -210,8 +238,12 @@ public final class HttpApiClient implements AutoCloseable {
     }
 
     private HttpResponse<byte[]> exchange(HttpRequest request) {
+        return exchange(request, BodyHandlers.ofByteArray());
+    }
+
+    private <T> HttpResponse<T> exchange(HttpRequest request, HttpResponse.BodyHandler<T> handler) {
         try {
-            return Objects.requireNonNull(client).send(request, BodyHandlers.ofByteArray());
+            return Objects.requireNonNull(client).send(request, handler);
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
             throw new BrokerUnreachableException("interrupted during a request to " + config().url(), List.of());
@@ -275,12 +307,15 @@ public final class HttpApiClient implements AutoCloseable {
     }
 
     private Response parse(HttpResponse<byte[]> response) {
-        int status = response.statusCode();
-        if (status == 204 || response.body().length == 0 && status < 300) {
+        return parse(response.statusCode(), response.body());
+    }
+
+    private Response parse(int status, byte[] body) {
+        if (status == 204 || body.length == 0 && status < 300) {
             return new Response(status, JsonYamlCodec.object());
         }
         try {
-            return new Response(status, JsonYamlCodec.read(response.body()));
+            return new Response(status, JsonYamlCodec.read(body));
         } catch (JacksonException e) {
             throw new RequestFailedException(status,
                     "the server at " + config().url() + " is not SluiceMQ: HTTP " + status

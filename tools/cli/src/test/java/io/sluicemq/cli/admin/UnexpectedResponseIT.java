@@ -131,17 +131,15 @@ class UnexpectedResponseIT {
     }
 
     @Test
-    void shouldContinueMoveAfterTimeoutAndStopOnError() {
+    void shouldFollowAMoveAndReportWhyItStopped() {
         responses.add("{\"name\": \"a\"}");
-        responses.add("{\"messages_ready\": 12000}");
-        responses.add(
-                "{\"moved\": 4000, \"remaining\": 8000, \"stopped\": \"the move timed out; repeat the request for the remaining messages\"}");
-        responses.add("{\"moved\": 5000, \"remaining\": 3000, \"stopped\": \"\"}");
-        responses.add("{\"moved\": 100, \"remaining\": 2900, \"stopped\": \"'b' is full\"}");
+        responses.add("{\"id\": \"7\", \"state\": \"running\", \"processed\": 4000}");
+        responses.add("{\"id\": \"7\", \"state\": \"blocked\", \"processed\": 9100, \"reason\": \"full\"}");
+        responses.add("{\"state\": \"failed\", \"processed\": 9100, \"remaining\": 2900, \"reason\": \"'b' is full\"}");
 
-        assertThat(run(new MoveCommand(), "a", "--to", "b")).isEqualTo(1);
+        assertThat(run(new MessageOperationCommand.Move(), "a", "--to", "b")).isEqualTo(1);
 
-        assertThat(requests).hasSize(5);
+        assertThat(requests).hasSize(4);
         assertThat(err.toString()).endsWith("9100 messages moved, 2900 remaining: 'b' is full\n");
     }
 
@@ -182,17 +180,6 @@ class UnexpectedResponseIT {
         exchange.sendResponseHeaders(status, body.length);
         exchange.getResponseBody().write(body);
         exchange.close();
-    }
-
-    @Test
-    void shouldSuggestCountWhenDestinationIsFull() {
-        status = 503;
-        responses.add("{\"reason\": \"timeout waiting for capacity\"}");
-
-        assertThat(run(new MoveCommand(), "a", "--exchange", "e", "--key", "k")).isEqualTo(1);
-
-        assertThat(err.toString()).endsWith(
-                "waiting for capacity; use --count N to move only as many messages as fit\n");
     }
 
     @Test

@@ -3,6 +3,7 @@ package io.sluicemq.protocol.amqp10.message;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import io.sluicemq.api.message.DeadLetterEvent;
+import io.sluicemq.api.message.DecodedMessage;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.message.PortableMessage;
 import io.sluicemq.api.message.PortableMessage.Body;
@@ -10,12 +11,14 @@ import io.sluicemq.api.message.PortableMessage.Property;
 import io.sluicemq.api.value.Symbol;
 import io.sluicemq.protocol.common.conversion.BodyDecoder;
 import io.sluicemq.protocol.common.conversion.BodyEncoder;
+import io.sluicemq.protocol.common.conversion.BodyPreview;
 import io.sluicemq.protocol.common.conversion.JmsMessageType;
 import io.sluicemq.protocol.common.jms.JmsMessageFormat;
 import io.sluicemq.protocol.common.jms.JmsRules;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
+import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -52,6 +55,44 @@ public final class Amqp10MessageFormat extends JmsMessageFormat<byte[]> {
     @Override
     public String name() {
         return "amqp-1-0";
+    }
+
+    @Override
+    public boolean isValidHeader(byte[] header) {
+        try {
+            return new Amqp10MessageParser().read(header, 0, header.length).header().length == header.length;
+        } catch (MalformedMessageException e) {
+            return false;
+        }
+    }
+
+    /** As for a producer, the values inside a body are validated only if it arrives in one piece. */
+    @Override
+    public Predicate<byte[]> bodyValidator(int bodyBytes) {
+        BodySectionScanner scanner = new BodySectionScanner((_, _, _) -> {}, false);
+        long[] missing = {bodyBytes};
+        return piece -> {
+            scanner.scan(piece, 0, piece.length);
+            missing[0] -= piece.length;
+            try {
+                if (missing[0] <= 0) {
+                    scanner.checkComplete();
+                }
+            } catch (MalformedMessageException e) {
+                return false;
+            }
+            return piece.length < bodyBytes || Amqp10ToPortableConverter.isValid(piece);
+        };
+    }
+
+    /** Also decodes the values that are not JMS bodies, which other protocols receive as they were sent. */
+    @Override
+    public DecodedMessage decode(Message message, int bodyBytes, int maxBytes) {
+        DecodedMessage decoded = super.decode(message, bodyBytes, maxBytes);
+        return decoded.portable().body() instanceof Body.Encoded sent
+                && Amqp10ToPortableConverter.isValid(message.body())
+                        ? BodyPreview.of(decoded.portable().withBody(Amqp10ToPortableConverter.values(sent)), null)
+                        : decoded;
     }
 
     @Override

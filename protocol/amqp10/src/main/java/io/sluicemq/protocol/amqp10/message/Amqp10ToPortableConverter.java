@@ -11,6 +11,7 @@ import io.sluicemq.api.value.UnsignedInteger;
 import io.sluicemq.protocol.common.conversion.JmsMessageType;
 import java.io.ByteArrayOutputStream;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -70,13 +71,13 @@ final class Amqp10ToPortableConverter {
             case MessageSectionCode.DATA -> readData(body);
             case MessageSectionCode.AMQP_VALUE -> readValue(body, EncodedValueReader.end(body, 1));
             case MessageSectionCode.AMQP_SEQUENCE ->
-                isJms(JmsMessageType.STREAM) && isValid(body) ? readSequences(body) : asSent();
+                isJms(JmsMessageType.STREAM) && isValid(body) ? values(asSent()) : asSent();
             default -> new Body.Empty();
         };
     }
 
     /** The nested values of a body that arrived in chunks have not been validated; see {@link BodySectionScanner}. */
-    private static boolean isValid(byte[] body) {
+    static boolean isValid(byte[] body) {
         try {
             new Amqp10MessageParser().read(body, 0, body.length);
             return true;
@@ -129,7 +130,15 @@ final class Amqp10ToPortableConverter {
         return asSent();
     }
 
-    private Body readSequences(byte[] body) {
+    /** Decodes valid amqp-sequence sections, or an amqp-value. A single value becomes a list of one. */
+    static Body values(Body.Encoded sent) {
+        byte[] body = sent.sections().bytes();
+        if (EncodedValueReader.section(body, 0) == MessageSectionCode.AMQP_VALUE) {
+            Object value = Amqp10ValueDecoder.decode(body, EncodedValueReader.end(body, 1));
+            return value instanceof Map<?, ?> map
+                    ? new Body.Fields(map, sent)
+                    : new Body.Elements(value instanceof List<?> list ? list : Collections.singletonList(value), sent);
+        }
         List<Object> elements = new ArrayList<>();
         int at = 0;
         while (at < body.length && EncodedValueReader.section(body, at) == MessageSectionCode.AMQP_SEQUENCE) {
@@ -137,7 +146,7 @@ final class Amqp10ToPortableConverter {
             elements.addAll((List<?>) requireNonNull(Amqp10ValueDecoder.decode(body, value)));
             at = EncodedValueReader.end(body, value);
         }
-        return new Body.Elements(elements, asSent());
+        return new Body.Elements(elements, sent);
     }
 
     private boolean isJms(JmsMessageType type) {

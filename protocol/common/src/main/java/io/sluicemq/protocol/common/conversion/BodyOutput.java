@@ -18,13 +18,13 @@ import org.jspecify.annotations.Nullable;
  * Passes what a {@link BodyDecoder} reads to a {@link BodyEncoder}, twice. Most encodings put a length before the bytes
  * that it counts, so the first pass only measures, and the second produces the body. Not thread-safe.
  */
-public final class BodyOutput {
+public sealed class BodyOutput permits BodyPreview {
 
     private final BodyEncoder encoder;
-    private final boolean isMap;
-    private final boolean isCollection;
-    private final Map<@Nullable Object, @Nullable Object> entries = new LinkedHashMap<>();
-    private final List<@Nullable Object> elements = new ArrayList<>();
+    final boolean isMap;
+    final boolean isCollection;
+    final Map<@Nullable Object, @Nullable Object> entries = new LinkedHashMap<>();
+    final List<@Nullable Object> elements = new ArrayList<>();
 
     /** The encoded length of each long value, in four bytes. */
     private ByteBuffer lengths = ByteBuffer.allocate(64);

@@ -1,10 +1,12 @@
 package io.sluicemq.protocol.common.jms;
 
+import io.sluicemq.api.message.DecodedMessage;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.message.MessageFormat;
 import io.sluicemq.api.message.PortableMessage;
 import io.sluicemq.api.message.PortableMessage.Property;
 import io.sluicemq.protocol.common.conversion.BodyCodec;
+import io.sluicemq.protocol.common.conversion.BodyPreview;
 import java.util.EnumMap;
 import java.util.LinkedHashMap;
 import java.util.Map;
@@ -61,6 +63,11 @@ public abstract class JmsMessageFormat<H> implements MessageFormat, BodyCodec {
         return new PortableMessage(
                 portable.priority(), portable.properties(), withoutUserId(portable.annotations()),
                 withoutUserId(portable.headers()), portable.deaths(), portable.body());
+    }
+
+    @Override
+    public DecodedMessage decode(Message message, int bodyBytes, int maxBytes) {
+        return BodyPreview.decode(message, bodyBytes, maxBytes);
     }
 
     /** Only the validated field carries a user ID to another protocol, whose clients could trust these headers. */

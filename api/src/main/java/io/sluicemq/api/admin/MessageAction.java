@@ -1,0 +1,48 @@
+package io.sluicemq.api.admin;
+
+import java.util.EnumSet;
+import java.util.Locale;
+import java.util.Set;
+
+/**
+ * What an operation does with each selected message.
+ *
+ * @param exchange with {@code routingKey}, the target of a move or copy; empty to address a queue
+ * @param preview whether to count the messages instead
+ */
+public record MessageAction(Kind kind, String exchange, String routingKey, boolean preview) {
+
+    public enum Kind {
+        COUNT,
+        MOVE,
+        COPY,
+        /** Returns a dead letter to the queue that it last left or, failing that, to its original exchange and key. */
+        RETRY,
+        DELETE,
+        /** Makes a scheduled message ready. */
+        DELIVER;
+
+        /** Returns the states of the messages that the action applies to. */
+        public Set<MessageState> states() {
+            return switch (this) {
+                case COUNT -> EnumSet.allOf(MessageState.class);
+                case MOVE, COPY, RETRY, DELETE ->
+                    EnumSet.of(MessageState.DELAYED, MessageState.READY, MessageState.SCHEDULED);
+                case DELIVER -> EnumSet.of(MessageState.SCHEDULED);
+            };
+        }
+
+        public String label() {
+            return name().toLowerCase(Locale.ROOT);
+        }
+    }
+
+    /** Creates an action that has no target. */
+    public static MessageAction of(Kind kind) {
+        return toQueue(kind, "");
+    }
+
+    public static MessageAction toQueue(Kind kind, String queue) {
+        return new MessageAction(kind, "", queue, false);
+    }
+}

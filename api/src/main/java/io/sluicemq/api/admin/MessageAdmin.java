@@ -1,0 +1,81 @@
+package io.sluicemq.api.admin;
+
+import io.sluicemq.api.message.Message;
+import io.sluicemq.api.message.MessageFormat;
+import java.time.Duration;
+import java.util.List;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The part of {@link BrokerAdmin} that works on chosen messages. Each method scans the queue in bounded slices while it
+ * keeps working: first the unacknowledged and delayed messages, then the ready, scheduled and deferred ones. Messages
+ * that arrive after the start are not included.
+ */
+public interface MessageAdmin {
+
+    /**
+     * @param after a cursor; empty to start at the first message
+     * @param offset the number of selected messages to omit
+     * @param bodyFrom with {@code maxBodyBytes}, the part of each stored body to return
+     * @param maxDuration the time after which the page ends even if it is not full
+     */
+    record Browse(
+            MessageSelection selection, String after, long offset, int bodyFrom, int maxBodyBytes,
+            Duration maxDuration) {
+
+        /** Requests the first page, without a time limit. */
+        public Browse(MessageSelection selection, int maxBodyBytes) {
+            this(selection, "", 0, 0, maxBodyBytes, Duration.ofDays(1));
+        }
+    }
+
+    /**
+     * @param next the cursor of the next page, which may be empty; null at the end of the queue
+     * @param unreadable the number of messages that were omitted because the journal could not be read
+     */
+    record Page(List<MessageView> messages, @Nullable String next, long examined, long unreadable) {}
+
+    /** Returns the selected messages without changing them, up to about 16 MiB. */
+    CompletableFuture<Page> browse(AdminCaller caller, String virtualHost, String queue, Browse request);
+
+    /**
+     * Applies an action in batches. Each batch is one transaction, so a crash neither loses nor duplicates a message.
+     * The operation waits up to a minute at a time for a target that blocks, and stops at one that would reject or drop
+     * a message. The future fails if an error stops the operation before its first message.
+     *
+     * @param progress called on an event loop
+     * @param cancellation the caller completes it to stop the operation after the current batch
+     */
+    CompletableFuture<MessageOperationStatus> apply(
+            AdminCaller caller, String virtualHost, String queue, MessageSelection selection, MessageAction action,
+            Consumer<MessageOperationStatus> progress, CompletableFuture<?> cancellation);
+
+    default CompletableFuture<MessageOperationStatus> apply(
+            AdminCaller caller, String virtualHost, String queue, MessageSelection selection, MessageAction action) {
+        return apply(caller, virtualHost, queue, selection, action, _ -> {}, new CompletableFuture<>());
+    }
+
+    Optional<MessageFormat> messageFormat(String name);
+
+    /** Sends valid messages to a queue in order, as {@link #apply} copies them. */
+    CompletableFuture<MessageOperationStatus> importMessages(
+            AdminCaller caller, String virtualHost, String queue, List<Message> messages,
+            CompletableFuture<?> cancellation);
+
+    /** Starts to import a message that has a large body. */
+    CompletableFuture<BodyUpload> upload(AdminCaller caller, String virtualHost, String queue, int bodyBytes);
+
+    /** A body that is stored piece by piece. Call one method at a time, and always {@link #close}. */
+    interface BodyUpload {
+
+        CompletableFuture<@Nullable Void> write(byte[] piece);
+
+        /** Imports the message with this body instead of its own. */
+        CompletableFuture<MessageOperationStatus> finish(Message message, CompletableFuture<?> cancellation);
+
+        void close();
+    }
+}

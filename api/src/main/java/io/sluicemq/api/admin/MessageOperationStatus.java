@@ -1,0 +1,22 @@
+package io.sluicemq.api.admin;
+
+import io.sluicemq.api.BrokerError;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The progress or result of an operation on messages.
+ *
+ * @param total about how many messages the operation examines
+ * @param processed the messages that have been counted, or for which the action is durable
+ * @param skipped the IDs that selected no message, the unreadable messages, and the dead letters with no route back
+ * @param remaining the ready messages in the queue at the end
+ * @param error why the operation is blocked or has failed; otherwise null
+ */
+public record MessageOperationStatus(
+        State state, long total, long examined, long processed, long skipped, long remaining,
+        @Nullable BrokerError error) {
+
+    public enum State {
+        RUNNING, BLOCKED, COMPLETED, CANCELLED, FAILED
+    }
+}

@@ -1,0 +1,278 @@
+package io.sluicemq.broker.admin;
+
+import static java.util.Objects.requireNonNull;
+
+import io.sluicemq.api.BrokerError;
+import io.sluicemq.api.Callback;
+import io.sluicemq.api.Completion;
+import io.sluicemq.api.admin.MessageAction;
+import io.sluicemq.api.admin.MessageAction.Kind;
+import io.sluicemq.api.admin.MessageOperationStatus;
+import io.sluicemq.api.admin.MessageOperationStatus.State;
+import io.sluicemq.api.admin.MessageSelection;
+import io.sluicemq.api.admin.MessageState;
+import io.sluicemq.api.consumer.Delivery;
+import io.sluicemq.api.message.DeadLetterEvent;
+import io.sluicemq.api.message.Message;
+import io.sluicemq.base.Loop;
+import io.sluicemq.base.LoopOwned;
+import io.sluicemq.broker.admission.AdmissionController;
+import io.sluicemq.broker.queue.MessageScan.Match;
+import io.sluicemq.broker.queue.MessageScan.Slice;
+import io.sluicemq.broker.session.ServerSession;
+import io.sluicemq.broker.settings.AddressFullPolicy;
+import io.sluicemq.broker.transaction.LocalTransaction;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Objects;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
+import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Applies an action to messages in batches. Each batch is one transaction, so a message is always in either its source
+ * or its target. A batch that fails is halved, so that the target receives as many messages as fit; only a single
+ * message waits for capacity. Owned by the session's loop.
+ *
+ * <p>Invariant: each message taken is settled by a successful commit or released to its original position.
+ */
+@LoopOwned
+final class MessageOperation {
+
+    private static final int MAX_BATCH = 1000;
+    private static final long BLOCK_TIMEOUT_NANOS = TimeUnit.SECONDS.toNanos(60);
+
+    /** The source would remove a message that its target has dropped. */
+    private static final Set<AddressFullPolicy> DECLINED_ALWAYS = Set.of(AddressFullPolicy.DROP);
+
+    private static final Set<AddressFullPolicy> DECLINED_BY_BATCHES =
+            Set.of(AddressFullPolicy.DROP, AddressFullPolicy.FAIL, AddressFullPolicy.BLOCK);
+
+    private final AdminActions.AdminAction<MessageOperationStatus> action;
+    private final ServerSession session;
+    private final AdmissionController admission;
+    private final String queue;
+    private final MessageAction what;
+    private final Consumer<MessageOperationStatus> progress;
+    private final Consumer<MessageOperationStatus> onEnd;
+    private final List<Match> pending = new ArrayList<>();
+
+    /** Null for an import, whose messages are all pending from the start. */
+    private @Nullable MessageCursor messages;
+
+    private boolean hasMore;
+    private boolean cancelled;
+    private int batchSize = MAX_BATCH;
+    private long limit = Long.MAX_VALUE;
+    private long missingIds;
+    private long total;
+    private long examined;
+    private long processed;
+    private long skipped;
+
+    /** @param onEnd receives the result before the caller does, even if the caller no longer waits for it */
+    MessageOperation(
+            AdminActions.AdminAction<MessageOperationStatus> action, String queue, MessageAction what,
+            Consumer<MessageOperationStatus> progress, Consumer<MessageOperationStatus> onEnd,
+            CompletableFuture<?> cancellation) {
+        this.action = action;
+        this.session = action.session();
+        this.admission = session.producers().admission();
+        this.queue = queue;
+        this.what = what;
+        this.progress = progress;
+        this.onEnd = onEnd;
+        cancellation.thenRun(() -> session.loop().execute(() -> {
+            cancelled = true;
+            admission.rejectBlocked(0);
+        }));
+    }
+
+    void start(MessageSelection chosen) {
+        MessageSelection selection = chosen.in(what.kind().states());
+        if (what.kind() == Kind.RETRY) {
+            selection = selection.and(message -> !message.deaths().isEmpty());
+        }
+        messages = new MessageCursor(session, queue, selection, "", !onlyCounts() && what.kind() != Kind.COPY);
+        hasMore = true;
+        limit = selection.limit();
+        missingIds = selection.ids().size();
+        checkTargetAndStart();
+    }
+
+    void start(List<Message> imported) {
+        for (Message each : imported) {
+            each.retainBody();
+            pending.add(new Match("", "", MessageState.READY, each, false, 0, null));
+        }
+        total = imported.size();
+        checkTargetAndStart();
+    }
+
+    private void checkTargetAndStart() {
+        BrokerError error = null;
+        if (what.kind() == Kind.MOVE && what.exchange().isEmpty() && what.routingKey().equals(queue)) {
+            error = notAllowed("cannot move messages from a queue to itself");
+        } else if (what.kind() == Kind.MOVE || what.kind() == Kind.COPY) {
+            error = session.producers().checkPublishAccess(what.exchange(), what.routingKey());
+        }
+        if (error == null) {
+            advance();
+        } else {
+            end(error);
+        }
+    }
+
+    private boolean onlyCounts() {
+        return what.preview() || what.kind() == Kind.COUNT;
+    }
+
+    private BrokerError notAllowed(String reason) {
+        return new BrokerError.NotAllowed(BrokerError.Kind.QUEUE, queue, session.virtualHost(), reason);
+    }
+
+    /** Starts the next step in a new task, which lets other work run and bounds the recursion. */
+    private void advance() {
+        session.loop().execute(() -> action.guarded(() -> {
+            if (cancelled || action.isDone() || (pending.isEmpty() && (!hasMore || processed >= limit))) {
+                end(null);
+            } else if (pending.isEmpty()) {
+                requireNonNull(messages).next((int) Math.min(batchSize, limit - processed), this::onSlice);
+            } else if (onlyCounts()) {
+                onApplied(pending.size());
+            } else if (what.kind() == Kind.DELETE) {
+                delete();
+            } else {
+                commit(pending.subList(0, Math.min(batchSize, pending.size())));
+            }
+        }));
+    }
+
+    private void onSlice(Slice slice) {
+        pending.addAll(slice.matches());
+        hasMore = slice.cursor() != null;
+        total = Math.max(total, slice.total());
+        examined += slice.examined();
+        skipped += slice.unreadable();
+        missingIds -= slice.matches().size() + slice.unreadable();
+        if (slice.error() == null) {
+            progress.accept(status(State.RUNNING, 0, null));
+            advance();
+        } else {
+            end(slice.error());
+        }
+    }
+
+    /** Needs no transaction, whose record would have to wait while the disk is full. */
+    private void delete() {
+        Completion removed = Completion.of(session.loop(), _ -> onApplied(pending.size()));
+        for (Match each : pending) {
+            removed.addPending();
+            requireNonNull(each.taken()).settle(Delivery.Outcome.ACCEPTED, removed);
+        }
+        removed.seal();
+    }
+
+    private void commit(List<Match> batch) {
+        LocalTransaction transaction = (LocalTransaction) session.beginTransaction();
+        int routed = 0;
+        while (routed < batch.size() && publish(transaction, batch.get(routed).message())) {
+            routed++;
+        }
+        if (action.alarm() instanceof String alarm) {
+            transaction.rollback();
+            end(new BrokerError.Unavailable(alarm));
+        } else if (routed > 0) {
+            commit(transaction, routed);
+        } else if (what.kind() == Kind.RETRY) {
+            pending.removeFirst().release();
+            skipped++;
+            advance();
+        } else {
+            end(notAllowed("the destination routes a message to no queue"));
+        }
+    }
+
+    private void commit(LocalTransaction transaction, int count) {
+        transaction.decline(count == 1 ? DECLINED_ALWAYS : DECLINED_BY_BATCHES);
+        transaction.settle(pending.stream().limit(count).map(Match::taken).filter(Objects::nonNull).toList(),
+                Delivery.Outcome.ACCEPTED);
+        Loop.Timer timeout =
+                session.loop().schedule(BLOCK_TIMEOUT_NANOS, () -> admission.rejectBlocked(BLOCK_TIMEOUT_NANOS));
+        transaction.commit(Callback.then(() -> {
+            timeout.cancel();
+            batchSize = Math.min(MAX_BATCH, 2 * batchSize);
+            onApplied(count);
+        }, error -> {
+            timeout.cancel();
+            batchSize = Math.max(1, count / 2);
+            if (count > 1 || cancelled) {
+                advance();
+            } else {
+                end(error);
+            }
+        }));
+        admission.blockedRequests(transaction)
+                .forEach(blocked -> progress.accept(status(State.BLOCKED, 0, blocked.account().fullError())));
+    }
+
+    /** Returns false if the message reaches no queue. */
+    private boolean publish(LocalTransaction transaction, Message message) {
+        if (what.kind() == Kind.DELIVER) {
+            transaction.enqueue(
+                    message.republished(message.exchange(), message.routingKey(), now()).notBefore(0),
+                    requireNonNull(messages).queue());
+            return true;
+        }
+        if (what.kind() != Kind.RETRY) {
+            return publish(transaction, message, what.exchange(), what.routingKey());
+        }
+        DeadLetterEvent latest = message.deaths().getFirst();
+        if (session.host().table().queue(latest.queue()) != null) {
+            return publish(transaction, message, "", latest.queue());
+        }
+        return !latest.routingKeys().isEmpty()
+                && publish(transaction, message, latest.exchange(), latest.routingKeys().getFirst());
+    }
+
+    private boolean publish(LocalTransaction transaction, Message message, String exchange, String routingKey) {
+        return transaction.publish(message.republished(exchange, routingKey, now())).queueCount() > 0;
+    }
+
+    private long now() {
+        return session.loop().currentTimeMillis();
+    }
+
+    private void onApplied(int count) {
+        List<Match> batch = pending.subList(0, count);
+        batch.forEach(each -> each.message().releaseBody());
+        batch.clear();
+        processed += count;
+        progress.accept(status(State.RUNNING, 0, null));
+        advance();
+    }
+
+    private void end(@Nullable BrokerError error) {
+        boolean complete = pending.isEmpty() && (!hasMore || processed >= limit);
+        State state = error != null ? State.FAILED : complete ? State.COMPLETED : State.CANCELLED;
+        skipped += state == State.COMPLETED && !hasMore ? Math.max(0, missingIds) : 0;
+        pending.reversed().forEach(Match::release); // this order saves the queue a search for each position
+        pending.clear();
+        onEnd.accept(status(state, 0, error));
+        Consumer<Long> respond =
+                remaining -> action.complete(processed == 0 ? error : null, status(state, remaining, error));
+        if (action.isDone() || messages == null || error instanceof BrokerError.AccessRefused) {
+            respond.accept(0L);
+        } else {
+            // This lookup follows the releases to the queue's loop, so the messages are back before the response.
+            session.topology().findQueue(
+                    queue, Callback.of(found -> respond.accept(found.readyMessages()), _ -> respond.accept(0L)));
+        }
+    }
+
+    private MessageOperationStatus status(State state, long remaining, @Nullable BrokerError error) {
+        return new MessageOperationStatus(state, total, examined, processed, skipped, remaining, error);
+    }
+}

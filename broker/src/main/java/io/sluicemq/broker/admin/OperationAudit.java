@@ -1,0 +1,54 @@
+package io.sluicemq.broker.admin;
+
+import io.sluicemq.api.admin.MessageAction;
+import io.sluicemq.api.admin.MessageOperationStatus;
+import io.sluicemq.api.admin.MessageSelection;
+import io.sluicemq.base.CountFormat;
+import io.sluicemq.base.LogSanitizer;
+import io.sluicemq.base.LoopOwned;
+import java.util.Locale;
+import java.util.function.Consumer;
+
+/** Records an operation on messages twice: its start, which a crash may follow, and its result. */
+@LoopOwned
+final class OperationAudit {
+
+    private static final int MAX_CHARACTERS = 150;
+
+    private final MessageSelection selection;
+    private final MessageAction what;
+    private final Consumer<String> log;
+    private boolean started;
+
+    /** @param log receives a text that the name of the queue completes */
+    OperationAudit(MessageSelection selection, MessageAction what, Consumer<String> log) {
+        this.selection = selection;
+        this.what = what;
+        this.log = log;
+    }
+
+    /** The first report precedes the first change, and follows the authorization. */
+    void onProgress(MessageOperationStatus status) {
+        if (started || what.preview() || what.kind() == MessageAction.Kind.COUNT) {
+            return;
+        }
+        started = true;
+        String exchange = what.exchange().isEmpty() ? "" : " to exchange '" + what.exchange() + "'";
+        String key = what.routingKey().isEmpty()
+                ? ""
+                : (exchange.isEmpty() ? " to queue '" : " with key '") + what.routingKey() + "'";
+        log.accept("started to " + what.kind().label() + " messages" + quote(" matching ", selection.selector())
+                + quote(" with the IDs ", String.join(",", selection.ids())) + exchange + key + " from the queue");
+    }
+
+    private static String quote(String label, String text) {
+        return text.isEmpty() ? "" : label + "\"" + LogSanitizer.sanitize(text, MAX_CHARACTERS) + "\"";
+    }
+
+    void onEnd(MessageOperationStatus result) {
+        if (started) {
+            log.accept(result.state().name().toLowerCase(Locale.ROOT) + " the " + what.kind().label()
+                    + " operation after " + CountFormat.format(result.processed(), "message") + " of the queue");
+        }
+    }
+}

@@ -1,0 +1,69 @@
+package io.sluicemq.broker.admin;
+
+import io.sluicemq.api.BrokerError;
+import io.sluicemq.api.Callback;
+import io.sluicemq.api.admin.MessageAdmin;
+import io.sluicemq.api.admin.MessageOperationStatus;
+import io.sluicemq.api.admin.OperationRejectedException;
+import io.sluicemq.api.message.BodyWriter;
+import io.sluicemq.api.message.Message;
+import io.sluicemq.base.LoopOwned;
+import io.sluicemq.broker.eventloop.LoopContext;
+import java.nio.ByteBuffer;
+import java.util.concurrent.CompletableFuture;
+import java.util.function.BiFunction;
+import org.jspecify.annotations.Nullable;
+
+/** Stores the body of an imported message. Each method passes its work to the loop that owns the writer. */
+@LoopOwned
+final class UploadOperation implements MessageAdmin.BodyUpload, BodyWriter.Listener {
+
+    private final LoopContext context;
+    private final BodyWriter writer;
+    private final BiFunction<Message, CompletableFuture<?>, CompletableFuture<MessageOperationStatus>> importer;
+    private CompletableFuture<@Nullable Void> writable = CompletableFuture.completedFuture(null);
+
+    UploadOperation(
+            LoopContext context,
+            BiFunction<Message, CompletableFuture<?>, CompletableFuture<MessageOperationStatus>> importer) {
+        this.importer = importer;
+        this.context = context;
+        this.writer = context.bodies.openWriter(this);
+    }
+
+    @Override
+    public CompletableFuture<@Nullable Void> write(byte[] piece) {
+        return CompletableFuture.supplyAsync(() -> {
+            if (!writable.isCompletedExceptionally() && !writer.write(ByteBuffer.wrap(piece))) {
+                writable = new CompletableFuture<>();
+            }
+            return writable;
+        }, context.loop::execute).thenCompose(future -> future);
+    }
+
+    @Override
+    public void onWritable() {
+        writable.complete(null);
+    }
+
+    @Override
+    public void onFailed(BrokerError error) {
+        writable.completeExceptionally(new OperationRejectedException(error));
+        writable = CompletableFuture.failedFuture(new OperationRejectedException(error));
+    }
+
+    @Override
+    public CompletableFuture<MessageOperationStatus> finish(Message message, CompletableFuture<?> cancellation) {
+        CompletableFuture<Message> result = new CompletableFuture<>();
+        context.loop.execute(() -> writer.finish(Callback.of(body -> {
+            result.complete(message.withBody(body, writer.prefix()));
+        }, error -> result.completeExceptionally(new OperationRejectedException(error)))));
+        return result.thenCompose(
+                stored -> importer.apply(stored, cancellation).whenComplete((_, _) -> stored.releaseBody()));
+    }
+
+    @Override
+    public void close() {
+        context.loop.execute(writer::abort);
+    }
+}

@@ -1,0 +1,346 @@
+package io.sluicemq.broker.queue;
+
+import static java.util.Objects.requireNonNull;
+
+import io.sluicemq.api.admin.MessageSelection;
+import io.sluicemq.api.admin.MessageState;
+import io.sluicemq.api.message.Message;
+import io.sluicemq.api.message.RemovalReason;
+import io.sluicemq.base.LoopOwned;
+import io.sluicemq.broker.queue.entry.QueueEntry;
+import io.sluicemq.broker.queue.index.PagedIndex;
+import io.sluicemq.broker.queue.index.ResidentMessageList;
+import io.sluicemq.broker.queue.index.ScheduledMessage;
+import io.sluicemq.broker.queue.pending.DeadLetterBacklog;
+import io.sluicemq.broker.settings.DeferralQueue;
+import java.util.ArrayList;
+import java.util.Collection;
+import java.util.Comparator;
+import java.util.HashSet;
+import java.util.Iterator;
+import java.util.List;
+import java.util.PriorityQueue;
+import java.util.Set;
+import java.util.function.Function;
+import java.util.function.Supplier;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+import java.util.stream.IntStream;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Enumerates a queue's messages for a {@link MessageScan}, by section and then by key. An ID consists of a key and the
+ * queue's ID prefix, which changes when recovery renumbers the messages. A cursor also names the section.
+ */
+@LoopOwned
+final class MessageLocator {
+
+    private static final Pattern ID = Pattern.compile("(?:([0-3])\\.)?(\\w+)-([0-9a-z]{1,12})-([0-9a-z]{1,12})");
+    private static final int RADIX = 36;
+
+    /** The major keys below this are priority levels, and those above it are delivery times. */
+    private static final long LEAVING_KEY = 256;
+
+    private static final int MAX_SORTED_PER_STEP = 8192;
+
+    /** Taking a message from the middle of a heap costs its size, which this bounds for one step. */
+    private static final int MAX_HEAP_WORK = 1 << 22;
+
+    private static final int LEAVING = 0;
+    private static final int UNSETTLED = 1;
+    private static final int READY = 2;
+    private static final int SCHEDULED = 3;
+
+    private record Key(long major, long minor) implements Comparable<Key> {
+
+        static final Key BEFORE_ALL = new Key(0, -1);
+
+        @Override
+        public int compareTo(Key other) {
+            return major == other.major ? Long.compare(minor, other.minor) : Long.compare(major, other.major);
+        }
+    }
+
+    /** Where a message is now: in memory or, if {@code message} is null, at a journal position. */
+    record Location(
+            MessageState state, @Nullable Message message, long position, long sizeBytes, boolean redelivered,
+            int deliveryCount) {}
+
+    /** A message that was in the queue when it was enumerated. */
+    static final class Candidate {
+        private final int section;
+        private final Key key;
+        private final Supplier<@Nullable Location> locate;
+        private final Function<Message, @Nullable QueueEntry> take;
+
+        /** The content, once it has been read from {@link #readPosition}. */
+        @Nullable
+        Message read;
+
+        long readPosition;
+
+        private Candidate(
+                int section, Key key, Supplier<@Nullable Location> locate,
+                Function<Message, @Nullable QueueEntry> take) {
+            this.section = section;
+            this.key = key;
+            this.locate = locate;
+            this.take = take;
+        }
+
+        /** Returns null if the message has left its section. */
+        @Nullable
+        Location locate() {
+            return locate.get();
+        }
+
+        /** Removes a message that has just been located. Returns null if it belongs to a consumer or transaction. */
+        @Nullable
+        QueueEntry take(Message content) {
+            return take.apply(content);
+        }
+    }
+
+    private final QueueCoordinator queue;
+    private final Set<MessageState> states;
+    private final boolean takes;
+    private final boolean defers;
+    private final String prefix;
+    private final long[] endSequences;
+    private final long total;
+
+    /** Null unless the messages are selected by ID. */
+    private final @Nullable Set<Key> wanted;
+
+    private int section;
+    private Key last = Key.BEFORE_ALL;
+    private boolean stale;
+    private @Nullable SortedSection<?> sorted;
+
+    MessageLocator(QueueCoordinator queue, MessageSelection selection, String after, boolean takes) {
+        this.queue = queue;
+        this.states = selection.states();
+        this.takes = takes;
+        this.defers = DeferralQueue.isName(queue.name());
+        this.prefix = requireNonNull(queue.messageIdPrefix);
+        this.endSequences = queue.ready.nextSequences();
+        this.wanted = selection.ids().isEmpty() ? null : keysOf(selection.ids());
+        this.total = wanted != null
+                ? wanted.size()
+                : IntStream.rangeClosed(LEAVING, SCHEDULED).mapToLong(this::size).sum();
+        if (!after.isEmpty()) {
+            Matcher cursor = ID.matcher(after);
+            stale = !cursor.matches() || cursor.group(1) == null || !cursor.group(2).equals(prefix);
+            section = stale ? LEAVING : Integer.parseInt(cursor.group(1));
+            last = stale ? last : keyOf(cursor);
+        }
+    }
+
+    private Set<Key> keysOf(Set<String> ids) {
+        Set<Key> keys = new HashSet<>();
+        ids.stream().map(ID::matcher).filter(id -> id.matches() && id.group(2).equals(prefix))
+                .forEach(id -> keys.add(keyOf(id)));
+        return keys;
+    }
+
+    private static Key keyOf(Matcher id) {
+        return new Key(Long.parseLong(id.group(3), RADIX), Long.parseLong(id.group(4), RADIX));
+    }
+
+    /** The highest priority sorts first. */
+    private Key keyOf(int level, long sequence) {
+        return new Key(queue.ready.levels() - 1L - level, sequence);
+    }
+
+    String idOf(Candidate each) {
+        return prefix + "-" + Long.toString(each.key.major, RADIX) + "-" + Long.toString(each.key.minor, RADIX);
+    }
+
+    String cursorOf(Candidate each) {
+        return each.section + "." + idOf(each);
+    }
+
+    boolean isStale() {
+        return stale;
+    }
+
+    boolean hasEnded() {
+        return section > SCHEDULED;
+    }
+
+    long total() {
+        return total;
+    }
+
+    private MessageState readyState() {
+        return defers ? MessageState.DEFERRED : MessageState.READY;
+    }
+
+    /** Returns the number of a section's messages that may be in a selected state. */
+    private long size(int of) {
+        return switch (of) {
+            case LEAVING -> defers && states.contains(readyState()) ? queue.facade.gauges().pendingDeadLetters() : 0;
+            case UNSETTLED -> states.contains(MessageState.UNACKNOWLEDGED)
+                    ? queue.unacked.size()
+                    : states.contains(MessageState.DELAYED) ? queue.redeliveries.size() : 0;
+            case READY -> states.contains(readyState()) ? queue.ready.size() : 0;
+            default -> states.contains(MessageState.SCHEDULED) ? queue.scheduled.size() : 0;
+        };
+    }
+
+    /** Does a bounded amount of work, which adds up to {@code max} messages, and possibly none. */
+    void addNext(Collection<Candidate> out, int max) {
+        long size = size(section);
+        boolean ended = size == 0;
+        if (!ended && section == READY && wanted == null) {
+            ended = addReady(out, max);
+        } else if (!ended) {
+            sorted = sorted == null ? sortSection() : sorted;
+            ended = sorted.addNext(out, takes && section != READY ? Math.clamp(MAX_HEAP_WORK / size, 1, max) : max);
+        }
+        if (ended) {
+            section++;
+            last = Key.BEFORE_ALL;
+            sorted = null;
+        }
+    }
+
+    /** Returns whether the section has ended. */
+    private boolean addReady(Collection<Candidate> out, int max) {
+        for (int i = 0; i < max && last.major < endSequences.length; i++) {
+            int level = (int) (endSequences.length - 1 - last.major);
+            long from = last.minor + 1;
+            long sequence = Math.min(
+                    queue.ready.residents(level) instanceof ResidentMessageList list
+                            ? list.firstFrom(from)
+                            : Long.MAX_VALUE,
+                    queue.ready.hasPaged(level) ? queue.ready.paged(level).firstFrom(from) : Long.MAX_VALUE);
+            last = sequence < endSequences[level] ? keyOf(level, sequence) : new Key(last.major + 1, -1);
+            if (last.minor >= 0) {
+                out.add(ready(last));
+            }
+        }
+        return last.major >= endSequences.length;
+    }
+
+    private SortedSection<?> sortSection() {
+        return switch (section) {
+            case LEAVING -> leaving();
+            case UNSETTLED -> {
+                List<QueueEntry> entries = new ArrayList<>(queue.unacked.size());
+                for (QueueEntry entry = queue.unacked.oldest(); entry != null; entry = entry.next) {
+                    if (!entry.isScheduled()) {
+                        entries.add(entry);
+                    }
+                }
+                yield new SortedSection<>(entries.iterator(), each -> keyOf(queue.ready.level(each), each.sequence),
+                        this::unsettled);
+            }
+            case READY -> new SortedSection<>(
+                    requireNonNull(wanted).stream().filter(key -> key.major < endSequences.length).iterator(),
+                    key -> key, this::ready);
+            default -> new SortedSection<>(queue.scheduled.all().iterator(), MessageLocator::keyOf, this::scheduled);
+        };
+    }
+
+    /** Deferred messages expire at once and pass on in order, so the count of expired messages numbers them. */
+    private SortedSection<Integer> leaving() {
+        DeadLetterBacklog backlog = queue.dequeue.deadLetterBacklog();
+        List<DeadLetterBacklog.WaitingDeadLetter> all = backlog.all();
+        long first = Integer.MAX_VALUE + queue.dequeue.removals().getOrDefault(RemovalReason.EXPIRED, 0L) - all.size();
+        Function<Integer, Key> key = index -> new Key(LEAVING_KEY, first + index);
+        return new SortedSection<>(IntStream.range(0, all.size()).iterator(), key, index -> {
+            DeadLetterBacklog.WaitingDeadLetter each = all.get(index);
+            return new Candidate(LEAVING, key.apply(index), () -> new Location(
+                    MessageState.DEFERRED, each.message(), backlog.currentPosition(each), each.sizeBytes(), false, 0),
+                    _ -> null);
+        });
+    }
+
+    private Candidate unsettled(QueueEntry entry) {
+        int level = queue.ready.level(entry);
+        return new Candidate(UNSETTLED, keyOf(level, entry.sequence), () -> {
+            boolean delayed = entry.consumer == null && queue.redeliveries.size() > 0;
+            return queue.unacked.contains(entry)
+                    ? locate(entry, delayed ? MessageState.DELAYED : MessageState.UNACKNOWLEDGED)
+                    : null;
+        }, content -> queue.redeliveries.requeueNow(entry) ? takeReady(level, entry.sequence, content) : null);
+    }
+
+    private static Location locate(QueueEntry entry, MessageState state) {
+        return new Location(state, entry.message.hasContent() ? entry.message : null,
+                PagedIndex.position(entry.position), entry.message.sizeBytes(), entry.redelivered,
+                entry.deliveryCount);
+    }
+
+    private Candidate ready(Key key) {
+        int level = (int) (endSequences.length - 1 - key.major);
+        return new Candidate(
+                READY, key, () -> locateReady(level, key.minor), content -> takeReady(level, key.minor, content));
+    }
+
+    private @Nullable Location locateReady(int level, long sequence) {
+        if (!queue.ready.hasPaged(level) || !queue.ready.paged(level).contains(sequence)) {
+            return queue.ready.find(level, sequence) instanceof QueueEntry entry ? locate(entry, readyState()) : null;
+        }
+        PagedIndex index = queue.ready.paged(level);
+        long location = index.location(sequence);
+        int failures = queue.journaled.failedDeliveries(
+                location == PagedIndex.IN_MEMORY ? PagedIndex.pinnedKey(level, sequence) : location);
+        return new Location(readyState(), index.message(sequence), PagedIndex.position(location),
+                index.bytesToRead(sequence, sequence), failures >= 0, Math.max(0, failures));
+    }
+
+    private QueueEntry takeReady(int level, long sequence, Message content) {
+        if (queue.ready.find(level, sequence) instanceof QueueEntry resident) {
+            queue.pending.remove(resident);
+            return resident;
+        }
+        // A copy, because the queue charges the message, and a delayed one may be shared with other queues.
+        QueueEntry paged = queue.pager.extract(level, sequence, content.withBodyOf(content));
+        queue.pending.onRemoved(paged);
+        return paged;
+    }
+
+    private static Key keyOf(ScheduledMessage each) {
+        return new Key(LEAVING_KEY + Math.clamp(each.dueAtMillis(), 1, 1L << 60), each.arrivalOrder);
+    }
+
+    private Candidate scheduled(ScheduledMessage each) {
+        return new Candidate(SCHEDULED, keyOf(each), () -> each.removed
+                ? null
+                : new Location(MessageState.SCHEDULED, each.message, PagedIndex.position(each.location),
+                        each.sizeBytes(), false, 0),
+                content -> queue.scheduled.take(each, content, queue.pager.mapper()));
+    }
+
+    /** A snapshot of a section that has no order, which is sorted over several steps. */
+    private final class SortedSection<T> {
+        private final Iterator<T> unsorted;
+        private final Function<T, Key> keyOf;
+        private final Function<T, Candidate> toCandidate;
+        private final PriorityQueue<T> heap;
+
+        SortedSection(Iterator<T> unsorted, Function<T, Key> keyOf, Function<T, Candidate> toCandidate) {
+            this.unsorted = unsorted;
+            this.keyOf = keyOf;
+            this.toCandidate = toCandidate;
+            this.heap = new PriorityQueue<>(Comparator.comparing(keyOf));
+        }
+
+        /** Returns whether the section has ended. */
+        boolean addNext(Collection<Candidate> out, int max) {
+            for (int i = 0; i < MAX_SORTED_PER_STEP && unsorted.hasNext(); i++) {
+                T each = unsorted.next();
+                Key key = keyOf.apply(each);
+                if (key.compareTo(last) > 0 && (wanted == null || wanted.contains(key))) {
+                    heap.add(each);
+                }
+            }
+            for (int i = 0; i < max && !unsorted.hasNext() && !heap.isEmpty(); i++) {
+                out.add(toCandidate.apply(heap.remove()));
+            }
+            return !unsorted.hasNext() && heap.isEmpty();
+        }
+    }
+}

@@ -1,0 +1,224 @@
+package io.sluicemq.broker.queue;
+
+import static java.util.Objects.requireNonNull;
+
+import io.sluicemq.api.BrokerError;
+import io.sluicemq.api.admin.MessageSelection;
+import io.sluicemq.api.admin.MessageState;
+import io.sluicemq.api.consumer.Delivery;
+import io.sluicemq.api.message.ChunkedBody;
+import io.sluicemq.api.message.Message;
+import io.sluicemq.api.message.MessageFilter;
+import io.sluicemq.base.LoopOwned;
+import io.sluicemq.broker.queue.MessageLocator.Candidate;
+import io.sluicemq.broker.queue.MessageLocator.Location;
+import io.sluicemq.broker.queue.context.QueueJournal;
+import io.sluicemq.broker.queue.entry.QueueConsumer;
+import io.sluicemq.broker.queue.entry.QueueEntry;
+import java.io.IOException;
+import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Finds, and optionally takes, the messages of a queue that an admin operation has selected. It reads paged messages in
+ * batches and shares the loop like a consumer's selector. The queue keeps working, so each message is located again
+ * whenever the scan has yielded.
+ */
+@LoopOwned
+public final class MessageScan implements QueueJournal.MessageReadCallback {
+
+    private static final int BATCH = 512;
+    private static final int MAX_SLICE_EXAMINED = 16_384;
+    private static final long MAX_SLICE_BYTES = 1 << 20;
+
+    /** The work of locating a message, in the units of {@link MessageFilter#cost}. */
+    private static final long MESSAGE_COST = 512;
+
+    /**
+     * A selected message, with a reference to its body that the receiver must release.
+     *
+     * @param taken the delivery that the receiver must settle; null if the message has stayed in the queue
+     */
+    public record Match(
+            String id, String cursor, MessageState state, Message message, boolean redelivered, int deliveryCount,
+            @Nullable Delivery taken) {
+
+        /** Leaves the message in its queue, or returns it unchanged. */
+        public void release() {
+            message.releaseBody();
+            if (taken != null) {
+                taken.settle(Delivery.Outcome.RELEASED);
+            }
+        }
+    }
+
+    /**
+     * @param cursor where the next slice starts; null at the end
+     * @param total about how many messages the whole scan examines
+     * @param error why the scan cannot continue after these matches, or null
+     */
+    public record Slice(
+            List<Match> matches, int examined, int unreadable, @Nullable String cursor, long total,
+            @Nullable BrokerError error) {}
+
+    private final QueueCoordinator queue;
+    private final MessageLocator locator;
+    private final MessageSelection selection;
+    private final @Nullable MessageFilter filter;
+    private final @Nullable QueueConsumer taker;
+    private final ArrayDeque<Candidate> batch = new ArrayDeque<>();
+    private final ArrayDeque<Candidate> reading = new ArrayDeque<>();
+    private final String after;
+    private @Nullable Candidate last;
+
+    // The slice in progress.
+    private Consumer<Slice> receiver = _ -> {};
+    private List<Match> matches = List.of();
+    private int maxMatches;
+    private long matchedBytes;
+    private int examined;
+    private int unreadable;
+
+    MessageScan(
+            QueueCoordinator queue, MessageSelection selection, @Nullable MessageFilter filter, String after,
+            @Nullable QueueConsumer taker) {
+        this.queue = queue;
+        this.selection = selection;
+        this.filter = filter;
+        this.taker = taker;
+        this.after = after;
+        this.locator = new MessageLocator(queue, selection, after, taker != null);
+    }
+
+    /** Finds up to {@code max} further messages. The receiver runs on the queue's loop, in a later task. */
+    public void next(int max, Consumer<Slice> then) {
+        receiver = then;
+        matches = new ArrayList<>();
+        maxMatches = max;
+        matchedBytes = 0;
+        examined = 0;
+        unreadable = 0;
+        queue.loop().execute(() -> run(false));
+    }
+
+    /** @param paid whether the scheduler has charged the first message's cost */
+    private void run(boolean paid) {
+        if (queue.isRemoved()) {
+            reply(new BrokerError.NotFound(BrokerError.Kind.QUEUE, queue.name(), queue.account().virtualHost()));
+        } else if (locator.isStale()) {
+            reply(new BrokerError.InvalidArgument(BrokerError.Kind.QUEUE, queue.name(), queue.account().virtualHost(),
+                    "after", "the cursor is malformed, or from before a restart; start at the first page"));
+        } else if (examineBatch(paid)) {
+            if (isSliceFull() || locator.hasEnded()) {
+                reply(null);
+            } else {
+                locator.addNext(batch, BATCH);
+                queue.loop().execute(() -> run(false));
+            }
+        }
+    }
+
+    private boolean isSliceFull() {
+        return matches.size() >= maxMatches || matchedBytes >= MAX_SLICE_BYTES || examined >= MAX_SLICE_EXAMINED;
+    }
+
+    /** Returns false if the scan continues in another task, or has failed. */
+    private boolean examineBatch(boolean firstIsPaid) {
+        for (boolean paid = firstIsPaid; !batch.isEmpty() && !isSliceFull(); paid = false) {
+            Candidate candidate = batch.element();
+            Location now = candidate.locate();
+            if (now != null && selection.states().contains(now.state())) {
+                Message message = now.message() != null ? now.message() : candidate.read;
+                if (message == null) {
+                    read();
+                    return false;
+                }
+                if (!pay(filter == null ? 0 : filter.cost(message), paid)) {
+                    return false;
+                }
+                examine(candidate, now, message);
+            }
+            last = batch.remove();
+        }
+        return true;
+    }
+
+    private boolean pay(long cost, boolean paid) {
+        if (cost > MessageFilter.MAX_COST) {
+            reply(new BrokerError.LimitReached(
+                    "matching work", queue.name(), queue.account().virtualHost(), MessageFilter.MAX_COST));
+            return false;
+        }
+        if (paid || queue.services.matching().tryCharge(cost + MESSAGE_COST)) {
+            return true;
+        }
+        queue.services.matching().defer(cost + MESSAGE_COST, () -> run(true));
+        return false;
+    }
+
+    private void examine(Candidate candidate, Location now, Message message) {
+        examined++;
+        if (!selection.condition().test(message) || (filter != null && !filter.matches(message))
+                || (message.chunks() instanceof ChunkedBody body && !body.retain())) {
+            return;
+        }
+        QueueEntry entry = taker == null ? null : candidate.take(message);
+        if (entry != null) {
+            queue.dispatcher.handOver(entry, requireNonNull(taker));
+        } else if (taker != null) {
+            message.releaseBody();
+            return;
+        }
+        matchedBytes += message.memoryBytes();
+        matches.add(new Match(locator.idOf(candidate), locator.cursorOf(candidate), now.state(), message,
+                now.redelivered(), now.deliveryCount(), entry));
+    }
+
+    /** Reads the first candidate, and as many of the following paged ones as the queue's memory allows. */
+    private void read() {
+        long maxBytes = queue.pager.scanBytes();
+        long bytes = 0;
+        for (Candidate each : batch) {
+            if (each.read == null && each.locate() instanceof Location now && now.message() == null) {
+                if (!reading.isEmpty() && bytes + now.sizeBytes() > maxBytes) {
+                    break;
+                }
+                bytes += now.sizeBytes();
+                each.readPosition = now.position();
+                reading.add(each);
+            }
+        }
+        queue.journal.read(
+                reading.stream().mapToLong(each -> each.readPosition).toArray(), reading.size(), bytes, this);
+    }
+
+    @Override
+    public void onMessage(Message message) {
+        reading.remove().read = message;
+    }
+
+    @Override
+    public void onComplete(int messages, @Nullable IOException failure) {
+        // A record that compaction has moved is read again. The queue reports a corrupt one when it needs the message.
+        if (reading.peek() instanceof Candidate failed && failed.locate() instanceof Location now
+                && now.position() == failed.readPosition) {
+            batch.remove(failed);
+            examined++;
+            unreadable++;
+        }
+        reading.clear();
+        queue.loop().execute(() -> run(false));
+    }
+
+    private void reply(@Nullable BrokerError error) {
+        if (taker != null && !matches.isEmpty() && !queue.isRemoved()) {
+            queue.dispatcher.onReadCompleted(); // consumers and gets may have been waiting for these messages
+        }
+        boolean ended = batch.isEmpty() && locator.hasEnded();
+        String cursor = last == null ? after : locator.cursorOf(last);
+        receiver.accept(new Slice(matches, examined, unreadable, ended ? null : cursor, locator.total(), error));
+    }
+}

@@ -1,0 +1,313 @@
+package io.sluicemq.broker.engine;
+
+import static io.sluicemq.broker.settings.AddressConfigKeys.ADDRESS_FULL_POLICY;
+import static io.sluicemq.broker.settings.AddressConfigKeys.MAX_SIZE_MESSAGES;
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import io.sluicemq.api.BrokerError;
+import io.sluicemq.api.admin.AdminCaller;
+import io.sluicemq.api.admin.BrokerAdmin;
+import io.sluicemq.api.admin.Counter;
+import io.sluicemq.api.admin.MessageAction;
+import io.sluicemq.api.admin.MessageAction.Kind;
+import io.sluicemq.api.admin.MessageAdmin.Browse;
+import io.sluicemq.api.admin.MessageAdmin.Page;
+import io.sluicemq.api.admin.MessageOperationStatus;
+import io.sluicemq.api.admin.MessageOperationStatus.State;
+import io.sluicemq.api.admin.MessageSelection;
+import io.sluicemq.api.admin.MessageView;
+import io.sluicemq.api.auth.UserAccess;
+import io.sluicemq.api.auth.UserPrincipal;
+import io.sluicemq.api.consumer.Delivery;
+import io.sluicemq.api.message.Message;
+import io.sluicemq.api.message.MessageFilter;
+import io.sluicemq.broker.engine.JournaledTestBroker.Setup;
+import io.sluicemq.broker.engine.TestBroker.TestClient;
+import io.sluicemq.broker.settings.AddressConfigKeys;
+import io.sluicemq.broker.settings.AddressFullPolicy;
+import io.sluicemq.broker.settings.AddressRule;
+import io.sluicemq.broker.settings.AddressSettings;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.Random;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.stream.IntStream;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.EnumSource;
+import org.junit.jupiter.params.provider.ValueSource;
+
+/** Browsing and operations on chosen messages. A selector in these tests is the end of a message's text. */
+class MessageAdminTest {
+
+    private static final AdminCaller ANN = new AdminCaller(UserPrincipal.named("ann", UserAccess.ALL), "test");
+    private static final long HOUR_MILLIS = 3_600_000;
+
+    private record SuffixFilter(String text) implements MessageFilter {
+        @Override
+        public boolean matches(Message message) {
+            return new String(message.body(), UTF_8).endsWith(text);
+        }
+    }
+
+    private JournaledTestBroker broker;
+    private BrokerAdmin admin;
+    private TestClient client;
+
+    /** The memory is so small that most messages are paged. */
+    private void start(AddressRule... rules) {
+        use(JournaledTestBroker.open(new Setup(2).withMemory(256 << 10).withFilters(SuffixFilter::new)
+                .withAddressSettings(new AddressSettings(List.of(rules)))));
+        client.declaresDurable("q", Map.of("x-max-priority", 2));
+        client.declaresDurable("to", Map.of());
+    }
+
+    private void use(JournaledTestBroker next) {
+        broker = next;
+        admin = broker.engine.operations(null);
+        client = broker.connect(1);
+    }
+
+    private static AddressRule limit(String queue, long messages, AddressFullPolicy policy) {
+        return AddressRule.of(queue).with(MAX_SIZE_MESSAGES, messages).with(ADDRESS_FULL_POLICY, policy);
+    }
+
+    private static List<String> numbers(int from, int to) {
+        return IntStream.range(from, to).mapToObj(Integer::toString).toList();
+    }
+
+    private void fill(List<String> texts, boolean durable) {
+        client.does(() -> texts.forEach(text -> client.client.producers()
+                .publish(TestBroker.message("", "q", text, durable, 0, Message.NO_TTL), null)));
+    }
+
+    private void schedule(String text, boolean durable) {
+        client.publishes(TestBroker.message("", "q", text, durable, 0, Message.NO_TTL)
+                .delay(client.loop.currentTimeMillis(), HOUR_MILLIS));
+    }
+
+    private <T> T settled(CompletableFuture<T> future) {
+        broker.settle();
+        assertThat(future).isDone();
+        return future.join();
+    }
+
+    private List<MessageView> browse(String queue, MessageSelection selection, int pageSize) {
+        List<MessageView> all = new ArrayList<>();
+        for (String after = ""; after != null;) {
+            Page page = settled(admin.browse(
+                    ANN, "/", queue, new Browse(selection.first(pageSize), after, 0, 0, 100, Duration.ofDays(1))));
+            assertThat(page.messages()).hasSizeLessThanOrEqualTo(pageSize);
+            all.addAll(page.messages());
+            after = page.next();
+        }
+        return all;
+    }
+
+    private static String text(MessageView view) {
+        return new String(view.message().body(), UTF_8);
+    }
+
+    private List<String> texts(String queue) {
+        return browse(queue, MessageSelection.ALL, 1000).stream().map(MessageAdminTest::text).toList();
+    }
+
+    private List<String> states(String queue) {
+        return browse(queue, MessageSelection.ALL, 1).stream().map(each -> text(each) + " " + each.state().label())
+                .toList();
+    }
+
+    private MessageOperationStatus apply(MessageSelection selection, Kind kind) {
+        return settled(admin.apply(ANN, "/", "q", selection, MessageAction.toQueue(kind, "to")));
+    }
+
+    private void assertNothingLeftAfterDeletingAll() {
+        for (String queue : List.of("q", "to")) {
+            settled(admin.apply(ANN, "/", queue, MessageSelection.ALL, MessageAction.of(Kind.DELETE)));
+            assertThat(broker.queue(queue).account().usedMessages()).isZero();
+            assertThat(broker.queue(queue).account().usedBytes()).isZero();
+        }
+        assertThat(broker.retainedRecords()).isZero();
+        assertThat(broker.counters().get(Counter.DELAYED_MESSAGES)).isZero();
+        assertThat(broker.counters().unsettledMessages()).isZero();
+        assertThat(broker.messageBytes())
+                .isEqualTo(broker.queues().mapToLong(queue -> queue.gauges().memoryBytes()).sum());
+    }
+
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    void shouldPageThroughTheMatchesOfAPagedQueueAndMoveThem(boolean durable) {
+        start();
+        fill(numbers(0, 1500), durable);
+        client.publishes(TestBroker.message("", "q", "urgent 7", durable, 2, Message.NO_TTL));
+        List<String> sevens = new ArrayList<>(List.of("urgent 7"));
+        numbers(0, 1500).stream().filter(each -> each.endsWith("7")).forEach(sevens::add);
+        assertThat(broker.counters().get(Counter.PAGED_OUT)).isPositive();
+
+        assertThat(browse("q", MessageSelection.matching("7"), 40)).extracting(MessageAdminTest::text)
+                .isEqualTo(sevens);
+        assertThat(settled(admin.browse(ANN, "/", "q",
+                new Browse(MessageSelection.matching("7").first(2), "", 100, 0, 100, Duration.ZERO))).messages())
+                .extracting(MessageAdminTest::text).isEqualTo(sevens.subList(100, 102));
+        assertThat(apply(MessageSelection.matching("7"), Kind.COUNT).processed()).isEqualTo(151);
+        assertThat(apply(MessageSelection.matching("7"), Kind.MOVE).remaining()).isEqualTo(1350);
+
+        assertThat(texts("to")).isEqualTo(sevens);
+        assertThat(texts("q")).hasSize(1350).doesNotContainAnyElementsOf(sevens);
+        assertNothingLeftAfterDeletingAll();
+    }
+
+    @Test
+    void shouldShowEveryStateAndLeaveWhatConsumersHave() {
+        start(limit("q", 4, AddressFullPolicy.BLOCK).with(AddressConfigKeys.REDELIVERY_DELAY, Duration.ofHours(1)));
+        client.does(() -> client.client.producers().deferBlockedPublishes(Duration.ofMillis(10)));
+        schedule("s", true);
+        fill(List.of("u", "f", "r"), true);
+        List.of("d1", "d2").forEach(text -> client.publishesConfirmed(JournaledTestBroker.persistent("q", text)));
+        broker.advanceMillis(20);
+        client.consumes("q", 2).settles(1, Delivery.Outcome.REQUEUED);
+
+        assertThat(states("q")).containsExactly(
+                "u unacknowledged", "f delayed", "r unacknowledged", "s scheduled", "d1 deferred", "d2 deferred");
+        assertThat(browse("q", MessageSelection.matching("f"), 9).getFirst().deliveryCount()).isEqualTo(1);
+        assertThat(apply(MessageSelection.matching("u"), Kind.DELETE).processed()).isZero();
+        assertThat(apply(MessageSelection.matching("f"), Kind.MOVE).processed()).isEqualTo(1);
+        assertThat(states("to")).containsExactly("f ready");
+        assertThat(states("q")).contains("d1 ready", "d2 deferred").hasSize(5);
+    }
+
+    @Test
+    void shouldSelectByIdUntilARestartRenumbersTheMessages() {
+        start();
+        fill(numbers(0, 900), true);
+        List<MessageView> all = browse("q", MessageSelection.ALL, 1000);
+        MessageSelection chosen = MessageSelection.ALL.withIds(Set.of(all.get(800).id(), all.get(2).id(), "nonsense"));
+
+        assertThat(apply(chosen, Kind.COPY).skipped()).isEqualTo(1);
+        assertThat(apply(chosen, Kind.DELETE).processed()).isEqualTo(2);
+        assertThat(texts("to")).containsExactly("2", "800");
+        use(broker.crashAndReopen());
+
+        assertThat(apply(chosen, Kind.DELETE).skipped()).isEqualTo(3);
+        assertThat(texts("q")).hasSize(898).doesNotContain("2", "800");
+        assertThatThrownBy(() -> settled(admin.browse(
+                ANN, "/", "q", new Browse(MessageSelection.ALL, all.get(5).cursor(), 0, 0, 0, Duration.ZERO))))
+                .hasMessageContaining("from before a restart");
+    }
+
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    void shouldCancelDeliverAndMoveScheduledMessages(boolean durable) {
+        start();
+        List.of("cancelled", "now", "moved", "kept").forEach(text -> schedule(text, durable));
+
+        apply(MessageSelection.matching("cancelled"), Kind.DELETE);
+        apply(MessageSelection.matching("now"), Kind.DELIVER);
+        apply(MessageSelection.matching("moved"), Kind.MOVE);
+        if (durable) {
+            use(broker.crashAndReopen());
+        }
+
+        assertThat(states("q")).containsExactly("now ready", "kept scheduled");
+        assertThat(states("to")).containsExactly("moved scheduled");
+        assertNothingLeftAfterDeletingAll();
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"cancel", "cancel transient", "restart"})
+    void shouldKeepAMessageScheduledIfItsMoveDoesNotComplete(String end) {
+        start(limit("to", 1, AddressFullPolicy.BLOCK));
+        client.publishes(JournaledTestBroker.persistent("to", "first"));
+        schedule("later", !end.endsWith("transient"));
+        CompletableFuture<Boolean> cancellation = new CompletableFuture<>();
+        CompletableFuture<MessageOperationStatus> move = admin.apply(
+                ANN, "/", "q", MessageSelection.ALL, MessageAction.toQueue(Kind.MOVE, "to"), _ -> {}, cancellation);
+        broker.settle();
+
+        if (end.equals("restart")) {
+            use(broker.stopAndReopen());
+        } else {
+            cancellation.complete(true);
+            assertThat(settled(move).state()).isEqualTo(State.CANCELLED);
+        }
+
+        assertThat(states("q")).containsExactly("later scheduled");
+        assertNothingLeftAfterDeletingAll();
+    }
+
+    @ParameterizedTest
+    @EnumSource(names = {"FAIL", "DROP"})
+    void shouldMoveAsManyAsFitAndLoseNone(AddressFullPolicy policy) {
+        start(limit("to", 37, policy));
+        fill(numbers(0, 100), true);
+
+        MessageOperationStatus result = apply(MessageSelection.ALL, Kind.MOVE);
+
+        assertThat(result.state()).isEqualTo(State.FAILED);
+        assertThat(result.error()).isInstanceOf(BrokerError.AddressFull.class);
+        assertThat(texts("to")).isEqualTo(numbers(0, 37));
+        assertThat(texts("q")).isEqualTo(numbers(37, 100));
+        assertThat(browse("q", MessageSelection.ALL, 100)).noneMatch(MessageView::redelivered);
+    }
+
+    @Test
+    void shouldReportABlockedMoveAndContinueAsTheTargetDrains() {
+        start(limit("to", 10, AddressFullPolicy.BLOCK));
+        fill(numbers(0, 25), true);
+        List<MessageOperationStatus> reports = new ArrayList<>();
+        CompletableFuture<MessageOperationStatus> move = admin.apply(ANN, "/", "q", MessageSelection.ALL,
+                MessageAction.toQueue(Kind.MOVE, "to"), reports::add, new CompletableFuture<>());
+        broker.settle();
+
+        assertThat(reports.getLast().state()).isEqualTo(State.BLOCKED);
+        assertThat(reports.getLast().processed()).isEqualTo(10);
+        assertThat(reports.getLast().error().toString()).contains("max-size-messages 10 is reached");
+        for (String expected : numbers(0, 25)) {
+            Delivery next = client.gets("to");
+            assertThat(TestBroker.text(next)).isEqualTo(expected);
+            client.settles(next, Delivery.Outcome.ACCEPTED);
+        }
+        assertThat(settled(move).state()).isEqualTo(State.COMPLETED);
+        assertThat(broker.counters().get(Counter.REFUSED_BY_POLICY)).isZero();
+    }
+
+    @Test
+    void shouldSkipADeadLetterWhoseOriginIsGone() {
+        start();
+        for (String origin : List.of("gone", "work")) {
+            client.declaresDurable(origin, Map.of("x-dead-letter-exchange", "", "x-dead-letter-routing-key", "q"));
+            client.publishes(JournaledTestBroker.persistent(origin, "from " + origin));
+            client.settles(client.gets(origin), Delivery.Outcome.REJECTED);
+        }
+        settled(admin.deleteQueue(ANN, "/", "gone", false, false));
+
+        assertThat(apply(MessageSelection.ALL, Kind.RETRY).skipped()).isEqualTo(1);
+        assertThat(texts("q")).containsExactly("from gone");
+        assertThat(texts("work")).containsExactly("from work");
+    }
+
+    @Test
+    void shouldNeitherLoseNorDuplicateAMessageInACrash() {
+        start();
+        fill(numbers(0, 600), true);
+        Random random = new Random(1);
+        for (int digit = 0; digit < 10; digit++) {
+            admin.apply(ANN, "/", "q", MessageSelection.matching(Integer.toString(digit)),
+                    MessageAction.toQueue(Kind.MOVE, "to"));
+            broker.schedule = random;
+            for (int steps = random.nextInt(150); steps > 0 && broker.stepRandomly();) {
+                steps--;
+            }
+            use(broker.crashAndReopen());
+
+            List<String> all = new ArrayList<>(texts("q"));
+            all.addAll(texts("to"));
+            assertThat(all.stream().sorted()).isEqualTo(numbers(0, 600).stream().sorted().toList());
+        }
+    }
+}

@@ -1,0 +1,338 @@
+package io.sluicemq.management.http.resource;
+
+import io.sluicemq.api.admin.BrokerAdmin;
+import io.sluicemq.api.admin.BrokerAdmin.GetMode;
+import io.sluicemq.api.admin.MessageAdmin.Browse;
+import io.sluicemq.api.admin.MessageAdmin.Page;
+import io.sluicemq.api.admin.MessageSelection;
+import io.sluicemq.api.admin.MessageState;
+import io.sluicemq.api.admin.MessageView;
+import io.sluicemq.api.message.DecodedMessage;
+import io.sluicemq.api.message.PortableMessage.Body;
+import io.sluicemq.api.users.AdminRole;
+import io.sluicemq.base.AuditLogger;
+import io.sluicemq.base.LogEvent;
+import io.sluicemq.management.http.route.ApiException;
+import io.sluicemq.management.http.route.ApiJson;
+import io.sluicemq.management.http.route.ApiRequest;
+import io.sluicemq.management.http.route.ApiResponse;
+import io.sluicemq.management.http.route.HttpRoute;
+import java.io.ByteArrayInputStream;
+import java.io.IOException;
+import java.io.InputStream;
+import java.io.OutputStream;
+import java.nio.charset.StandardCharsets;
+import java.time.Duration;
+import java.util.Arrays;
+import java.util.Enumeration;
+import java.util.List;
+import java.util.Objects;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Semaphore;
+import java.util.concurrent.TimeUnit;
+import java.util.function.BooleanSupplier;
+import java.util.function.Function;
+import java.util.function.Supplier;
+import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
+import tools.jackson.databind.node.ObjectNode;
+
+/** HTTP routes that read a queue's messages. They decode bodies on the request's thread, never on an event loop. */
+public final class MessageHttpRoutes {
+
+    static final String QUEUE = "/api/queues/{vhost}/{name}";
+    static final String SELECTION = "`selector`, `ids`, `states`";
+
+    private static final int MAX_MESSAGES = 1000;
+    private static final int MAX_BODY_BYTES = 1 << 20;
+    private static final int DEFAULT_BODY_BYTES = 50_000;
+    private static final int PIECE_BYTES = 256 << 10;
+    private static final long SETTLE_TIMEOUT_SECONDS = 10;
+
+    /** A request with a cursor ends after about this time, so that its client can report progress. */
+    private static final Duration PAGE_DURATION = Duration.ofSeconds(2);
+
+    private static final String BODY = "`encoding` (auto or base64), `truncate` (bytes of each body)";
+
+    private final BrokerAdmin broker;
+
+    /** Each response holds up to 16 MiB until the client has read it; together they may use a sixteenth of the heap. */
+    private final Semaphore messageResponses =
+            new Semaphore(Math.clamp(Runtime.getRuntime().maxMemory() / (256L << 20), 1, 32), true);
+
+    /** Each download holds a few pieces of its body. */
+    private final Semaphore downloads = new Semaphore(4, true);
+
+    public MessageHttpRoutes(BrokerAdmin broker) {
+        this.broker = broker;
+    }
+
+    public List<HttpRoute> routes() {
+        return List.of(
+                HttpRoute.post(QUEUE + "/get", AdminRole.OPERATOR, "Consumes messages from a queue",
+                        "`count` (1 to 1000), `ackmode` (ack_requeue_true, ack_requeue_false, reject_requeue_true or"
+                                + " reject_requeue_false), " + BODY,
+                        this::get),
+                HttpRoute.post(QUEUE + "/browse", AdminRole.OPERATOR, "Returns messages without consuming them",
+                        SELECTION + ", `count` (1 to 1000), `after` (a cursor), `offset`, " + BODY, this::browse),
+                HttpRoute.get(QUEUE + "/messages/{id}/body", AdminRole.OPERATOR, "Downloads a message's body",
+                        this::download),
+                HttpRoute.post(QUEUE + "/export", AdminRole.OPERATOR, "Exports messages as JSON Lines",
+                        SELECTION + ", `after` (a cursor)", this::export));
+    }
+
+    static MessageSelection selection(ApiRequest call) {
+        MessageSelection selection =
+                MessageSelection.matching(call.text("selector", "")).withIds(Set.copyOf(call.texts("ids")));
+        List<String> labels = Arrays.stream(MessageState.values()).map(MessageState::label).toList();
+        Set<MessageState> states = call.texts("states").stream().map(label -> Arrays.stream(MessageState.values())
+                .filter(each -> each.label().equals(label)).findAny()
+                .orElseThrow(() -> ApiException.unknown("state", label, labels))).collect(Collectors.toSet());
+        return states.isEmpty() ? selection : selection.in(states);
+    }
+
+    private ApiResponse get(ApiRequest call) {
+        GetMode mode = switch (call.text("ackmode", "ack_requeue_true")) {
+            case "ack_requeue_true", "reject_requeue_true" -> GetMode.REQUEUE;
+            case "ack_requeue_false" -> GetMode.ACCEPT;
+            case "reject_requeue_false" -> GetMode.REJECT;
+            default ->
+                throw ApiException.badRequest("ackmode is '" + call.text("ackmode")
+                        + "': expected one of ack_requeue_true, ack_requeue_false, reject_requeue_true,"
+                        + " reject_requeue_false");
+        };
+        if (mode == GetMode.REQUEUE) {
+            return messages(call, () -> broker.get(
+                    call.actor(), call.virtualHost(), call.path("name"), count(call), mode, bytesToLoad(call)),
+                    views -> views, null);
+        }
+        return consume(call, mode);
+    }
+
+    /** Removes the messages only after the client has been sent them, so that an aborted response loses none. */
+    private ApiResponse consume(ApiRequest call, GetMode mode) {
+        var fetched = new CompletableFuture<List<MessageView>>();
+        var sent = new CompletableFuture<Boolean>();
+        var settled = new CompletableFuture<Boolean>();
+        ApiResponse.BodyWriter body = Objects.requireNonNull(messages(call, () -> {
+            broker.get(call.actor(), call.virtualHost(), call.path("name"), count(call), mode, bytesToLoad(call),
+                    views -> fetched.complete(views) ? sent : CompletableFuture.completedFuture(false))
+                    .whenComplete((_, failure) -> {
+                        settled.complete(true);
+                        if (failure != null) {
+                            fetched.completeExceptionally(failure);
+                        }
+                    });
+            return fetched;
+        }, views -> views, null).stream());
+        return ApiResponse.streamedJson(new ApiResponse.ConfirmedBody() {
+            @Override
+            public void writeTo(OutputStream out) throws IOException {
+                body.writeTo(out);
+            }
+
+            /** If the removal fails now, the client has the messages and they are delivered again. */
+            @Override
+            public void onSent(boolean complete) {
+                sent.complete(complete);
+                settled.completeOnTimeout(false, SETTLE_TIMEOUT_SECONDS, TimeUnit.SECONDS).join();
+            }
+        });
+    }
+
+    private ApiResponse browse(ApiRequest call) {
+        String after = call.textOrNull("after");
+        Browse request = new Browse(selection(call).first(count(call)), Objects.requireNonNullElse(after, ""),
+                call.bodyNumber("offset", 0, Integer.MAX_VALUE, 0), 0, bytesToLoad(call),
+                after == null ? Duration.ofDays(1) : PAGE_DURATION);
+        return messages(call, () -> browse(call, request), Page::messages, after == null
+                ? null
+                : page -> ApiJson.object().put("next", page.next()).put("examined", page.examined())
+                        .put("unreadable", page.unreadable()));
+    }
+
+    private CompletableFuture<Page> browse(ApiRequest call, Browse request) {
+        return broker.browse(call.actor(), call.virtualHost(), call.path("name"), request);
+    }
+
+    private static int count(ApiRequest call) {
+        return (int) call.bodyNumber("count", 1, MAX_MESSAGES, 1);
+    }
+
+    private static int truncate(ApiRequest call) {
+        return (int) call.bodyNumber("truncate", 0, MAX_BODY_BYTES, DEFAULT_BODY_BYTES);
+    }
+
+    private static int bytesToLoad(ApiRequest call) {
+        return MessageJsonCodec.bytesToLoad(truncate(call));
+    }
+
+    /**
+     * Validates the request first, because {@code read} may remove the messages from their queue.
+     *
+     * @param envelope returns the object that has the messages as its {@code items}; null for a plain array
+     */
+    private <T> ApiResponse messages(
+            ApiRequest call, Supplier<CompletableFuture<T>> read, Function<T, List<MessageView>> items,
+            @Nullable Function<T, ObjectNode> envelope) {
+        boolean base64 = switch (call.text("encoding", "auto")) {
+            case "auto" -> false;
+            case "base64" -> true;
+            default -> throw ApiException.badRequest("encoding is '" + call.text("encoding")
+                    + "': expected auto or base64");
+        };
+        return stream(call, messageResponses, ApiResponse.JSON, read, (result, out) -> {
+            if (envelope != null) {
+                byte[] head = ApiJson.bytes(envelope.apply(result));
+                out.write(head, 0, head.length - 1); // omits the closing brace
+                out.write(",\"items\":".getBytes(StandardCharsets.UTF_8));
+            }
+            ApiJson.writeArray(out, items.apply(result), each -> MessageJsonCodec.json(each, base64, truncate(call)));
+            if (envelope != null) {
+                out.write('}');
+            }
+        });
+    }
+
+    private interface ResultWriter<T> {
+        void write(T result, OutputStream out) throws IOException;
+    }
+
+    /** Holds a permit until the response has been written. A later failure aborts the response. */
+    private static <T> ApiResponse stream(
+            ApiRequest call, Semaphore permits, String contentType, Supplier<CompletableFuture<T>> read,
+            ResultWriter<T> writer) {
+        call.acquire(permits, "too many concurrent requests for messages");
+        T result;
+        try {
+            result = call.await(read.get());
+        } catch (RuntimeException e) {
+            permits.release();
+            throw e;
+        }
+        return ApiResponse.streamed(contentType, out -> {
+            try {
+                writer.write(result, out);
+            } catch (ApiException e) {
+                throw new IOException(e.getMessage(), e);
+            } finally {
+                permits.release();
+            }
+        });
+    }
+
+    private CompletableFuture<MessageView> readBody(ApiRequest call, String id, int from) {
+        Browse request = new Browse(
+                MessageSelection.ALL.withIds(Set.of(id)).first(1), "", 0, from, PIECE_BYTES, Duration.ofDays(1));
+        return browse(call, request).thenApply(page -> page.messages().stream().findFirst().orElseThrow(
+                () -> ApiException.notFound("no message '" + id + "' in queue '" + call.path("name") + "'")));
+    }
+
+    /** Returns the pieces of a body that follow the one in the view. Fails if the message leaves the queue. */
+    private Enumeration<byte[]> remainingPieces(ApiRequest call, MessageView view) {
+        return new Enumeration<>() {
+            private int offset = view.message().bodyBytes();
+
+            @Override
+            public boolean hasMoreElements() {
+                return offset < view.bodyBytes();
+            }
+
+            @Override
+            public byte[] nextElement() {
+                call.restartTimeout();
+                byte[] piece = call.await(readBody(call, view.id(), offset)).message().body();
+                offset += piece.length;
+                return piece;
+            }
+        };
+    }
+
+    private ApiResponse download(ApiRequest call) {
+        return stream(call, downloads, "application/octet-stream", () -> readBody(call, call.path("id"), 0),
+                (view, out) -> {
+                    DecodedMessage decoded = view.message().format().decode(view.message(), view.bodyBytes(), 0);
+                    if (decoded.wholeBody() instanceof DecodedMessage.BodyCopier copier) {
+                        copier.copy(new PieceInputStream(view.message().body(), remainingPieces(call, view)), out);
+                    } else {
+                        Body.Data data = MessageJsonCodec.content(view, decoded.portable().body());
+                        out.write(data.bytes(), data.from(), data.length());
+                    }
+                }).withHeader("Content-Disposition", "attachment");
+    }
+
+    private static final class PieceInputStream extends InputStream {
+        private final Enumeration<byte[]> pieces;
+        private ByteArrayInputStream piece;
+
+        PieceInputStream(byte[] first, Enumeration<byte[]> others) {
+            this.piece = new ByteArrayInputStream(first);
+            this.pieces = others;
+        }
+
+        private ByteArrayInputStream current() {
+            if (piece.available() == 0 && pieces.hasMoreElements()) {
+                piece = new ByteArrayInputStream(pieces.nextElement());
+            }
+            return piece;
+        }
+
+        @Override
+        public int read() {
+            return current().read();
+        }
+
+        @Override
+        public int read(byte[] target, int offset, int length) {
+            return current().read(target, offset, length);
+        }
+    }
+
+    private ApiResponse export(ApiRequest call) {
+        String after = call.textOrNull("after");
+        MessageSelection selection = selection(call).first(MAX_MESSAGES);
+        Function<String, CompletableFuture<Page>> read = cursor -> browse(
+                call, new Browse(selection, cursor, 0, 0, ExportedMessageCodec.FIRST_LINE_BYTES, PAGE_DURATION));
+        long endNanos = System.nanoTime() + PAGE_DURATION.toNanos();
+        Supplier<CompletableFuture<Page>> first = () -> read.apply(Objects.requireNonNullElse(after, ""));
+        return stream(call, messageResponses, "application/jsonl", first, (start, out) -> {
+            if (after == null || after.isEmpty()) {
+                AuditLogger.logChange(LogEvent.ADMIN_ACTION, call.actor().toString(), "exported messages of the queue '"
+                        + call.path("name") + "' in vhost '" + call.virtualHost() + "'");
+            }
+            BooleanSupplier mustEnd = () -> after != null && System.nanoTime() - endNanos > 0;
+            String next = export(call, start, mustEnd, out);
+            while (next != null && !mustEnd.getAsBoolean()) {
+                call.restartTimeout();
+                next = export(call, call.await(read.apply(next)), mustEnd, out);
+            }
+            if (after != null) {
+                writeLine(ApiJson.object().put("next", next), out);
+            }
+        });
+    }
+
+    /** Returns the cursor after the messages that it has written, or null at the end of the queue. */
+    private @Nullable String export(ApiRequest call, Page page, BooleanSupplier mustEnd, OutputStream out)
+            throws IOException {
+        if (page.unreadable() > 0) {
+            throw new IOException("a message cannot be read from the journal");
+        }
+        for (MessageView view : page.messages()) {
+            writeLine(ExportedMessageCodec.json(view), out);
+            for (Enumeration<byte[]> pieces = remainingPieces(call, view); pieces.hasMoreElements();) {
+                writeLine(ApiJson.object().put("body", pieces.nextElement()), out);
+            }
+            if (mustEnd.getAsBoolean()) {
+                return view.cursor();
+            }
+        }
+        return page.next();
+    }
+
+    private static void writeLine(ObjectNode json, OutputStream out) throws IOException {
+        out.write(ApiJson.bytes(json));
+        out.write('\n');
+    }
+}

@@ -1,0 +1,196 @@
+package io.sluicemq.management.http.resource;
+
+import io.sluicemq.api.admin.BrokerAdmin;
+import io.sluicemq.api.admin.MessageAdmin.BodyUpload;
+import io.sluicemq.api.admin.MessageOperationStatus;
+import io.sluicemq.api.message.BodyStore;
+import io.sluicemq.api.message.Message;
+import io.sluicemq.api.users.AdminRole;
+import io.sluicemq.management.http.route.ApiException;
+import io.sluicemq.management.http.route.ApiJson;
+import io.sluicemq.management.http.route.ApiRequest;
+import io.sluicemq.management.http.route.ApiResponse;
+import io.sluicemq.management.http.route.HttpRoute;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.List;
+import java.util.Map;
+import java.util.UUID;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.Semaphore;
+import java.util.concurrent.TimeUnit;
+import java.util.function.Predicate;
+import org.jspecify.annotations.Nullable;
+
+/** Imports the lines of an export file. A body that is larger than one request continues in the next. */
+public final class MessageImportHttpRoutes {
+
+    private static final int MAX_UPLOADS = 16;
+    private static final long UPLOAD_TIMEOUT_SECONDS = 60;
+
+    /** Shorter than the time to respond, so that a client always learns how many messages were imported. */
+    private static final long BLOCK_TIMEOUT_SECONDS = 15;
+
+    private record Upload(Message message, Predicate<byte[]> validator, BodyUpload body, int missingBytes) {}
+
+    private final BrokerAdmin broker;
+
+    /** The incomplete messages, by a random ID, the virtual host and the queue. */
+    private final Map<List<String>, Upload> uploads = new ConcurrentHashMap<>();
+
+    /** A line with many headers may need much memory to parse. */
+    private final Semaphore parsing = new Semaphore(2, true);
+
+    public MessageImportHttpRoutes(BrokerAdmin broker) {
+        this.broker = broker;
+    }
+
+    public List<HttpRoute> routes() {
+        return List.of(HttpRoute.post(MessageHttpRoutes.QUEUE + "/import", AdminRole.OPERATOR,
+                "Imports exported messages", "lines of an export file", this::importLines)
+                .with("upload", "string", "from the previous response, if that request ended within a message"));
+    }
+
+    private static List<String> key(ApiRequest call, String id) {
+        return List.of(id, call.virtualHost(), call.path("name"));
+    }
+
+    private ApiResponse importLines(ApiRequest call) {
+        if (broker.queue(call.virtualHost(), call.path("name")).isEmpty()) {
+            throw ApiException.notFound("no queue '" + call.path("name") + "' in vhost '" + call.virtualHost() + "'");
+        }
+        call.acquire(parsing, "too many concurrent imports");
+        Import work = new Import(call);
+        try {
+            work.readAll();
+            return ApiResponse.of(ApiJson.object().put("imported", work.imported).put("upload", work.suspend()));
+        } catch (ApiException e) {
+            return ApiResponse.of(e.status(), ApiJson.object().put("error", e.error()).put("imported", work.imported)
+                    .put("reason", e.getMessage()));
+        } finally {
+            parsing.release();
+            if (work.upload != null) {
+                work.upload.body.close();
+            }
+        }
+    }
+
+    /** One request. It imports the messages in order, up to the first that fails. */
+    private final class Import {
+        private final ApiRequest call;
+        private final List<Message> batch = new ArrayList<>();
+        private final CompletableFuture<Boolean> timeout =
+                new CompletableFuture<Boolean>().completeOnTimeout(true, BLOCK_TIMEOUT_SECONDS, TimeUnit.SECONDS);
+        private @Nullable Upload upload;
+        private long imported;
+
+        Import(ApiRequest call) {
+            this.call = call;
+        }
+
+        void readAll() {
+            if (call.query("upload") instanceof String id && (upload = uploads.remove(key(call, id))) == null) {
+                throw ApiException.notFound("the upload has expired; send the whole message again");
+            }
+            byte[] lines = call.body();
+            try {
+                for (int from = 0, to = 0; from < lines.length; from = ++to) {
+                    while (to < lines.length && lines[to] != '\n') {
+                        to++;
+                    }
+                    if (to - from > 1) { // an empty line may have a carriage return
+                        read(call.withBody(ApiJson.readDefinitions(Arrays.copyOfRange(lines, from, to))));
+                    }
+                }
+            } finally {
+                flush();
+            }
+        }
+
+        private void read(ApiRequest line) {
+            if (upload != null) {
+                line.requireOnly(List.of("body"), _ -> false);
+                append(upload, ExportedMessageCodec.bytes(line, "body"));
+                return;
+            }
+            Message message = ExportedMessageCodec.read(line, broker);
+            if (message.format().selectorValue(message, "JMSXUserID") instanceof String user
+                    && !call.login().user().maySendAs(user) && !call.login().hasRole(AdminRole.ADMINISTRATOR)) {
+                throw ApiException.forbidden("only an administrator may import a message of the user '" + user + "'");
+            }
+            byte[] body = ExportedMessageCodec.bytes(line, "body");
+            int bodyBytes = (int) line.bodyNumber("body_bytes", body.length, BodyStore.MAX_BYTES, body.length);
+            Predicate<byte[]> validator = message.format().bodyValidator(bodyBytes);
+            if (bodyBytes > BodyStore.THRESHOLD_BYTES) {
+                flush();
+                upload = new Upload(message, validator,
+                        call.await(broker.upload(call.actor(), call.virtualHost(), call.path("name"), bodyBytes)),
+                        bodyBytes);
+                append(upload, body);
+            } else {
+                requireValid(body.length == bodyBytes && validator.test(body));
+                batch.add(message.withBody(body));
+            }
+        }
+
+        private static void requireValid(boolean valid) {
+            if (!valid) {
+                throw ApiException.badRequest("body does not have the length body_bytes, or is invalid in its format");
+            }
+        }
+
+        private void append(Upload to, byte[] piece) {
+            requireValid(piece.length <= to.missingBytes && to.validator.test(piece));
+            call.await(to.body.write(piece));
+            upload = new Upload(to.message, to.validator, to.body, to.missingBytes - piece.length);
+            if (upload.missingBytes == 0) {
+                await(to.body.finish(to.message, timeout));
+                upload = null;
+            }
+        }
+
+        private void flush() {
+            List<Message> messages = List.copyOf(batch);
+            batch.clear();
+            if (!messages.isEmpty()) {
+                await(broker.importMessages(call.actor(), call.virtualHost(), call.path("name"), messages, timeout));
+            }
+        }
+
+        private void await(CompletableFuture<MessageOperationStatus> operation) {
+            MessageOperationStatus result = call.await(operation);
+            imported += result.processed();
+            if (result.state() != MessageOperationStatus.State.COMPLETED) {
+                throw result.error() != null
+                        ? ApiException.of(result.error())
+                        : new ApiException(409, "address_full",
+                                "the queue did not accept the messages within " + BLOCK_TIMEOUT_SECONDS + " s");
+            }
+        }
+
+        /** Keeps an incomplete message for the next request, and returns its ID; null if there is none. */
+        @Nullable
+        String suspend() {
+            if (upload == null) {
+                return null;
+            }
+            if (uploads.size() >= MAX_UPLOADS) {
+                throw ApiException.busy("too many imports have an incomplete message");
+            }
+            List<String> key = key(call, UUID.randomUUID().toString());
+            uploads.put(key, upload);
+            upload = null;
+            expireLater(key);
+            return key.getFirst();
+        }
+    }
+
+    private void expireLater(List<String> key) {
+        CompletableFuture.delayedExecutor(UPLOAD_TIMEOUT_SECONDS, TimeUnit.SECONDS).execute(() -> {
+            if (uploads.remove(key) instanceof Upload abandoned) {
+                abandoned.body.close();
+            }
+        });
+    }
+}

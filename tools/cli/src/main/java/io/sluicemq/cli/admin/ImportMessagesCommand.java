@@ -1,0 +1,74 @@
+package io.sluicemq.cli.admin;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import io.sluicemq.cli.http.HttpApiClient;
+import io.sluicemq.cli.http.RequestFailedException;
+import io.sluicemq.cli.text.UnitFormat;
+import java.io.BufferedReader;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
+import tools.jackson.databind.JsonNode;
+
+/** {@code sluicemq import-messages}: sends the lines of an export file in batches. */
+@Command(name = "import-messages", description = "Add exported messages to a queue.",
+        footer = {"", "  sluicemq import-messages orders orders.jsonl"})
+public final class ImportMessagesCommand extends BrokerCommand {
+
+    private static final int BATCH_CHARACTERS = 512 << 10;
+
+    @Parameters(index = "0", paramLabel = "QUEUE", description = "Queue name.")
+    private String queue;
+
+    @Parameters(index = "1", paramLabel = "FILE", description = "A file from 'sluicemq export-messages'.")
+    private Path file;
+
+    @Option(names = "--skip", paramLabel = "N", description = "Omit the first N messages, to resume an import.")
+    private long skip;
+
+    private long imported;
+    private String upload = "";
+
+    @Override
+    public Integer call() {
+        return broker.report(api -> {
+            try (BufferedReader lines = Files.newBufferedReader(file)) {
+                StringBuilder batch = new StringBuilder();
+                long messages = 0;
+                for (String line = lines.readLine(); line != null; line = lines.readLine()) {
+                    messages += line.isBlank() || line.matches("\\s*\\{\\s*\"body\"\\s*:\\s*\"[^\"]*\"\\s*}\\s*") ? 0 : 1;
+                    if (messages > skip && batch.append(line).append('\n').length() > BATCH_CHARACTERS) {
+                        send(api, batch);
+                    }
+                }
+                send(api, batch);
+            } catch (IOException e) {
+                throw failure("cannot read " + file + ": " + e.getMessage());
+            }
+            if (!upload.isEmpty()) {
+                throw failure("the file ends within a message");
+            }
+            return UnitFormat.count(imported, "message") + " imported";
+        });
+    }
+
+    private void send(HttpApiClient api, StringBuilder batch) {
+        JsonNode result = api.postLines(
+                api.pathInHost("queues", queue, "import") + "?upload=" + upload, batch.toString().getBytes(UTF_8));
+        batch.setLength(0);
+        imported += result.path("imported").asLong(0);
+        upload = result.path("upload").stringValueOpt().orElse("");
+        if (result.has("error")) {
+            throw failure(result.path("reason").asString());
+        }
+    }
+
+    private RequestFailedException failure(String reason) {
+        return new RequestFailedException(400, reason + "; " + UnitFormat.count(imported, "message")
+                + " imported, resume with --skip " + (skip + imported));
+    }
+}

@@ -1,0 +1,169 @@
+package io.sluicemq.cli.admin;
+
+import io.sluicemq.cli.http.BrokerConnectionOptions;
+import io.sluicemq.cli.http.HttpApiClient;
+import io.sluicemq.cli.text.TerminalEscaper;
+import io.sluicemq.cli.text.UnitFormat;
+import java.util.List;
+import java.util.Map;
+import org.jspecify.annotations.Nullable;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Option;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.node.ObjectNode;
+
+/** The commands that start an operation on chosen messages and follow it. Ctrl-C cancels the operation. */
+public abstract class MessageOperationCommand extends BrokerCommand {
+
+    private final String action;
+    private final String verb;
+
+    @Mixin
+    MessageSelectionOptions selection;
+
+    @Option(names = "--count", paramLabel = "N", description = "Maximum number of messages (default: all).")
+    private @Nullable Long count;
+
+    @Option(names = "--dry-run", description = "Only count the messages.")
+    boolean dryRun;
+
+    @Mixin
+    private OutputFormatOption output;
+
+    MessageOperationCommand(String action, String verb) {
+        this.action = action;
+        this.verb = verb;
+    }
+
+    /** Completes or checks the request before it is sent. */
+    void prepare(HttpApiClient api, ObjectNode request) {}
+
+    @Override
+    public Integer call() {
+        requirePositive("--count", count);
+        return broker.run(api -> {
+            ObjectNode request = selection.json().put("count", count).put("preview", dryRun).put("wait", 1);
+            prepare(api, request);
+            JsonNode result = run(api, request);
+            output.print(result, List::of);
+            long skipped = result.path("skipped").asLong();
+            boolean completed = result.path("state").asString().equals("completed");
+            err().println(TerminalEscaper.escape(UnitFormat.count(result.path("processed").asLong(), "message")
+                    + (dryRun ? " would be " + verb : " " + verb + ", " + result.path("remaining") + " remaining")
+                    + (skipped == 0 ? "" : "; " + skipped + " skipped: not found, in another state or unroutable")
+                    + (completed ? "" : ": " + result.path("reason").asString("cancelled"))));
+            return completed && skipped == 0 ? 0 : BrokerConnectionOptions.EXIT_FAILED;
+        });
+    }
+
+    final JsonNode run(HttpApiClient api, ObjectNode request) {
+        JsonNode status = api.post(selection.path(api, action), request);
+        String path = api.pathInHost("operations", status.path("id").asString());
+        Thread cancel = new Thread(() -> BrokerConnectionOptions.run(spec, new HttpApiClient(api.config()), own -> {
+            err().println("cancelled; processed " + own.delete(path, Map.of(), Map.of()).path("processed"));
+            return 0;
+        }));
+        Runtime.getRuntime().addShutdownHook(cancel);
+        ProgressReporter progress = new ProgressReporter(err());
+        try {
+            while (List.of("running", "blocked").contains(status.path("state").asString())) {
+                progress.update(status.path("examined").asLong(), status.path("total").asLong(),
+                        "messages examined, " + status.path("processed") + " selected"
+                                + (status.hasNonNull("reason") ? "; blocked: " + status.get("reason").asString() : ""));
+                status = api.get(path, Map.of("wait", "1"));
+            }
+        } finally {
+            progress.clear();
+            InteractiveTerminal.removeShutdownHook(cancel);
+        }
+        return status;
+    }
+
+    /** An operation that sends the messages to a queue or an exchange. */
+    abstract static class WithTarget extends MessageOperationCommand {
+
+        @Option(names = "--to", paramLabel = "QUEUE", description = "Destination queue.")
+        private @Nullable String to;
+
+        @Option(names = "--exchange", paramLabel = "EXCHANGE", description = "Destination exchange, instead of --to.")
+        private @Nullable String exchange;
+
+        @Option(names = "--key", paramLabel = "KEY", description = "Routing key for --exchange (default: empty).")
+        private @Nullable String key;
+
+        WithTarget(String action, String verb) {
+            super(action, verb);
+        }
+
+        @Override
+        public Integer call() {
+            if ((to == null) == (exchange == null) || (key != null && exchange == null)) {
+                throw usageError("expected either --to QUEUE, or --exchange EXCHANGE and --key KEY");
+            }
+            if (selection.queue.equals(to) && this instanceof Move) {
+                throw usageError("source and destination are the same queue: " + to);
+            }
+            return super.call();
+        }
+
+        @Override
+        void prepare(HttpApiClient api, ObjectNode request) {
+            if (to != null) {
+                api.get(api.pathInHost("queues", to)); // fails if the destination does not exist
+            }
+            request.put("queue", to).put("exchange", exchange).put("routing_key", key);
+        }
+    }
+
+    /** {@code sluicemq move}. */
+    @Command(name = "move", description = "Move messages to another queue or an exchange.", footer = {
+        "",
+        "Each message is moved atomically. Exits with 1 if the move stops early.",
+        "",
+        "  sluicemq move orders --to orders.old --selector \"region = 'eu'\"",
+        "  sluicemq move orders --exchange events --key orders.again --count 100"
+    })
+    public static final class Move extends WithTarget {
+        public Move() {
+            super("move", "moved");
+        }
+    }
+
+    /** {@code sluicemq copy}. */
+    @Command(name = "copy", description = "Copy messages to a queue or an exchange.",
+            footer = {"", "  sluicemq copy orders --to orders.test --count 10"})
+    public static final class Copy extends WithTarget {
+        public Copy() {
+            super("copy", "copied");
+        }
+    }
+
+    /** {@code sluicemq retry}. */
+    @Command(name = "retry", description = "Return dead-lettered messages to their original queues.", footer = {
+        "", "Messages that were never dead-lettered stay in the queue.", "", "  sluicemq retry orders.dead --count 10"
+    })
+    public static final class Retry extends MessageOperationCommand {
+        public Retry() {
+            super("retry", "retried");
+        }
+    }
+
+    /** {@code sluicemq deliver}. */
+    @Command(name = "deliver", description = "Deliver scheduled messages now.",
+            footer = {"", "  sluicemq deliver reminders --selector \"customer = 'c-17'\""})
+    public static final class Deliver extends MessageOperationCommand {
+        public Deliver() {
+            super("deliver", "made ready");
+        }
+    }
+
+    /** {@code sluicemq delete messages}. */
+    @Command(name = "messages", description = "Delete chosen messages, or cancel scheduled ones.",
+            footer = {"", "  sluicemq delete messages DLQ --selector \"customer = 'c-17'\" --dry-run"})
+    static final class Delete extends MessageOperationCommand {
+        Delete() {
+            super("delete", "deleted");
+        }
+    }
+}
