@@ -31,6 +31,8 @@ record DeliberateDifference(ComparedBroker broker, String area, UnaryOperator<Jm
     private static final List<DeliberateDifference> ALL = List.of(
             avoided(ARTEMIS, "Expired messages", withDefaults(step -> step.without(Trait.EXPIRING))),
             avoided(ACTIVEMQ, "Expired persistent messages", withDefaults(step -> step.without(Trait.EXPIRING))),
+            avoided(ACTIVEMQ, "Topic messages that expire before they arrive",
+                    program -> program.map(step -> step.target().isQueue() ? step : step.without(Trait.EXPIRING))),
             avoided(ACTIVEMQ, "Priorities", withDefaults(Step::withDefaultPriority)),
             avoided(ACTIVEMQ, "XA rollback beside a prepared branch", DeliberateDifference::committingBeforeRollbacks),
             recognized(ACTIVEMQ, "Dead letters", DeliberateDifference::keepsMoreDeadLetters),
