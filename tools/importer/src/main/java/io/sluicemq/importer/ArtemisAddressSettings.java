@@ -2,6 +2,7 @@ package io.sluicemq.importer;
 
 import static io.sluicemq.importer.ImportedConfig.withoutPrefix;
 
+import io.sluicemq.importer.ImportNote.Kind;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
@@ -77,6 +78,8 @@ final class ArtemisAddressSettings {
     private void translate(SourceNode node, String pattern) {
         OutputNode entry = config.addressSettings(pattern);
         SettingMapping.apply(table, node, entry);
+        node.find("page-limit-messages").filter(limit -> limit.number() < 0)
+                .ifPresent(limit -> limit.skip(Kind.NOT_NEEDED, "there is no such limit by default"));
         target(node, pattern, "dead-letter", "DLQ.");
         target(node, pattern, "expiry", "EXP.");
         for (String key : List.of("default-last-value-queue", "last-value-queue")) {

@@ -61,6 +61,7 @@ final class ArtemisTranslator {
     private final List<SourceNode> scopes = new ArrayList<>();
     /** The names of the queues of each address. */
     private final Map<String, List<String>> queuesByAddress = new LinkedHashMap<>();
+    private final Set<String> multicastAddresses = new HashSet<>();
 
     private String delimiter = ".";
     private String anyWords = "#";
@@ -205,6 +206,9 @@ final class ArtemisTranslator {
         // The queues imply their routing types, and an address without any is multicast.
         boolean anycast = address.has("anycast");
         boolean multicast = address.has("multicast");
+        if (multicast || !anycast) {
+            multicastAddresses.add(name);
+        }
         if (anycast && multicast) {
             config.address(name).put("routing-type", "both");
         } else if (anycast && address.all("anycast/queue").isEmpty()) {
@@ -224,16 +228,27 @@ final class ArtemisTranslator {
         String routingType = source.find("routing-type")
                 .map(node -> node.oneOf("STRIP", "PASS", "OFFSET", "ANYCAST", "MULTICAST")).orElse("STRIP");
         List<String> targets = source.get("forwarding-address").words();
-        OutputNode divert = config.divert(
-                source, source.get("name").text(), match, null, source.flag("exclusive", false)).put("filter", filter);
-        for (String target : targets) {
-            String name = withoutPrefix(target);
-            // The type "queue" creates the queue, which is wrong for an address that has queues with other names.
-            boolean queue = (routingType.equals("ANYCAST") || target.startsWith(ImportedConfig.QUEUES))
-                    && queuesByAddress.getOrDefault(name, List.of(name)).equals(List.of(name));
-            String type = queue ? "queue" : routingType.equals("MULTICAST") ? "topic" : "address";
-            ImportedConfig.target(divert, source, name, type, null);
+        // Artemis creates a missing target with the routing type of the message, so each type needs a divert.
+        boolean split = !routingType.endsWith("CAST") && targets.stream().anyMatch(this::isAutoCreated);
+        for (String side : split ? List.of("queue", "topic") : List.of("address")) {
+            String suffix = side.equals("topic") ? "-topic" : "";
+            OutputNode divert = config.divert(source, source.get("name").text() + suffix, match, split ? side : null,
+                    source.flag("exclusive", false)).put("filter", filter);
+            for (String target : targets) {
+                String name = withoutPrefix(target);
+                // The type "queue" creates the queue, which is wrong for an address that has queues with other names.
+                boolean queue = (routingType.equals("ANYCAST") || target.startsWith(ImportedConfig.QUEUES)
+                        || (side.equals("queue") && isAutoCreated(target)))
+                        && queuesByAddress.getOrDefault(name, List.of(name)).equals(List.of(name));
+                String type = queue ? "queue" : routingType.equals("MULTICAST") ? "topic" : "address";
+                ImportedConfig.target(divert, source, name, type, null);
+            }
         }
+    }
+
+    private boolean isAutoCreated(String address) {
+        return withoutPrefix(address).equals(address) && !queuesByAddress.containsKey(address)
+                && !multicastAddresses.contains(address);
     }
 
     /** A JMS queue, or a core queue that names its address. */

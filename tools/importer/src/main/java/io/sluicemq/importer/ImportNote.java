@@ -49,8 +49,9 @@ public record ImportNote(ConfigLocation location, Kind kind, String setting, Str
             + "|bridge|federation|stream|networkConnector|shovel|amqp-connection|dead-?letter|dla|expir|deliver|-ttl"
             + "|full-policy|page-limit|filter|selector|transformer|routing-type|ha-policy|cluster|retention|retroactive"
             + "|last-value|ring-size|purge|non-destructive|auto-delete|pendingMessageLimit|subscriptionRecovery"
-            + "|eviction|grouping|group-(buckets|rebalance|first)|redistribution|wildcard|slow-?consumer|interceptor"
-            + "|(?<!jaas.{0,30})plugin|^(jms-)?(address|queue|topic|exchange|binding|policie|broker)s?(/|$)");
+            + "|eviction|discarding|exclusive-queue|grouping|group-(buckets|rebalance|first)|redistribution|wildcard|slow-?consumer|interceptor"
+            + "|(?<!jaas.{0,30})plugin|^(jms-)?(address|queue|topic|exchange|binding|policie|broker)s?(/|$)"
+            + "|/broker$");
 
     /** Ranks the note by the name of its setting; the names of resources in brackets do not count. */
     public Impact impact() {

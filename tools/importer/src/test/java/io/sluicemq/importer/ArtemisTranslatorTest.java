@@ -23,13 +23,21 @@ class ArtemisTranslatorTest extends ImportFixture {
                     <forwarding-address>spy</forwarding-address>
                     <routing-type>ANYCAST</routing-type>
                   </divert>
-                </diverts></core>
+                </diverts><addresses><address name="b"><multicast/></address></addresses></core>
                 """);
 
         assertOutput("""
+                declarations: [{virtual-host: /, addresses: [{name: b}]}]
                 diverts:
                   - name: prices
                     match: prices
+                    type: queue
+                    exclusive: true
+                    filter: JMSPriority > 4
+                    targets: [{name: a, type: queue}, {name: b, type: address}]
+                  - name: prices-topic
+                    match: prices
+                    type: topic
                     exclusive: true
                     filter: JMSPriority > 4
                     targets: [{name: a, type: address}, {name: b, type: address}]
