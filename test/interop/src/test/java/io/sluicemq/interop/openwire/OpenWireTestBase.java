@@ -12,6 +12,7 @@ import jakarta.jms.MessageConsumer;
 import jakarta.jms.MessageProducer;
 import jakarta.jms.Session;
 import jakarta.jms.TextMessage;
+import java.io.IOException;
 import java.util.concurrent.Callable;
 import java.util.concurrent.Future;
 import java.util.concurrent.FutureTask;
@@ -38,8 +39,20 @@ abstract class OpenWireTestBase {
 
     ActiveMQConnection connectTo(String url) throws JMSException {
         Connection connection = new ActiveMQConnectionFactory(url).createConnection("guest", "guest");
-        lab.closing(connection).start();
+        lab.<AutoCloseable>closing(() -> close(connection));
+        connection.start();
         return (ActiveMQConnection) connection;
+    }
+
+    /** If the broker has closed the socket, the client's close fails unless the client has finished handling that. */
+    private static void close(Connection connection) throws JMSException {
+        try {
+            connection.close();
+        } catch (JMSException e) {
+            if (!(e.getCause() instanceof IOException)) {
+                throw e;
+            }
+        }
     }
 
     ActiveMQConnection connect(String options) throws JMSException {
