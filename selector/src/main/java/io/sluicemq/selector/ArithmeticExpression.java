@@ -12,14 +12,15 @@ record ArithmeticExpression(SelectorExpression[] operands, char[] operators) imp
 
     @Override
     public @Nullable Object evaluate(SelectorInput message) {
-        if (!(operands[0].evaluate(message) instanceof Number first) || !NumericTypes.isNumber(first)) {
+        if (!(message.numeric(operands[0].evaluate(message)) instanceof Number first) || !NumericTypes.isNumber(first)) {
             return null;
         }
         boolean exact = NumericTypes.isExact(first);
         long longResult = first.longValue();
         double doubleResult = first.doubleValue();
         for (int i = 0; i < operators.length; i++) {
-            if (!(operands[i + 1].evaluate(message) instanceof Number number) || !NumericTypes.isNumber(number)) {
+            if (!(message.numeric(operands[i + 1].evaluate(message)) instanceof Number number)
+                    || !NumericTypes.isNumber(number)) {
                 return null;
             }
             if (exact && NumericTypes.isExact(number)) {

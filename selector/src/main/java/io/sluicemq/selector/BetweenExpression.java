@@ -12,16 +12,18 @@ record BetweenExpression(SelectorExpression operand, boolean negated, SelectorEx
 
     @Override
     public @Nullable Object evaluate(SelectorInput message) {
-        Object value = operand.evaluate(message);
+        Object value = message.numeric(operand.evaluate(message));
         if (value == null) {
             return null;
         }
         // Either bound can decide the result while the other is unknown.
-        Boolean first = (negated ? Operator.LESS : Operator.GREATER_OR_EQUAL).compare(value, low.evaluate(message));
+        Boolean first = (negated ? Operator.LESS : Operator.GREATER_OR_EQUAL)
+                .compare(value, message.numeric(low.evaluate(message)));
         if (first != null && first == negated) {
             return first;
         }
-        Boolean second = (negated ? Operator.GREATER : Operator.LESS_OR_EQUAL).compare(value, high.evaluate(message));
+        Boolean second = (negated ? Operator.GREATER : Operator.LESS_OR_EQUAL)
+                .compare(value, message.numeric(high.evaluate(message)));
         if (second != null && second == negated) {
             return second;
         }

@@ -66,6 +66,8 @@ record ComparisonExpression(SelectorExpression left, Operator operator, Selector
 
     @Override
     public @Nullable Object evaluate(SelectorInput message) {
-        return operator.compare(left.evaluate(message), right.evaluate(message));
+        Object first = left.evaluate(message);
+        Object second = right.evaluate(message);
+        return operator.compare(message.comparedWith(first, second), message.comparedWith(second, first));
     }
 }

@@ -9,12 +9,12 @@ import io.sluicemq.api.message.MessageFilter;
  * @param passes how often an evaluation may examine each byte of a message's header
  * @param cacheSize see {@link SelectorInput}
  */
-record CompiledSelector(String text, SelectorExpression condition, long passes, int cacheSize)
+record CompiledSelector(String text, SelectorExpression condition, long passes, int cacheSize, boolean convertsText)
         implements MessageFilter {
 
     @Override
     public boolean matches(Message message) {
-        return Boolean.TRUE.equals(condition.evaluate(new SelectorInput(message, cacheSize)));
+        return Boolean.TRUE.equals(condition.evaluate(new SelectorInput(message, cacheSize, convertsText)));
     }
 
     @Override

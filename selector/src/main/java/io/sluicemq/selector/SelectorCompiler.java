@@ -38,8 +38,9 @@ public final class SelectorCompiler {
             throw new InvalidSelectorException(
                     "selector length " + text.length() + " exceeds the limit of " + MAX_LENGTH, MAX_LENGTH);
         }
-        SelectorParser parser = new SelectorParser(text);
+        boolean convertsText = text.startsWith(MessageFilter.CONVERT_TEXT);
+        SelectorParser parser = new SelectorParser(text.substring(convertsText ? MessageFilter.CONVERT_TEXT.length() : 0));
         SelectorExpression condition = parser.parse();
-        return new CompiledSelector(text, condition, parser.passes(), parser.cacheSize());
+        return new CompiledSelector(text, condition, parser.passes(), parser.cacheSize(), convertsText);
     }
 }

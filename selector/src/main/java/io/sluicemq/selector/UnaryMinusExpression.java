@@ -7,7 +7,7 @@ record UnaryMinusExpression(SelectorExpression operand) implements SelectorExpre
 
     @Override
     public @Nullable Object evaluate(SelectorInput message) {
-        if (!(operand.evaluate(message) instanceof Number number) || !NumericTypes.isNumber(number)) {
+        if (!(message.numeric(operand.evaluate(message)) instanceof Number number) || !NumericTypes.isNumber(number)) {
             return null;
         }
         if (NumericTypes.isExact(number)) {

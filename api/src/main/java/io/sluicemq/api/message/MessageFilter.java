@@ -3,6 +3,12 @@ package io.sluicemq.api.message;
 /** Selects the messages that a consumer receives. Immutable; called on any event loop. */
 public interface MessageFilter {
 
+    /**
+     * ActiveMQ's prefix for a selector that reads text as a number or a boolean where the other operand is one. For
+     * example, {@code n > 5} then matches the text {@code "7"}.
+     */
+    String CONVERT_TEXT = "convert_string_expressions:";
+
     /** The most matching work, in units of {@link #cost}, spent on routing a message or on one consumer's filter. */
     long MAX_COST = 1 << 24;
 

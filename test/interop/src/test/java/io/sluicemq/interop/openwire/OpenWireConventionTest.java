@@ -153,7 +153,7 @@ class OpenWireConventionTest extends OpenWireTestBase {
     @ParameterizedTest
     @CsvSource(delimiter = '|', value = {
         "XPATH '/a' | XPATH", "REGEX('a', name) | REGEX", "JMSXDeliveryCount > 1 | JMSXDeliveryCount",
-        "JMSRedelivered | JMSRedelivered", "convert_string_expressions:a = 1 | convert_string_expressions"})
+        "JMSRedelivered | JMSRedelivered"})
     void shouldRefuseSelectorExtensionsByName(String selector, String name) throws Exception {
         Session session = session(connect(""));
         Queue queue = session.createQueue(lab.queue());
