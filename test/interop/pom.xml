@@ -15,6 +15,7 @@
     <test.jit>${test.jit.optimizing}</test.jit>
     <integration.forks>3</integration.forks>
     <broker-j.version>10.1.0</broker-j.version>
+    <spring.version>7.1.0</spring.version>
     <!-- Tests run against this broker instead of an embedded one, if set. -->
     <interop.uri/>
   </properties>
@@ -193,8 +194,14 @@
     </dependency>
     <dependency>
       <groupId>org.springframework</groupId>
+      <artifactId>spring-context</artifactId>
+      <version>${spring.version}</version>
+      <scope>test</scope>
+    </dependency>
+    <dependency>
+      <groupId>org.springframework</groupId>
       <artifactId>spring-messaging</artifactId>
-      <version>7.1.0</version>
+      <version>${spring.version}</version>
       <scope>test</scope>
     </dependency>
     <dependency>

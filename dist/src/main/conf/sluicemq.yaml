@@ -254,6 +254,19 @@ amqp10:
   # Maximum credit per producer link, regardless of message size.
   #producer-window-messages: 1000
 
+# STOMP settings.
+stomp:
+  # The type of a new destination whose name has no prefix such as `/queue/`. ActiveMQ uses `queue`, and
+  # Artemis uses `topic`.
+  #bare-names: queue
+  # The effect of a NACK frame without a `requeue` header. ActiveMQ uses `dead-letter`, and RabbitMQ uses
+  # `requeue`.
+  #nack: dead-letter
+
+# The origins of web pages that may open a WebSocket, such as `https://shop.example.com`, or `*` for all.
+# Pages on a loopback address and clients that send no origin are always accepted.
+#websocket-origins: []
+
 # Resources that the broker creates if they are missing, and policies, by virtual host. Reloadable.
 declarations:
   # One of `virtual-hosts`.

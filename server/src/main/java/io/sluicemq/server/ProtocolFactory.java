@@ -16,12 +16,15 @@ import io.sluicemq.protocol.common.ProtocolContext;
 import io.sluicemq.protocol.common.ProtocolProvider;
 import io.sluicemq.protocol.common.ProtocolSettings;
 import io.sluicemq.protocol.openwire.OpenWireProvider;
+import io.sluicemq.protocol.stomp.StompProvider;
 import io.sluicemq.server.config.LimitsConfig;
 import io.sluicemq.server.config.ServerConfig;
 import io.sluicemq.server.config.declaration.SelectorFilters;
+import io.sluicemq.transport.websocket.WebSocketProtocol;
 import java.util.List;
 import java.util.Set;
 import java.util.function.Supplier;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /** Creates the protocols that every listener serves, with their configured limits. */
@@ -32,12 +35,15 @@ final class ProtocolFactory {
 
     private final List<ProtocolProvider> providers;
     private final ProtocolSettings settings;
+    private final List<String> webSocketOrigins;
 
     /** @param virtualHosts a live, thread-safe view */
     ProtocolFactory(
             ServerConfig config, Set<String> virtualHosts, CoreClusterView cluster, Supplier<BridgeEngine> links) {
         providers = List.of(new Amqp091Provider(), new Amqp10Provider(() -> links.get().protocol()),
-                new Amqp010Provider(), new CoreProvider(cluster), new OpenWireProvider());
+                new Amqp010Provider(), new CoreProvider(cluster), new OpenWireProvider(),
+                new StompProvider(config.stomp()));
+        webSocketOrigins = config.webSocketOrigins();
         settings = settingsOf(config, virtualHosts);
     }
 
@@ -73,8 +79,10 @@ final class ProtocolFactory {
 
     /** Returns all protocols. The first is offered to a peer that sends an unknown protocol header. */
     List<Protocol> create(Broker broker, Authenticator authenticator) {
-        return providers.stream()
+        List<Protocol> protocols = providers.stream()
                 .map(provider -> provider.create(new ProtocolContext(broker, authenticator, settings)))
                 .toList();
+        Protocol webSocket = new WebSocketProtocol(protocols, webSocketOrigins, settings.handshakeTimeout());
+        return Stream.concat(protocols.stream(), Stream.of(webSocket)).toList();
     }
 }

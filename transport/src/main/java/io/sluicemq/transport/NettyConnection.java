@@ -89,6 +89,8 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Tran
     private boolean paused;
     private boolean outputBlocked;
     private boolean inputEnded;
+    /** Whether the engine processes the remaining input of a peer that has closed the socket, and then closes. */
+    private boolean draining;
     private boolean registering;
     private boolean relayHeaderExpected;
     private @Nullable EntryPoint relay;
@@ -285,7 +287,7 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Tran
                 home.register(channel);
             } else {
                 // Netty does not fire channelInactive for a channel that closes while unregistered.
-                onClosed();
+                onSocketLost();
             }
         });
     }
@@ -294,7 +296,7 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Tran
     public void userEventTriggered(ChannelHandlerContext triggered, Object event) {
         if (event == ChannelInputShutdownEvent.INSTANCE
                 || event instanceof SslCloseCompletionEvent end && end.isSuccess()) {
-            inputEnded = true;
+            onPeerClosed();
             endInput();
         } else if (event instanceof SslHandshakeCompletionEvent handshake && handshake.isSuccess()) {
             peer = new Authenticator.Peer(
@@ -302,11 +304,23 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Tran
         }
     }
 
+    private void onPeerClosed() {
+        if (!inputEnded) {
+            inputEnded = true;
+            notifyEngine(open -> draining = open.peerClosed());
+        }
+    }
+
     /** Handles end of input. The close is deferred until a paused engine has processed the remaining input. */
     private void endInput() {
-        if (lastBytesSent) {
+        boolean consumed = !paused && !outputBlocked && !redeliveryDue;
+        if (draining && !closing) {
+            if (consumed) {
+                notifyEngine(ProtocolEngine::inputEnded);
+            }
+        } else if (lastBytesSent) {
             closeSocket();
-        } else if (!paused && !outputBlocked && !redeliveryDue) {
+        } else if (consumed) {
             if (engine == null && input != null) {
                 rejectProtocol();
             }
@@ -558,6 +572,9 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Tran
         timeout = loop.schedule(options.closeTimeout().toNanos(), this::onCloseTimeout);
         releaseInput();
         scheduleFlush();
+        if (draining && !channel.isOpen()) {
+            closeSocket();
+        }
     }
 
     private void onCloseTimeout() {
@@ -599,7 +616,9 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Tran
 
     /** Closes immediately. Bypasses the TLS handler, which would try to send close_notify to a stalled peer. */
     private void closeSocket() {
-        if (tls == null) {
+        if (draining && closing && !channel.isOpen()) {
+            loop.execute(this::onClosed);
+        } else if (tls == null) {
             channel.close();
         } else {
             ChannelHandlerContext below = channel.pipeline().context(tls);
@@ -611,7 +630,18 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Tran
 
     @Override
     public void channelInactive(ChannelHandlerContext inactive) {
-        onClosed();
+        onSocketLost();
+    }
+
+    private void onSocketLost() {
+        onPeerClosed();
+        if (draining && !closing) {
+            lastBytesSent = true;
+            outputBlocked = false;
+            redeliver();
+        } else {
+            onClosed();
+        }
     }
 
     private void onClosed() {
@@ -644,7 +674,7 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Tran
             if (!lastBytesSent) {
                 LOG.debug("{}: Socket I/O failed: {}", name, cause.toString());
             }
-            abort();
+            closeSocket();
         } else {
             fail(cause);
         }

@@ -20,6 +20,14 @@ public interface Protocol {
     /** Creates the engine for a connection. The first bytes are then passed to {@link ProtocolEngine#input}. */
     ProtocolEngine open(TransportConnection transport);
 
+    /**
+     * Returns whether frames are usually text, and end with a zero byte. The engine then calls
+     * {@link TransportConnection#out} once for each frame, which a WebSocket sends as one message.
+     */
+    default boolean hasTextFrames() {
+        return false;
+    }
+
     /** Returns the protocol header to send to a peer whose own header was not recognized. */
     byte[] protocolHeader();
 }

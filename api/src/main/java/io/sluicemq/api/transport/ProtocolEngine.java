@@ -24,6 +24,22 @@ public interface ProtocolEngine {
     /** Called when this iteration's output has been passed to the socket. */
     void flushed();
 
+    /**
+     * Called once when the peer has closed or reset the socket, possibly while input is still retained. By default, the
+     * connection then closes, and a reset discards that input.
+     *
+     * @return true to receive all retained input and then {@link #inputEnded}; output may be discarded meanwhile
+     */
+    default boolean peerClosed() {
+        return false;
+    }
+
+    /**
+     * Follows the last {@link #input} if {@link #peerClosed} returned true, and may be repeated. The engine must then
+     * close the connection.
+     */
+    default void inputEnded() {}
+
     /** Called once, last, when either side has closed the socket. */
     void closed();
 

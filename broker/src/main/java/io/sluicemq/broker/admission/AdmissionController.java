@@ -284,6 +284,7 @@ public final class AdmissionController {
 
     public void deferWith(PublishDeferrer value) {
         deferrer = value;
+        blockedRequests().forEach(BlockedRequest::onDeferrerChanged);
     }
 
     /** See {@link PublishDeferrer#divert}. */

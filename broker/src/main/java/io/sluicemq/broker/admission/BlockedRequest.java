@@ -195,6 +195,12 @@ public final class BlockedRequest implements CapacityRequest.Requester {
 
     // ---- block timeout
 
+    void onDeferrerChanged() {
+        if (ticket != null) {
+            scheduleTimeout();
+        }
+    }
+
     private void scheduleTimeout() {
         if (timeoutTimer != null) {
             timeoutTimer.cancel();

@@ -13,6 +13,7 @@ import io.sluicemq.broker.routing.RoutingRules;
 import io.sluicemq.broker.settings.AddressConfigKeys;
 import io.sluicemq.broker.settings.AddressLimits;
 import io.sluicemq.broker.settings.AddressSettings;
+import io.sluicemq.protocol.stomp.StompOptions;
 import io.sluicemq.server.config.address.AddressSettingsReader;
 import io.sluicemq.server.config.address.RoutingRuleConfig;
 import io.sluicemq.server.config.address.VhostConfigKeys;
@@ -62,6 +63,8 @@ public record ServerConfig(
         LimitsConfig limits,
         StorageConfig storage,
         Amqp10Config amqp10,
+        StompOptions stomp,
+        List<String> webSocketOrigins,
         HttpConfig http,
         AddressSettings addressSettings,
         Map<String, AddressLimits> virtualHostLimits,
@@ -100,7 +103,8 @@ public record ServerConfig(
             AddressSettings addresses, Map<String, AddressLimits> sizes, Map<String, VirtualHostQuotas> quotas,
             List<DeclaredTopology> declared) {
         return new ServerConfig(data, ioThreads, maxReadDelay, anonymousLogin, listeners, hosts, configured,
-                usersFile, usersFileRequired, sharedLimits, storage, amqp10, http, addresses, sizes, quotas, declared);
+                usersFile, usersFileRequired, sharedLimits, storage, amqp10, stomp, webSocketOrigins, http,
+                addresses, sizes, quotas, declared);
     }
 
     public List<UserConfig> users() {
@@ -134,6 +138,8 @@ public record ServerConfig(
                 limits,
                 storage(settings, problems),
                 Amqp10Config.of(settings.section(Amqp10ConfigKeys.AMQP10)),
+                StompConfigKeys.read(settings.section(StompConfigKeys.STOMP)),
+                settings.get(ServerConfigKeys.WEBSOCKET_ORIGINS),
                 HttpConfig.of(settings.section(HttpConfigKeys.HTTP)),
                 AddressSettingsReader.addresses(
                         settings.list(AddressConfigKeys.ADDRESS_SETTINGS), settings.list(AddressConfigKeys.TOPICS),

@@ -61,6 +61,13 @@ public final class ServerConfigKeys {
             "Virtual hosts: isolated namespaces of queues and exchanges. Clients use `/` by default.")
             .defaultsTo(List.of(DEFAULT_VIRTUAL_HOST));
 
+    public static final Option<List<String>> WEBSOCKET_ORIGINS = Option.of(
+            "websocket-origins",
+            OptionType.listOf(OptionType.STRING),
+            "The origins of web pages that may open a WebSocket, such as `https://shop.example.com`, or `*` for all."
+                    + " Pages on a loopback address and clients that send no origin are always accepted.")
+            .defaultsTo(List.of());
+
     public static final ConfigSection ROOT = new ConfigSection(
             "",
             "Broker configuration.",
@@ -77,6 +84,8 @@ public final class ServerConfigKeys {
             MAX_READ_DELAY,
             LimitConfigKeys.LIMITS,
             Amqp10ConfigKeys.AMQP10,
+            StompConfigKeys.STOMP,
+            WEBSOCKET_ORIGINS,
             DeclarationConfigKeys.DECLARATIONS,
             AddressConfigKeys.ADDRESS_SETTINGS,
             AddressConfigKeys.TOPICS,

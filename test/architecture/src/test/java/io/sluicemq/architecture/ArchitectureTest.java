@@ -84,9 +84,10 @@ class ArchitectureTest {
         assertThat(methodsOf(destination)).contains("queue");
         assertThat(methodsOf(addresses)).contains("anycastQueues", "subscribers");
         assertThat(methodsOf(protocol + "artemis.CoreNames")).doesNotContain("route");
-        // One exception parses the syntax for an exchange and a key, and the other only reserves credit.
+        // Two exceptions parse the syntax for an exchange and a key, and the other only reserves credit.
         ArchitectureRules.onlyFrom(
-                destination, "<init>", destination, resolver, protocol + "amqp10.terminus.DestinationResolver")
+                destination, "<init>", destination, resolver, protocol + "amqp10.terminus.DestinationResolver",
+                protocol + "stomp.StompDestinations")
                 .check(ProductionCode.CLASSES);
         ArchitectureRules.onlyFrom(destination, "queue", resolver, protocol + "amqp10.PeerProducerLink")
                 .check(ProductionCode.CLASSES);

@@ -13,11 +13,19 @@ import java.util.function.Function;
  *
  * @param offset the number of arbitrary bytes before the signature
  * @param signatures the alternatives, with one character per byte
+ * @param hasTextFrames see {@link Protocol#hasTextFrames}
  * @param engines creates a connection's engine, whose input still includes the signature
  */
 public record SignatureProtocol(
-        String name, int offset, List<String> signatures, Function<TransportConnection, ProtocolEngine> engines)
+        String name, int offset, List<String> signatures, boolean hasTextFrames,
+        Function<TransportConnection, ProtocolEngine> engines)
         implements Protocol {
+
+    /** Describes a binary protocol. */
+    public SignatureProtocol(
+            String name, int offset, List<String> signatures, Function<TransportConnection, ProtocolEngine> engines) {
+        this(name, offset, signatures, false, engines);
+    }
 
     @Override
     public Match match(ByteBuf firstBytes) {

@@ -8,6 +8,7 @@ import io.sluicemq.api.consumer.ConsumerSpec;
 import io.sluicemq.api.message.MessageFilter;
 import io.sluicemq.api.session.BrokerSession;
 import io.sluicemq.base.LoopOwned;
+import io.sluicemq.protocol.common.address.DestinationSyntax;
 import io.sluicemq.protocol.common.address.JmsDestination;
 import io.sluicemq.protocol.common.address.JmsSourceResolver;
 import io.sluicemq.protocol.openwire.codec.OpenWireCommand.AddConsumer;

@@ -14,6 +14,7 @@ import io.sluicemq.api.session.ConnectionMemory;
 import io.sluicemq.api.topology.AddressOperations;
 import io.sluicemq.api.topology.ServiceNames;
 import io.sluicemq.base.LoopOwned;
+import io.sluicemq.protocol.common.address.DestinationSyntax;
 import io.sluicemq.protocol.common.address.JmsDestination;
 import io.sluicemq.protocol.common.address.JmsSourceResolver;
 import io.sluicemq.protocol.common.connection.FramedBody;

@@ -4,6 +4,7 @@ import io.sluicemq.api.auth.Permission;
 import io.sluicemq.api.session.ConnectionMemory;
 import io.sluicemq.api.topology.AddressOperations;
 import io.sluicemq.base.LoopOwned;
+import io.sluicemq.protocol.common.address.DestinationSyntax;
 import io.sluicemq.protocol.common.address.JmsDestination;
 import io.sluicemq.protocol.openwire.codec.OpenWireCommand.AddConsumer;
 import io.sluicemq.protocol.openwire.codec.OpenWireCommand.RemoveResource;

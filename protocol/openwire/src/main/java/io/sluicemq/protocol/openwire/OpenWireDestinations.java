@@ -9,6 +9,7 @@ import io.sluicemq.api.topology.RoutingType;
 import io.sluicemq.api.topology.SubscriptionInfo;
 import io.sluicemq.api.topology.TopologyOperations;
 import io.sluicemq.base.LoopOwned;
+import io.sluicemq.protocol.common.address.DestinationSyntax;
 import io.sluicemq.protocol.common.address.JmsDestination;
 import io.sluicemq.protocol.common.address.JmsDestinations;
 import io.sluicemq.protocol.common.address.SubscriptionIdentity;

@@ -13,7 +13,8 @@ enum ContractClient {
     QPID_0_9_1("Qpid JMS 0-x, AMQP 0-9-1", new LegacyQpidContractDriver("0-91")),
     QPID_0_10("Qpid JMS 0-x, AMQP 0-10", new LegacyQpidContractDriver("0-10")),
     ACTIVEMQ_6("ActiveMQ 6.3, OpenWire", new ActiveMqContractDriver(true)),
-    ACTIVEMQ_5("ActiveMQ 5.19, OpenWire", new ActiveMqContractDriver(false));
+    ACTIVEMQ_5("ActiveMQ 5.19, OpenWire", new ActiveMqContractDriver(false)),
+    STOMP("STOMP 1.2", new StompContractDriver());
 
     final String title;
     final ContractDriver driver;

@@ -22,6 +22,11 @@ interface ContractDriver {
         return Map.of();
     }
 
+    /** Returns false if the protocol carries every property as text. */
+    default boolean hasTypedProperties() {
+        return true;
+    }
+
     /** Asserts that the application learns why the broker disconnected its consumer. */
     default void assertDisconnectedAsSlow(ContractConnection connection, Receiver receiver) throws Exception {
         assertThat(connection.awaitError()).hasStackTraceContaining("Consuming too slow.");

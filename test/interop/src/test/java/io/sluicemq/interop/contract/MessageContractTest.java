@@ -54,7 +54,9 @@ class MessageContractTest {
 
             ContractMessage message = receiver.receive();
             assertThat(message.text()).startsWith(TEXT).withFailMessage("The body changed").isEqualTo(text);
-            assertThat(message.properties()).containsAllEntriesOf(VALUES);
+            boolean typed = fixture.client.driver.hasTypedProperties() && peer.driver.hasTypedProperties();
+            VALUES.forEach((name, value) -> assertThat(message.properties())
+                    .containsEntry(name, typed ? value : value.toString()));
         }
     }
 

@@ -14,6 +14,7 @@ import io.sluicemq.interop.lab.Spec;
 import io.sluicemq.server.AddressOptions;
 import io.sluicemq.server.SlowConsumerOptions;
 import jakarta.jms.JMSException;
+import java.io.IOException;
 import java.time.Duration;
 import java.util.concurrent.Future;
 
@@ -58,7 +59,7 @@ class SlowConsumerContractTest {
         fixture.awaitQueues(1);
         fixture.client.driver.assertDisconnectedAsSlow(connection, receiver);
         if (mode == AckMode.TRANSACTED) {
-            assertThatThrownBy(session::commit).isInstanceOfAny(JMSException.class, AlreadyClosedException.class);
+            assertThatThrownBy(session::commit).isInstanceOfAny(JMSException.class, IOException.class, AlreadyClosedException.class);
         }
         publisher.send(topic, "marker");
         fast.take("marker");

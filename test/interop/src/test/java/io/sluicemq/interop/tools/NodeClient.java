@@ -10,7 +10,9 @@ import java.util.concurrent.TimeUnit;
 /** Node.js client libraries, installed once into the build directory by npm. */
 enum NodeClient {
     AMQPLIB("amqplib", "2.3.1"),
-    RHEA("rhea", "3.0.5");
+    RHEA("rhea", "3.0.5"),
+    STOMPJS("@stomp/stompjs", "7.5.0"),
+    WS("ws", "8.23.0");
 
     private static final int FETCH_SECONDS = 45;
 

@@ -56,7 +56,7 @@ public final class JmsSourceResolver {
 
     private final BrokerSession session;
     private final JmsDestinations resolver;
-    private int maxPending;
+    private final Map<String, @Nullable Object> arguments = new HashMap<>(0);
 
     public JmsSourceResolver(BrokerSession session, JmsDestinations resolver) {
         this.session = session;
@@ -65,7 +65,12 @@ public final class JmsSourceResolver {
 
     /** Makes an unnamed subscription discard its oldest undelivered messages beyond a number, if that is positive. */
     public JmsSourceResolver maxPending(int messages) {
-        maxPending = messages;
+        return messages > 0 ? withArguments(Map.of("x-max-length", messages)) : this;
+    }
+
+    /** Adds arguments to the queue of a new subscription. */
+    public JmsSourceResolver withArguments(Map<String, ? extends Object> more) {
+        arguments.putAll(more);
         return this;
     }
 
@@ -73,42 +78,49 @@ public final class JmsSourceResolver {
     public void open(Request request, Callback<Source> callback) {
         resolver.openSource(request.destination(), Callback.<@Nullable String>of(queue -> {
             if (queue == null) {
-                subscribe(resolver.brokerName(request.destination()), request, callback);
+                subscribe(resolver.brokerName(request.destination()), null, request, callback);
             } else {
                 callback.onSuccess(new Source(queue, false, request.selector(), false));
             }
         }, callback::onFailure));
     }
 
-    private void subscribe(String topic, Request request, Callback<Source> callback) {
+    /**
+     * Opens a subscription to a name that is known to be a topic or an exchange.
+     *
+     * @param key the binding key for an exchange, or null to receive all its messages
+     */
+    public void subscribe(String topic, @Nullable String key, Request request, Callback<Source> callback) {
         AddressOperations addresses = session.addresses();
         AddressOperations.TopicRoute route = request.destination().temporary()
                 ? new AddressOperations.TopicRoute(topic, null, "")
                 : addresses.topic(topic);
         String selector = request.selector() == null ? null : request.selector().text();
-        SubscriptionInfo info = new SubscriptionInfo(topic, null, selector, request.noLocal(), request.shared());
+        SubscriptionInfo info = new SubscriptionInfo(topic, key, selector, request.noLocal(), request.shared());
+        String bindingKey = key == null ? route.bindingKey() : key;
         SubscriptionIdentity identity = request.subscription();
         if (identity == null) {
-            QueueSpec spec = SubscriptionIdentity.privateQueue("", info);
-            if (maxPending > 0) {
-                Map<String, @Nullable Object> arguments = new HashMap<>(spec.arguments());
-                arguments.put("x-max-length", maxPending);
-                spec = new QueueSpec(spec.name(), spec.durable(), spec.exclusive(), spec.autoDelete(), arguments);
-            }
+            QueueSpec spec = withArguments(SubscriptionIdentity.privateQueue("", info));
             session.topology().declareBoundQueue(
                     spec,
                     route.exchange(),
-                    route.bindingKey(),
+                    bindingKey,
                     Callback.of(
                             queue -> callback.onSuccess(new Source(queue.name(), false, null, true)),
                             callback::onFailure));
         } else {
             Source source = new Source(identity.queueName(), !request.shared(), null, false);
             addresses.openSubscription(
-                    identity.queue(info),
+                    withArguments(identity.queue(info)),
                     route.exchange(),
-                    route.bindingKey(),
+                    bindingKey,
                     Callback.of(queue -> callback.onSuccess(source), callback::onFailure));
         }
+    }
+
+    private QueueSpec withArguments(QueueSpec spec) {
+        Map<String, @Nullable Object> all = new HashMap<>(spec.arguments());
+        all.putAll(arguments);
+        return new QueueSpec(spec.name(), spec.durable(), spec.exclusive(), spec.autoDelete(), all);
     }
 }

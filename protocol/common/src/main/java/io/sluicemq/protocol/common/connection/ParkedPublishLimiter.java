@@ -100,6 +100,7 @@ public final class ParkedPublishLimiter {
             usesDisk = producer.chargedBytes() < producer.parkedBytes() || (usesDisk && !isEmpty());
             flowAware = producer.supportsFlow() || (flowAware && !isEmpty());
             producers.add(producer);
+            connection.onPublishParked();
             onParked(producer, deltaBytes);
         } else {
             if (producer.parkedMessages() == 0) {

@@ -1,6 +1,7 @@
 package io.sluicemq.protocol.common.connection;
 
 import io.netty.buffer.ByteBuf;
+import io.netty.buffer.Unpooled;
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.Callback;
 import io.sluicemq.api.consumer.Delivery;
@@ -16,9 +17,11 @@ import io.sluicemq.base.LogEvent;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.protocol.common.ProtocolContext;
+import java.time.Duration;
 import java.util.List;
 import java.util.Locale;
 import java.util.Objects;
+import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 
@@ -42,6 +45,11 @@ public abstract class ProtocolConnection implements ProtocolEngine, SessionListe
         CLOSED
     }
 
+    /** How long the blocked publishes of a client that has closed its socket wait, before they are deferred. */
+    private static final Duration DEFERRAL_DELAY = Duration.ofSeconds(1);
+
+    private static final long MAX_DRAIN_NANOS = TimeUnit.SECONDS.toNanos(60);
+
     private final TransportConnection transport;
     private final Loop loop;
     private final ConnectionLogger log;
@@ -63,6 +71,9 @@ public abstract class ProtocolConnection implements ProtocolEngine, SessionListe
     private int pendingCleanups;
     private boolean loginDeferred;
     private @Nullable Runnable successor;
+    /** Null unless the client has closed its socket, and its remaining input is being processed. */
+    private Loop.@Nullable Timer drainTimeout;
+    private boolean muted;
     private boolean releasing;
     private boolean sessionClosing;
 
@@ -241,6 +252,9 @@ public abstract class ProtocolConnection implements ProtocolEngine, SessionListe
         timeout.cancel();
         phase = Phase.RUNNING;
         log.onOpened();
+        if (drainTimeout != null) {
+            connected.producers().deferBlockedPublishes(DEFERRAL_DELAY);
+        }
         return true;
     }
 
@@ -332,6 +346,9 @@ public abstract class ProtocolConnection implements ProtocolEngine, SessionListe
     /** Returns the output buffer. Callers write complete frames immediately and do not retain it. */
     public final ByteBuf out() {
         idle.onWrite();
+        if (muted) {
+            return Unpooled.buffer(0);
+        }
         return framed.isHeld() ? framed.heldOutput() : transport.out();
     }
 
@@ -340,7 +357,7 @@ public abstract class ProtocolConnection implements ProtocolEngine, SessionListe
      * read, the connection is aborted, which requeues its unacknowledged deliveries.
      */
     public final void write(FramedBody frames, @Nullable ChunkedBody chunks, Body.Data data) {
-        if (phase != Phase.CLOSED) {
+        if (phase != Phase.CLOSED && !muted) {
             framed.add(frames, chunks, data);
         }
     }
@@ -434,6 +451,27 @@ public abstract class ProtocolConnection implements ProtocolEngine, SessionListe
         abort();
     }
 
+    /**
+     * Implements {@link #peerClosed} for a protocol whose clients send and close the socket without waiting. Publishes
+     * to a full address then move to its deferral queue. The protocol calls {@link #onPeerClose} after its last command.
+     */
+    protected final boolean drainInput() {
+        if (phase != Phase.HANDSHAKE && phase != Phase.RUNNING && phase != Phase.CLOSING_BY_PEER) {
+            return false;
+        }
+        drainTimeout = loop.schedule(MAX_DRAIN_NANOS, this::abort);
+        muted = !parkedPublishes.isEmpty();
+        if (hasSession()) {
+            session().producers().deferBlockedPublishes(DEFERRAL_DELAY);
+        }
+        return true;
+    }
+
+    /** A client that has only half-closed its socket must not receive a confirm for a message beyond a limit. */
+    final void onPublishParked() {
+        muted |= drainTimeout != null;
+    }
+
     /** Handles the peer's close. Its blocked publishes and incomplete commands finish first. */
     public final void onPeerClose() {
         if (!isClosing()) {
@@ -508,6 +546,9 @@ public abstract class ProtocolConnection implements ProtocolEngine, SessionListe
         pauses.end(false);
         parkedPublishes.end();
         idle.stop();
+        if (drainTimeout != null) {
+            drainTimeout.cancel();
+        }
         enter(Phase.CLOSED);
     }
 

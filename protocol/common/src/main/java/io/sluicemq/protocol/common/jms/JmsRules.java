@@ -29,7 +29,7 @@ public final class JmsRules {
     public static final String QPID_DELIVERY_TIME = "x-qpid-not-valid-before";
 
     /** The headers that some consumer takes for the user ID. */
-    static final List<String> USER_ID_HEADERS = List.of(USER_ID, VALIDATED_USER, LONG_USER_ID);
+    public static final List<String> USER_ID_HEADERS = List.of(USER_ID, VALIDATED_USER, LONG_USER_ID);
 
     private static final long MAX_UINT = 0xFFFF_FFFFL;
 

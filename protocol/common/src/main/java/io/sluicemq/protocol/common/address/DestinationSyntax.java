@@ -1,18 +1,17 @@
-package io.sluicemq.protocol.openwire;
+package io.sluicemq.protocol.common.address;
 
-import io.sluicemq.protocol.common.address.JmsDestination;
 import java.util.List;
 import java.util.function.Predicate;
 import java.util.stream.Stream;
 
 /** ActiveMQ's conventions for destination names: composites and wildcards. */
-final class DestinationSyntax {
-    static final int MAX_PARTS = 256;
+public final class DestinationSyntax {
+    public static final int MAX_PARTS = 256;
 
     private DestinationSyntax() {}
 
     /** Splits {@code a,topic://b} into its distinct parts; returns none if there are more than {@link #MAX_PARTS}. */
-    static List<JmsDestination> parts(JmsDestination destination) {
+    public static List<JmsDestination> parts(JmsDestination destination) {
         if (destination.name().indexOf(',') < 0) {
             return List.of(destination);
         }
@@ -41,13 +40,13 @@ final class DestinationSyntax {
         return List.of(name.split("\\.", -1));
     }
 
-    static boolean isWildcard(String name) {
+    public static boolean isWildcard(String name) {
         List<String> words = words(name);
         return words.contains("*") || words.contains(">");
     }
 
     /** {@code *} matches one word, and {@code >} all remaining words, if any. */
-    static Predicate<String> matcher(String wildcard) {
+    public static Predicate<String> matcher(String wildcard) {
         List<String> pattern = words(wildcard);
         return name -> {
             List<String> words = words(name);
@@ -64,7 +63,7 @@ final class DestinationSyntax {
     }
 
     /** Translates a topic's wildcards to those of a topic exchange. */
-    static String toBindingKey(String topic) {
+    public static String toBindingKey(String topic) {
         int rest = ("." + topic + ".").indexOf(".>.");
         return rest < 0 ? topic : topic.substring(0, rest) + "#";
     }

@@ -1,0 +1,302 @@
+package io.sluicemq.protocol.stomp;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import io.netty.buffer.ByteBuf;
+import io.sluicemq.api.BrokerError;
+import io.sluicemq.api.Callback;
+import io.sluicemq.api.auth.UserPrincipal;
+import io.sluicemq.api.session.Broker;
+import io.sluicemq.api.transport.TransportConnection;
+import io.sluicemq.base.LogEvent;
+import io.sluicemq.base.LoopOwned;
+import io.sluicemq.protocol.common.ClientError;
+import io.sluicemq.protocol.common.ProtocolContext;
+import io.sluicemq.protocol.common.ProtocolSettings;
+import io.sluicemq.protocol.common.connection.LoginSequence;
+import io.sluicemq.protocol.common.connection.ProtocolConnection;
+import java.util.Comparator;
+import java.util.List;
+import java.util.concurrent.ThreadLocalRandom;
+import java.util.concurrent.TimeUnit;
+import java.util.function.Consumer;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * A STOMP connection: its login, its lifecycle and the frames that it sends. STOMP has no smaller scope for an error, so
+ * every ERROR frame ends the connection.
+ */
+@LoopOwned
+final class StompConnection extends ProtocolConnection {
+
+    private static final Logger LOG = LoggerFactory.getLogger(StompConnection.class);
+
+    private static final Pattern HEARTBEATS = Pattern.compile("(\\d{1,9})\\s*,\\s*(\\d{1,9})");
+    private static final long MIN_HEARTBEAT_MILLIS = 1000;
+    private static final int MAX_ID_CHARACTERS = 255;
+    private static final int MAX_ERROR_CHARACTERS = 1000;
+
+    private final ProtocolSettings settings;
+    private final StompOptions options;
+    private final LoginSequence login;
+    private final StompInput input;
+
+    /** Makes this connection's message IDs unique. */
+    private final String id = "ID:" + Long.toHexString(ThreadLocalRandom.current().nextLong());
+
+    private long lastMessageId;
+    private StompVersion version = StompVersion.V1_0;
+    private @Nullable String clientId;
+    private @Nullable StompSession channel;
+    private boolean inputEnded;
+
+    /** The receipt and the error of the frame that ends the connection. */
+    private @Nullable String lastReceipt;
+    private @Nullable String error;
+
+    StompConnection(TransportConnection transport, ProtocolContext context, StompOptions options) {
+        super(transport, context, LOG);
+        this.settings = context.settings();
+        this.options = options;
+        this.login = new LoginSequence(this, context.broker(), context.authenticator());
+        this.input = new StompInput(this);
+    }
+
+    ProtocolSettings settings() {
+        return settings;
+    }
+
+    StompOptions options() {
+        return options;
+    }
+
+    StompVersion version() {
+        return version;
+    }
+
+    UserPrincipal user() {
+        return login.user();
+    }
+
+    @Nullable
+    String clientId() {
+        return clientId;
+    }
+
+    /** Returns the client ID or, if the client has none, an ID that no other connection has. */
+    String identity() {
+        return clientId == null ? id : clientId;
+    }
+
+    String newMessageId() {
+        return id + "-" + ++lastMessageId;
+    }
+
+    @Override
+    protected int decode(ByteBuf in) {
+        int frames = 0;
+        try {
+            while (canRead() && !isClosing() && !inputEnded && input.read(in)) {
+                frames++;
+            }
+        } catch (StompException e) {
+            rejectInput(input.receipt(), String.valueOf(e.getMessage()));
+        }
+        if (isClosing() || inputEnded) {
+            in.skipBytes(in.readableBytes());
+        }
+        return frames;
+    }
+
+    /** The frames before malformed input are still executed. */
+    private void rejectInput(@Nullable String receipt, String reason) {
+        inputEnded = true;
+        if (channel == null) {
+            fail(receipt, reason);
+        } else {
+            channel.afterFrames(() -> fail(receipt, reason));
+        }
+    }
+
+    void onFrame(StompFrame frame) {
+        if (channel != null) {
+            channel.submit(frame);
+        } else if (frame.command().equals("CONNECT") || frame.command().equals("STOMP")) {
+            connect(frame);
+        }
+    }
+
+    // ---- login
+
+    private void connect(StompFrame frame) {
+        List<String> accepted = List.of(frame.headers().getOrDefault("accept-version", "1.0").split("\\s*,\\s*"));
+        StompVersion newest = Stream.of(StompVersion.values())
+                .filter(each -> accepted.contains(each.label))
+                .max(Comparator.naturalOrder())
+                .orElseThrow(() -> new StompException("the supported protocol versions are 1.0, 1.1 and 1.2"));
+        Matcher heartbeats = HEARTBEATS.matcher(frame.headers().getOrDefault("heart-beat", "0,0"));
+        if (!heartbeats.matches()) {
+            throw new StompException("the header 'heart-beat' must be two numbers of milliseconds");
+        }
+        clientId = frame.header("client-id") instanceof String name && !name.isEmpty() ? name : null;
+        if (identity().length() > MAX_ID_CHARACTERS) {
+            throw new StompException("the client ID exceeds " + MAX_ID_CHARACTERS + " characters");
+        }
+        Consumer<BrokerError> refused = failure -> fail(frame.receipt(), failure);
+        Consumer<String> open = host -> login.connect(
+                new Broker.SessionSpec(host, login.user(), transport().name(), StompProvider.NAME + " " + newest.label,
+                        "", identity(), false, this),
+                session -> {
+                    if (open(session)) {
+                        onOpened(newest, interval(heartbeats.group(2)), interval(heartbeats.group(1)), frame.receipt());
+                    }
+                },
+                refused);
+        // Many clients send the server's host name in this header.
+        if (frame.header("host") instanceof String host && settings.virtualHosts().contains(host)) {
+            login.withPassword(frame.header("login"), frame.header("passcode"), Callback.of(_ -> open.accept(host), refused));
+        } else {
+            login.withQualifiedName(
+                    frame.header("login"), frame.header("passcode"), settings.virtualHosts(), Callback.of(open, refused));
+        }
+    }
+
+    private static long interval(String millis) {
+        return Long.parseLong(millis) == 0 ? 0 : Math.max(Long.parseLong(millis), MIN_HEARTBEAT_MILLIS);
+    }
+
+    private void onOpened(StompVersion negotiated, long sendMillis, long receiveMillis, @Nullable String receipt) {
+        if (admitChannel() instanceof BrokerError refusal) {
+            fail(receipt, refusal);
+            return;
+        }
+        send("CONNECTED", "version", negotiated.label, "server", "SluiceMQ/" + settings.version(), "session", id,
+                "heart-beat", sendMillis + "," + receiveMillis);
+        version = negotiated;
+        channel = new StompSession(this);
+        idle().start(2 * receiveMillis, sendMillis / 2);
+        report().setTuning(0, 0, (int) TimeUnit.MILLISECONDS.toSeconds(Math.max(sendMillis, receiveMillis)));
+        sendReceipt(receipt);
+    }
+
+    // ---- output
+
+    /** @param headers names and values; a header whose value is null is omitted */
+    void send(String command, @Nullable String... headers) {
+        if (phase() != Phase.CLOSED) {
+            StringBuilder frame = new StringBuilder(command).append('\n');
+            for (int i = 0; i < headers.length; i += 2) {
+                if (headers[i + 1] instanceof String value) {
+                    version.appendHeader(frame, String.valueOf(headers[i]), value);
+                }
+            }
+            out().writeCharSequence(frame.append("\n\0"), UTF_8);
+        }
+    }
+
+    void sendReceipt(@Nullable String receipt) {
+        if (receipt != null) {
+            send("RECEIPT", "receipt-id", receipt);
+        }
+    }
+
+    @Override
+    protected void sendHeartbeat() {
+        out().writeByte('\n');
+    }
+
+    // ---- closing
+
+    void fail(@Nullable String receipt, BrokerError failure) {
+        fail(receipt, ClientError.of(failure).description());
+    }
+
+    /**
+     * Ends the connection with an ERROR frame. The receipts of earlier frames precede it, unless a message is blocked.
+     *
+     * @param receipt the receipt that the failed frame requested, or null
+     */
+    void fail(@Nullable String receipt, String reason) {
+        if (phase() == Phase.CLOSED || error != null) {
+            return;
+        }
+        error = reason.substring(0, Math.min(reason.length(), MAX_ERROR_CHARACTERS));
+        lastReceipt = receipt;
+        log().log(LogEvent.CONNECTION_ERROR, "Connection error in state {}: {}", stateName(), error);
+        if (channel == null || channel.isBlocked()) {
+            closeForced(error);
+        } else {
+            onPeerClose();
+        }
+    }
+
+    /** The receipt of a DISCONNECT frame confirms all earlier messages. */
+    void disconnect(@Nullable String receipt) {
+        if (running()) {
+            lastReceipt = receipt;
+            onPeerClose();
+        }
+    }
+
+    @Override
+    public boolean peerClosed() {
+        return drainInput();
+    }
+
+    @Override
+    public void inputEnded() {
+        if (channel == null) {
+            close();
+        } else if (!inputEnded) {
+            inputEnded = true;
+            channel.afterFrames(() -> disconnect(null));
+        }
+    }
+
+    @Override
+    protected void closeForced(String reason) {
+        sendError(reason);
+        close();
+    }
+
+    @Override
+    protected void sendCloseResponse() {
+        if (error == null) {
+            sendReceipt(lastReceipt);
+        } else {
+            sendError(error);
+        }
+    }
+
+    private void sendError(String reason) {
+        send("ERROR", "message", reason, "receipt-id", error == null ? null : lastReceipt,
+                "version", channel == null ? "1.0,1.1,1.2" : null);
+    }
+
+    @Override
+    protected void onClosing() {
+        if (channel != null) {
+            channel.stopConsuming();
+        }
+    }
+
+    @Override
+    protected void onChannelsStopped() {
+        input.release();
+    }
+
+    @Override
+    protected boolean hasIncompleteCommands() {
+        return channel != null && channel.hasIncompleteCommands();
+    }
+
+    @Override
+    protected List<StompSession> channels() {
+        return channel == null ? List.of() : List.of(channel);
+    }
+}

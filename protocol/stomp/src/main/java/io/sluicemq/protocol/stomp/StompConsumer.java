@@ -1,0 +1,326 @@
+package io.sluicemq.protocol.stomp;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import io.netty.buffer.ByteBuf;
+import io.netty.buffer.Unpooled;
+import io.sluicemq.api.Callback;
+import io.sluicemq.api.Completion;
+import io.sluicemq.api.consumer.ConsumerTarget.DisconnectScope;
+import io.sluicemq.api.consumer.Delivery;
+import io.sluicemq.api.message.ChunkedBody;
+import io.sluicemq.api.message.Message;
+import io.sluicemq.api.message.PortableMessage.Body;
+import io.sluicemq.api.session.ConnectionDetails;
+import io.sluicemq.base.LoopOwned;
+import io.sluicemq.protocol.common.address.JmsSourceResolver;
+import io.sluicemq.protocol.common.connection.FramedBody;
+import io.sluicemq.protocol.common.connection.OutgoingBody;
+import io.sluicemq.protocol.common.consumer.CreditedConsumer;
+import io.sluicemq.protocol.common.conversion.ForeignMessageCache;
+import java.util.ArrayList;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Set;
+import org.jspecify.annotations.Nullable;
+
+/** One queue from which a subscription receives, and its unacknowledged deliveries. */
+@LoopOwned
+final class StompConsumer extends CreditedConsumer {
+
+    enum AckMode {
+        /** A message is acknowledged once it has been written. */
+        AUTO,
+        /** An acknowledgement also covers the subscription's earlier messages. */
+        CLIENT,
+        CLIENT_INDIVIDUAL
+    }
+
+    /**
+     * A SUBSCRIBE frame's parameters.
+     *
+     * @param id null only in STOMP 1.0
+     * @param prefetch the limit on unacknowledged messages
+     * @param prefetchBytes the limit on their bytes; one message may exceed it
+     */
+    record Options(@Nullable String id, AckMode mode, long prefetch, long prefetchBytes, boolean browser) {}
+
+    /** A delivery that the client has not acknowledged, or has acknowledged in a transaction that is not complete. */
+    final class Unacknowledged {
+        final String id;
+        final Delivery delivery;
+        private final int bytes;
+        private boolean inTransaction;
+
+        private Unacknowledged(String id, Delivery delivery, int bytes) {
+            this.id = id;
+            this.delivery = delivery;
+            this.bytes = bytes;
+        }
+
+        /** Returns the entries that an acknowledgement of this one covers, and returns their credit. */
+        List<Unacknowledged> take() {
+            List<Unacknowledged> covered = new ArrayList<>(1);
+            if (!inTransaction) {
+                for (Unacknowledged each : options.mode() == AckMode.CLIENT ? unacknowledged : List.of(this)) {
+                    if (!each.inTransaction) {
+                        each.inTransaction = true;
+                        covered.add(each);
+                        count(-1, -each.bytes);
+                    }
+                    if (each == this) {
+                        break;
+                    }
+                }
+            }
+            scheduleUpdate();
+            return covered;
+        }
+
+        /** Call once a delivery that was {@linkplain #take taken} is settled. */
+        void forget() {
+            unacknowledged.remove(this);
+            byId.remove(id);
+            connection.session().connectionMemory().adjust(-ENTRY_BYTES - id.length());
+        }
+
+        /** Reverses {@link #take}. */
+        void restore() {
+            inTransaction = false;
+            count(1, bytes);
+            scheduleUpdate();
+            if (closed) {
+                forget();
+                connection.settleLater(delivery, Delivery.Outcome.REQUEUED);
+            }
+        }
+
+        /** Settles a delivery that was {@linkplain #take taken}, as a step of the completion unless that is null. */
+        void settle(Delivery.Outcome outcome, @Nullable Completion completion) {
+            forget();
+            if (completion != null) {
+                completion.addPending();
+            }
+            delivery.settle(outcome, completion);
+        }
+    }
+
+    private static final int ENTRY_BYTES = 192;
+    private static final int MAX_ID_CHARACTERS = 255;
+    private static final byte[] END_OF_FRAME = {0};
+
+    private final StompConnection connection;
+    private final Options options;
+    private final StompDestination destination;
+    private final JmsSourceResolver.Source source;
+    private final boolean wildcard;
+    private final String destinationText;
+
+    /** The unacknowledged deliveries of the whole connection, because STOMP 1.0 and 1.2 name no subscription in an ACK. */
+    private final Map<String, Unacknowledged> byId;
+
+    private final Set<Unacknowledged> unacknowledged = new LinkedHashSet<>(0);
+    private long outstanding;
+    private long outstandingBytes;
+    private boolean updateDue;
+    private boolean closed;
+
+    StompConsumer(StompConnection connection, Options options, StompDestination destination,
+            JmsSourceResolver.Source source, Map<String, Unacknowledged> byId) {
+        super(connection, StompMessageFormat.INSTANCE);
+        this.connection = connection;
+        this.options = options;
+        this.destination = destination;
+        this.source = source;
+        this.byId = byId;
+        this.wildcard = destination.isTopicPattern();
+        this.destinationText = destination.toString();
+    }
+
+    StompDestination destination() {
+        return destination;
+    }
+
+    String queue() {
+        return source.queue();
+    }
+
+    ConnectionDetails.Link details() {
+        return new ConnectionDetails.Link(Objects.requireNonNullElse(options.id(), destinationText), "consumer",
+                source.queue(), Math.min(messageCredit(), Integer.MAX_VALUE));
+    }
+
+    /** Starts the deliveries, which follow the receipt of the SUBSCRIBE frame. */
+    void start() {
+        updateCredit();
+        if (options.browser()) {
+            drain(() -> {
+                if (!isEnded()) {
+                    connection.send("MESSAGE", "subscription", options.id(), "message-id", connection.newMessageId(),
+                            "destination", destinationText, "browser", "end");
+                    setCredit(0, 0);
+                }
+            });
+        }
+    }
+
+    private void count(int messages, long bytes) {
+        outstanding += messages;
+        outstandingBytes += bytes;
+    }
+
+    /** Updates the credit once for all the acknowledgements of an iteration. */
+    private void scheduleUpdate() {
+        if (!updateDue) {
+            updateDue = true;
+            connection.loop().execute(this::updateCredit);
+        }
+    }
+
+    private void updateCredit() {
+        updateDue = false;
+        if (options.mode() == AckMode.AUTO || options.browser()) {
+            setCredit(UNLIMITED, UNLIMITED);
+        } else {
+            setCredit(Math.max(0, options.prefetch() - outstanding),
+                    options.prefetchBytes() == UNLIMITED ? UNLIMITED : options.prefetchBytes() - outstandingBytes);
+        }
+    }
+
+    @Override
+    protected long send(Delivery delivery) {
+        Message message = delivery.message();
+        ForeignMessageCache.Converted<StompHeader> converted = StompMessageFormat.toStomp(message);
+        Body.Data body = converted.body();
+        ChunkedBody chunks = message.chunks();
+        int length = OutgoingBody.length(chunks, body);
+        boolean large = length > 0 && FramedBody.isLarge(chunks, body);
+        String id = converted.header().id() instanceof String own && own.length() <= MAX_ID_CHARACTERS
+                && !byId.containsKey(own) ? own : connection.newMessageId();
+        // JMS clients on STOMP take a message without a length for text.
+        boolean hasLength = !converted.header().text() || large || hasZeroByte(body);
+        ByteBuf out = connection.out();
+        out.writeCharSequence(head(delivery, id, converted.header(), hasLength ? length : -1), UTF_8);
+        Runnable onWritten = track(delivery, id, length, large);
+        if (large) {
+            connection.write(new LargeBody(onWritten), chunks, body);
+        } else {
+            out.writeBytes(body.bytes(), body.from(), length).writeByte(0);
+            onWritten.run();
+        }
+        return length;
+    }
+
+    private static boolean hasZeroByte(Body.Data body) {
+        return Unpooled.wrappedBuffer(body.bytes(), body.from(), body.length()).bytesBefore((byte) 0) >= 0;
+    }
+
+    private StringBuilder head(Delivery delivery, String id, StompHeader header, int length) {
+        StompVersion version = connection.version();
+        StringBuilder head = new StringBuilder(256).append("MESSAGE\n");
+        if (options.id() != null) {
+            version.appendHeader(head, "subscription", options.id());
+        }
+        version.appendHeader(head, "message-id", id);
+        version.appendHeader(head, "destination", destinationOf(delivery.message()));
+        if (version == StompVersion.V1_2 && options.mode() != AckMode.AUTO) {
+            version.appendHeader(head, "ack", id);
+        }
+        if (delivery.redelivered()) {
+            head.append("redelivered:true\n");
+        }
+        if (length >= 0) {
+            head.append("content-length:").append(length).append('\n');
+        }
+        header.headers().forEach((name, value) -> version.appendHeader(head, name, value));
+        return head.append('\n');
+    }
+
+    /** A subscription to a pattern reports where each message was sent. */
+    private String destinationOf(Message message) {
+        if (destination.key() != null) {
+            return new StompDestination(destination.kind(), destination.name(), message.routingKey()).toString();
+        }
+        return wildcard ? destination.kind().prefix() + message.address() : destinationText;
+    }
+
+    /** Returns the action for the end of the frame. A large body may fail before that, and must then be requeued. */
+    private Runnable track(Delivery delivery, String id, int length, boolean large) {
+        if (delivery.settled()) {
+            return options.mode() == AckMode.AUTO ? () -> {} : this::scheduleUpdate;
+        }
+        if (options.mode() == AckMode.AUTO && !large) {
+            return () -> connection.settleLater(delivery, Delivery.Outcome.ACCEPTED);
+        }
+        delivery.releaseMessage();
+        Unacknowledged entry = new Unacknowledged(id, delivery, length);
+        unacknowledged.add(entry);
+        byId.put(id, entry);
+        count(1, length);
+        connection.session().connectionMemory().adjust(ENTRY_BYTES + id.length());
+        return () -> {
+            if (options.mode() == AckMode.AUTO && unacknowledged.contains(entry) && !entry.take().isEmpty()) {
+                entry.forget();
+                connection.settleLater(delivery, Delivery.Outcome.ACCEPTED);
+            }
+        };
+    }
+
+    private static final class LargeBody extends FramedBody {
+        private final Runnable onWritten;
+
+        LargeBody(Runnable onWritten) {
+            super(Integer.MAX_VALUE);
+            this.onWritten = onWritten;
+        }
+
+        @Override
+        protected byte[] prefix(int size, boolean first, boolean last) {
+            return new byte[0];
+        }
+
+        @Override
+        protected byte[] suffix(boolean last) {
+            onWritten.run();
+            return END_OF_FRAME;
+        }
+    }
+
+    /** Requeues the unacknowledged deliveries, and deletes a subscription that ends with its consumer. */
+    void close(Runnable done) {
+        connection.beginCleanup();
+        Completion finished = Completion.of(connection.loop(), _ -> {
+            done.run();
+            connection.endCleanup();
+        });
+        // A later task, because the queue may be dispatching.
+        cancel(() -> connection.loop().execute(() -> {
+            closed = true;
+            List.copyOf(unacknowledged).stream()
+                    .filter(each -> !each.inTransaction)
+                    .forEach(each -> each.settle(Delivery.Outcome.REQUEUED, finished));
+            if (source.deleteOnClose()) {
+                connection.session().addresses().deleteTemporary(source.queue(), Callback.always(finished::seal));
+            } else {
+                finished.seal();
+            }
+        }));
+    }
+
+    @Override
+    protected void onCancelledByBroker(String reason) {
+        connection.fail(null, "subscription to " + destinationText + " was cancelled: " + reason);
+    }
+
+    @Override
+    protected void onTooSlow(DisconnectScope scope) {
+        connection.fail(null, TOO_SLOW);
+    }
+
+    @Override
+    public void onAckTimeout(String reason) {
+        connection.fail(null, "acknowledgement timed out. " + reason);
+    }
+}

@@ -1,0 +1,175 @@
+package io.sluicemq.protocol.stomp;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import io.netty.buffer.ByteBuf;
+import io.sluicemq.base.LoopOwned;
+import io.sluicemq.protocol.common.producer.BodyAssembler;
+import io.sluicemq.protocol.common.producer.StoredBody;
+import java.util.Map;
+import java.util.Objects;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Splits the input into frames. Only the command and the headers are buffered whole. The body of a SEND frame leaves the
+ * input buffer as it arrives, and any other body is discarded.
+ */
+@LoopOwned
+final class StompInput implements BodyAssembler.Listener {
+
+    /** Leaves space for a token as the password. */
+    private static final int MAX_HANDSHAKE_HEAD_BYTES = 16 * 1024;
+
+    private static final int MAX_HEAD_BYTES = 64 * 1024;
+    private static final int MAX_HEADERS = 1000;
+
+    /** The estimated heap of a parsed header in addition to its text. */
+    private static final int HEADER_OVERHEAD_BYTES = 128;
+
+    private static final byte[] EMPTY = {};
+
+    private final StompConnection connection;
+    private final BodyAssembler body;
+
+    /** The complete lines of an incomplete head, and the bytes that have been searched for line ends. */
+    private int lines;
+    private int scannedBytes;
+
+    // The frame whose body is arriving.
+    private @Nullable String command;
+    private Map<String, String> headers = Map.of();
+    private int headBytes;
+    private long declaredBytes;
+    private long receivedBytes;
+
+    StompInput(StompConnection connection) {
+        this.connection = connection;
+        this.body = new BodyAssembler(connection, this);
+    }
+
+    /**
+     * Consumes a frame or a part of one, and returns false if it needs more input.
+     *
+     * @throws StompException if the frame is malformed or too large
+     */
+    boolean read(ByteBuf in) {
+        return (command != null || readHead(in)) && readBody(in);
+    }
+
+    /** Returns the receipt of the frame whose body is arriving, or null. */
+    @Nullable
+    String receipt() {
+        return headers.get("receipt");
+    }
+
+    private boolean readHead(ByteBuf in) {
+        while (scannedBytes == 0 && in.isReadable() && isLineEnd(in.getByte(in.readerIndex()))) {
+            in.skipBytes(1); // a heartbeat
+        }
+        int start = in.readerIndex();
+        int limit = connection.running() ? MAX_HEAD_BYTES : MAX_HANDSHAKE_HEAD_BYTES;
+        int end = Math.min(in.writerIndex(), start + limit);
+        for (int at; (at = in.indexOf(start + scannedBytes, end, (byte) '\n')) >= 0; lines++) {
+            scannedBytes = at + 1 - start;
+            int lineEnd = in.getByte(at - 1) == '\r' ? at - 1 : at;
+            if (in.getByte(lineEnd - 1) == '\n') {
+                parseHead(in.toString(start, lineEnd - start, UTF_8));
+                in.readerIndex(at + 1);
+                return true;
+            }
+        }
+        scannedBytes = end - start;
+        if (scannedBytes == limit) {
+            throw new StompException("the headers of a frame exceed " + limit + " bytes");
+        }
+        return false;
+    }
+
+    private static boolean isLineEnd(byte value) {
+        return value == '\n' || value == '\r';
+    }
+
+    private void parseHead(String head) {
+        if (lines > 1 + MAX_HEADERS || head.indexOf(0) >= 0) {
+            throw new StompException("a frame has more than " + MAX_HEADERS + " headers, or a zero byte in one");
+        }
+        int firstLine = head.indexOf('\n') + 1;
+        headers = connection.version().parseHeaders(head, firstLine);
+        String length = headers.get("content-length");
+        declaredBytes = length == null ? BodyAssembler.UNKNOWN_LENGTH : parseLength(length.trim());
+        receivedBytes = 0;
+        checkSize(declaredBytes);
+        command = head.substring(0, firstLine).trim();
+        headBytes = 2 * head.length() + lines * HEADER_OVERHEAD_BYTES;
+        lines = 0;
+        scannedBytes = 0;
+        connection.inbound().addPartialBytes(headBytes);
+        if (hasContent()) {
+            body.begin((int) declaredBytes);
+        }
+    }
+
+    private static long parseLength(String text) {
+        try {
+            if (Long.parseLong(text) >= 0) {
+                return Long.parseLong(text);
+            }
+        } catch (NumberFormatException e) {
+            // reported below
+        }
+        throw new StompException("the header 'content-length' must be a number of bytes");
+    }
+
+    private boolean hasContent() {
+        return "SEND".equals(command) && connection.running();
+    }
+
+    private void checkSize(long bytes) {
+        long limit = connection.running()
+                ? connection.inbound().exceededSizeLimit(bytes)
+                : bytes > MAX_HANDSHAKE_HEAD_BYTES ? MAX_HANDSHAKE_HEAD_BYTES : -1;
+        if (limit >= 0) {
+            throw new StompException("message size " + bytes + " is larger than configured max size " + limit);
+        }
+    }
+
+    private boolean readBody(ByteBuf in) {
+        long missing = declaredBytes >= 0 ? declaredBytes - receivedBytes : in.bytesBefore((byte) 0);
+        int part = missing < 0 ? in.readableBytes() : (int) Math.min(missing, in.readableBytes());
+        receivedBytes += part;
+        if (declaredBytes < 0) {
+            checkSize(receivedBytes);
+        }
+        body.append(in, in.readerIndex(), part);
+        if (!in.skipBytes(part).isReadable() || connection.isClosing()) {
+            return false;
+        }
+        if (in.readByte() != 0) {
+            throw new StompException("the body is longer than its 'content-length'");
+        }
+        if (hasContent()) {
+            body.finish();
+        } else {
+            onComplete(EMPTY, StoredBody.NONE);
+        }
+        return true;
+    }
+
+    @Override
+    public void onComplete(byte[] bytes, StoredBody stored) {
+        var frame = new StompFrame(Objects.requireNonNull(command), headers, bytes, stored, headBytes + bytes.length);
+        connection.inbound().addPartialBytes(-headBytes);
+        command = null;
+        headers = Map.of();
+        connection.onFrame(frame);
+    }
+
+    @Override
+    public void onFailed(String reason) {
+        connection.fail(receipt(), reason);
+    }
+
+    void release() {
+        body.release();
+    }
+}

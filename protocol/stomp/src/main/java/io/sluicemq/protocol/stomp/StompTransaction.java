@@ -1,0 +1,87 @@
+package io.sluicemq.protocol.stomp;
+
+import io.sluicemq.api.BrokerError;
+import io.sluicemq.api.Callback;
+import io.sluicemq.api.consumer.Delivery;
+import io.sluicemq.api.message.Message;
+import io.sluicemq.api.producer.PublishResult;
+import io.sluicemq.api.session.BrokerSession;
+import io.sluicemq.base.LoopOwned;
+import io.sluicemq.protocol.common.ClientError;
+import io.sluicemq.protocol.common.connection.TransactionalPublisher;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
+
+/** A transaction. The broker buffers its messages and acknowledgements, and this class restores the deliveries. */
+@LoopOwned
+final class StompTransaction implements TransactionalPublisher {
+
+    private static final int HEAP_BYTES = 2560;
+
+    private final StompConnection connection;
+    private final BrokerSession.Transaction work;
+    private final List<StompConsumer.Unacknowledged> settled = new ArrayList<>(0);
+    private final List<Delivery> poisoned = new ArrayList<>(0);
+    private boolean open = true;
+
+    StompTransaction(StompConnection connection) {
+        if (connection.session().connectionMemory().reserve(HEAP_BYTES) instanceof BrokerError refusal) {
+            throw new StompException(ClientError.of(refusal).description());
+        }
+        this.connection = connection;
+        this.work = connection.session().beginTransaction(reason -> connection.fail(null, reason));
+    }
+
+    /** Returns false after {@link #commit} or {@link #rollback}. */
+    boolean isOpen() {
+        return open;
+    }
+
+    @Override
+    public PublishResult publish(Message message) {
+        return work.publish(message);
+    }
+
+    void settle(List<StompConsumer.Unacknowledged> entries, Delivery.Outcome outcome) {
+        settled.addAll(entries);
+        List<Delivery> deliveries = entries.stream().map(entry -> entry.delivery).toList();
+        if (outcome == Delivery.Outcome.POISONED) { // not valid in the broker's transactions
+            poisoned.addAll(deliveries);
+            work.markActive();
+        } else {
+            work.settle(deliveries, outcome);
+        }
+    }
+
+    /** @param done receives the error, or null */
+    void commit(Consumer<@Nullable BrokerError> done) {
+        end();
+        connection.beginCleanup();
+        work.commit(Callback.then(() -> {
+            poisoned.forEach(delivery -> delivery.settle(Delivery.Outcome.POISONED));
+            settled.forEach(StompConsumer.Unacknowledged::forget);
+            done.accept(null);
+            connection.endCleanup();
+        }, error -> {
+            settled.forEach(StompConsumer.Unacknowledged::restore);
+            done.accept(error);
+            connection.endCleanup();
+        }));
+    }
+
+    /** The messages that the transaction has acknowledged are unacknowledged again, and are not redelivered. */
+    void rollback() {
+        if (open) {
+            end();
+            work.rollback();
+            settled.forEach(StompConsumer.Unacknowledged::restore);
+        }
+    }
+
+    private void end() {
+        open = false;
+        connection.session().connectionMemory().adjust(-HEAP_BYTES);
+    }
+}

@@ -1,0 +1,85 @@
+package io.sluicemq.transport.websocket;
+
+import static java.nio.charset.StandardCharsets.ISO_8859_1;
+
+import java.security.MessageDigest;
+import java.security.NoSuchAlgorithmException;
+import java.util.Base64;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import java.util.regex.Pattern;
+
+/** The opening handshake of a WebSocket (RFC 6455 §4.2). Extensions such as compression are declined. */
+final class UpgradeRequest {
+
+    /** Leaves space for a browser's cookies. */
+    static final int MAX_BYTES = 16 * 1024;
+
+    private static final String KEY_SUFFIX = "258EAFA5-E914-47DA-95CA-C5AB0DC85B11";
+
+    /** In order of preference. */
+    private static final List<String> SUBPROTOCOLS =
+            List.of("v12.stomp", "v11.stomp", "v10.stomp", "stomp", "mqtt", "mqttv3.1", "amqp", "AMQPWSB10");
+
+    /** Only literal names count, because an attacker can make any other name resolve to a loopback address. */
+    private static final Pattern LOOPBACK_ORIGIN =
+            Pattern.compile("(https?|wss?)://(localhost|127(\\.\\d{1,3}){3}|\\[::1])(:\\d+)?");
+
+    private final Map<String, String> headers = new HashMap<>();
+
+    /** @param head the request line and the headers */
+    UpgradeRequest(String head) {
+        head.lines().skip(1).map(line -> line.split(":", 2)).filter(parts -> parts.length == 2).forEach(
+                parts -> headers.merge(parts[0].toLowerCase(Locale.ROOT), parts[1].trim(), (a, b) -> a + "," + b));
+    }
+
+    private String header(String name) {
+        return headers.getOrDefault(name, "");
+    }
+
+    boolean isUpgrade() {
+        return header("upgrade").equalsIgnoreCase("websocket") && header("sec-websocket-version").equals("13")
+                && !header("sec-websocket-key").isEmpty();
+    }
+
+    /** Returns the origin without control characters; empty if the client is not a browser. */
+    String origin() {
+        return header("origin").toLowerCase(Locale.ROOT).replaceAll("[^!-~]", "?");
+    }
+
+    /**
+     * Any web page can open a WebSocket to the machine of its visitor, where {@code guest} may log in. Libraries such as
+     * Paho send the broker's own URL as the origin. That is not accepted on loopback, where it allows DNS rebinding.
+     */
+    boolean isOriginAllowed(List<String> allowed, boolean loopbackPeer) {
+        String origin = origin();
+        return !headers.containsKey("origin") || LOOPBACK_ORIGIN.matcher(origin).matches()
+                || allowed.stream().anyMatch(each -> each.equals("*") || each.equalsIgnoreCase(origin))
+                || (!loopbackPeer && origin.endsWith("://" + header("host").toLowerCase(Locale.ROOT)));
+    }
+
+    String acceptance() {
+        List<String> offered = List.of(header("sec-websocket-protocol").split("\\s*,\\s*"));
+        return "HTTP/1.1 101 Switching Protocols\r\nUpgrade: websocket\r\nConnection: Upgrade\r\n"
+                + "Sec-WebSocket-Accept: " + digest(header("sec-websocket-key") + KEY_SUFFIX) + "\r\n"
+                + SUBPROTOCOLS.stream().filter(offered::contains).findFirst()
+                        .map(name -> "Sec-WebSocket-Protocol: " + name + "\r\n").orElse("")
+                + "\r\n";
+    }
+
+    /** @param status the code and the reason phrase, followed by any further header lines */
+    static String refusal(String status, String text) {
+        return "HTTP/1.1 " + status + "\r\nConnection: close\r\nContent-Type: text/plain\r\nContent-Length: "
+                + (text.length() + 1) + "\r\n\r\n" + text + "\n";
+    }
+
+    private static String digest(String text) {
+        try {
+            return Base64.getEncoder().encodeToString(MessageDigest.getInstance("SHA-1").digest(text.getBytes(ISO_8859_1)));
+        } catch (NoSuchAlgorithmException e) {
+            throw new IllegalStateException("the Java platform requires SHA-1", e);
+        }
+    }
+}

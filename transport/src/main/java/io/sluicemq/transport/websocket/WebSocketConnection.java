@@ -1,0 +1,213 @@
+package io.sluicemq.transport.websocket;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import io.netty.buffer.ByteBuf;
+import io.netty.buffer.ByteBufAllocator;
+import io.netty.buffer.ByteBufUtil;
+import io.netty.buffer.Unpooled;
+import io.sluicemq.api.auth.Authenticator;
+import io.sluicemq.api.transport.Protocol;
+import io.sluicemq.api.transport.TransportConnection;
+import io.sluicemq.api.transport.TransportConnection.EntryPoint;
+import io.sluicemq.base.Loop;
+import io.sluicemq.base.LoopOwned;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The connection as the protocol inside a WebSocket sees it. Output is sent as one binary message per iteration or per
+ * 64 KiB. A protocol with {@linkplain Protocol#hasTextFrames text frames} gets one message for each frame instead, which
+ * is text if it is valid UTF-8, because browsers close the socket on invalid text and old clients read only text.
+ */
+@LoopOwned
+final class WebSocketConnection implements TransportConnection {
+
+    // The first byte of a frame (RFC 6455 §5.2).
+    static final int FINAL = 0x80;
+    static final int CONTINUATION = 0;
+    static final int TEXT = 1;
+    static final int BINARY = 2;
+    static final int CLOSE = 8;
+    static final int PING = 9;
+    static final int PONG = 10;
+
+    // Status codes (§7.4.1).
+    static final int PROTOCOL_ERROR = 1002;
+    static final int UNSUPPORTED_DATA = 1003;
+    private static final int NORMAL_CLOSURE = 1000;
+
+    private static final int MESSAGE_BYTES = 64 * 1024;
+
+    private final TransportConnection socket;
+    private final Runnable redeliver;
+
+    /** Not null only while a flush is scheduled. */
+    private @Nullable ByteBuf out;
+
+    private boolean textFrames;
+    private boolean fragmented;
+    private boolean paused;
+    private boolean inputEnded;
+    private boolean closed;
+
+    /** @param redeliver passes the retained payload to the protocol */
+    WebSocketConnection(TransportConnection socket, Runnable redeliver) {
+        this.socket = socket;
+        this.redeliver = redeliver;
+    }
+
+    void setTextFrames(boolean value) {
+        textFrames = value;
+    }
+
+    boolean acceptsInput() {
+        return !paused && !inputEnded && !closed;
+    }
+
+    /** Stops reading after the client's close frame. */
+    void endInput() {
+        inputEnded = true;
+        socket.pauseReading();
+    }
+
+    @Override
+    public void pauseReading() {
+        paused = true;
+        socket.pauseReading();
+    }
+
+    /** The socket resumes last, because it may then report the end of its input. */
+    @Override
+    public void resumeReading() {
+        if (paused) {
+            paused = false;
+            loop().execute(() -> {
+                redeliver.run();
+                if (acceptsInput()) {
+                    socket.resumeReading();
+                }
+            });
+        }
+    }
+
+    @Override
+    public ByteBuf out() {
+        if (out == null) {
+            out = ByteBufAllocator.DEFAULT.heapBuffer();
+            loop().atIterationEnd(this::flush);
+        } else if (textFrames || out.readableBytes() >= MESSAGE_BYTES) {
+            send(out);
+        }
+        return out;
+    }
+
+    private void flush() {
+        if (out != null) {
+            send(out);
+            out.release();
+            out = null;
+            if (!closed) {
+                socket.out(); // the protocol expects a flush even if it has written nothing
+            }
+        }
+    }
+
+    private void send(ByteBuf bytes) {
+        if (bytes.isReadable() && !closed) {
+            // The parts of a large body arrive separately, and a single byte outside a frame is a heartbeat.
+            boolean last = !textFrames || bytes.getByte(bytes.writerIndex() - 1) == 0
+                    || (!fragmented && bytes.readableBytes() == 1);
+            boolean text = textFrames && last && !fragmented && ByteBufUtil.isText(bytes, UTF_8);
+            writeFrame((last ? FINAL : 0) | (fragmented ? CONTINUATION : text ? TEXT : BINARY), bytes);
+            fragmented = !last;
+        }
+        bytes.clear();
+    }
+
+    void writeFrame(int first, ByteBuf content) {
+        ByteBuf frame = socket.out().writeByte(first);
+        int length = content.readableBytes();
+        if (length < 126) {
+            frame.writeByte(length);
+        } else if (length <= 0xFFFF) {
+            frame.writeByte(126).writeShort(length);
+        } else {
+            frame.writeByte(127).writeLong(length);
+        }
+        frame.writeBytes(content);
+    }
+
+    @Override
+    public void close() {
+        close(NORMAL_CLOSURE);
+    }
+
+    void close(int status) {
+        if (!closed) {
+            flush();
+            writeFrame(FINAL | CLOSE, Unpooled.copyShort(status));
+            closed = true;
+            socket.close();
+        }
+    }
+
+    @Override
+    public void abort() {
+        closed = true;
+        socket.abort();
+    }
+
+    void onClosed() {
+        closed = true;
+    }
+
+    @Override
+    public Loop loop() {
+        return socket.loop();
+    }
+
+    @Override
+    public boolean isWritable() {
+        return socket.isWritable();
+    }
+
+    @Override
+    public boolean isReading() {
+        return socket.isReading();
+    }
+
+    @Override
+    public void onCommandsRead(int count) {
+        socket.onCommandsRead(count);
+    }
+
+    @Override
+    public void authenticated() {
+        socket.authenticated();
+    }
+
+    @Override
+    public long receivedBytes() {
+        return socket.receivedBytes();
+    }
+
+    @Override
+    public long sentBytes() {
+        return socket.sentBytes();
+    }
+
+    @Override
+    public String name() {
+        return socket.name() + " (WebSocket)";
+    }
+
+    @Override
+    public Authenticator.Peer peer() {
+        return socket.peer();
+    }
+
+    @Override
+    public EntryPoint entryPoint() {
+        return socket.entryPoint();
+    }
+}

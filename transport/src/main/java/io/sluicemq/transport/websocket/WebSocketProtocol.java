@@ -1,0 +1,55 @@
+package io.sluicemq.transport.websocket;
+
+import static java.nio.charset.StandardCharsets.ISO_8859_1;
+
+import io.netty.buffer.ByteBuf;
+import io.sluicemq.api.transport.Protocol;
+import io.sluicemq.api.transport.ProtocolEngine;
+import io.sluicemq.api.transport.TransportConnection;
+import io.sluicemq.base.LogRateLimiter;
+import java.time.Duration;
+import java.util.List;
+import java.util.concurrent.TimeUnit;
+
+/**
+ * Answers an HTTP upgrade on any path, and then detects one of the other protocols in the payload.
+ *
+ * @param protocols the protocols that a WebSocket may carry
+ * @param allowedOrigins the origins that are accepted in addition to loopback ones; {@code *} stands for all
+ * @param detectionTimeout the time in which a client must upgrade and send its protocol header
+ * @param refusalLog limits the log lines about refused origins
+ */
+public record WebSocketProtocol(
+        List<Protocol> protocols, List<String> allowedOrigins, Duration detectionTimeout, LogRateLimiter refusalLog)
+        implements Protocol {
+
+    private static final String METHOD = "GET ";
+
+    public WebSocketProtocol(List<Protocol> protocols, List<String> allowedOrigins, Duration detectionTimeout) {
+        this(protocols, allowedOrigins, detectionTimeout, new LogRateLimiter(TimeUnit.SECONDS.toNanos(10)));
+    }
+
+    @Override
+    public String name() {
+        return "WebSocket";
+    }
+
+    @Override
+    public Match match(ByteBuf firstBytes) {
+        int length = Math.min(firstBytes.readableBytes(), METHOD.length());
+        if (!METHOD.startsWith(firstBytes.toString(firstBytes.readerIndex(), length, ISO_8859_1))) {
+            return Match.NO;
+        }
+        return length == METHOD.length() ? Match.YES : Match.NEED_MORE;
+    }
+
+    @Override
+    public ProtocolEngine open(TransportConnection transport) {
+        return new WebSocketEngine(this, transport);
+    }
+
+    @Override
+    public byte[] protocolHeader() {
+        return METHOD.getBytes(ISO_8859_1);
+    }
+}
