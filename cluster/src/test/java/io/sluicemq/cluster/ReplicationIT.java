@@ -18,6 +18,7 @@ import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicInteger;
 import org.apache.ratis.util.CodeInjectionForTesting;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
@@ -30,6 +31,7 @@ import org.junit.jupiter.api.io.TempDir;
 class ReplicationIT {
     private static final long MIB = 1 << 20;
     private static final String VOTE_RECEIVED = "RaftServerImpl.requestVote";
+    private static final String ELECTION_REQUESTED = "RaftServerImpl.startLeaderElection";
 
     private LocalNodes nodes;
     private LocalNodes.Node a;
@@ -48,6 +50,7 @@ class ReplicationIT {
     void stop() {
         nodes.close();
         CodeInjectionForTesting.remove(VOTE_RECEIVED);
+        CodeInjectionForTesting.remove(ELECTION_REQUESTED);
     }
 
     private void formCluster() throws IOException {
@@ -196,6 +199,24 @@ class ReplicationIT {
             LocalNodes.await("traffic on the new address", () -> proxy.withheldWrites() > 0);
             assertThat(a.epoch).isSameAs(epoch);
         }
+    }
+
+    @Test
+    void shouldRepeatATransferThatDidNotMakeItsTargetTheLeader() throws IOException {
+        formCluster();
+        String target = b.identity().memberId();
+        var requests = new AtomicInteger();
+        CodeInjectionForTesting.put(ELECTION_REQUESTED, (member, _, _) -> {
+            if (member.toString().equals(target) && requests.incrementAndGet() == 1) {
+                throw new IllegalStateException("the first election does not start");
+            }
+            return true;
+        });
+
+        a.cluster.transfer("b");
+
+        assertThat(requests).hasValueGreaterThan(1);
+        LocalNodes.await("b leads", b::leads);
     }
 
     @Test

@@ -76,7 +76,9 @@ final class RelayedConnection implements ProtocolEngine {
     private void startWaiting(String reason) {
         waitReason = reason;
         if (timeout == null) {
-            timeout = client.loop().schedule(TcpListener.MAX_WAIT.toNanos(), () -> {
+            // An established client reconnects at once. It must find the port closed, or it would wait here again.
+            long margin = accepted ? RETRY_NANOS : 0;
+            timeout = client.loop().schedule(TcpListener.MAX_WAIT.toNanos() + margin, () -> {
                 onTimeout.accept(waitReason);
                 close();
             });

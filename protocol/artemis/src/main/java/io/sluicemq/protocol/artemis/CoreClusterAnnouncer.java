@@ -27,6 +27,7 @@ final class CoreClusterAnnouncer {
     private final int version;
     private final Runnable unsubscribe;
     private long eventId;
+    private boolean loggedIn;
 
     /** @param version the protocol version that both sides support */
     CoreClusterAnnouncer(CoreConnection connection, CoreClusterView cluster, String brokerId, int version) {
@@ -45,15 +46,39 @@ final class CoreClusterAnnouncer {
         for (Node node : nodes) {
             // New connections rotate among these, so they must be reachable without the client's own TLS settings.
             if (!node.name().equals(own) && node.configured() && !node.url().tls()) {
-                send(node.name(), node, backupOf(node.name(), nodes), false);
+                send(node.name(), nextEventId(), node, backupOf(node.name(), nodes));
             }
         }
         // For a node without connectors the client keeps the address that it dialed, which also works behind NAT.
         Node backup = backupOf(own, nodes);
-        send(own, null, null, backup == null);
-        if (backup != null) {
-            send(own, null, backup, true);
+        if (backup == null) {
+            send(own, nextEventId(), null, null);
+        } else if (connection.dialect() == CoreDialect.ARTEMIS) {
+            send(own, nextEventId(), null, null);
+            send(own, nextEventId(), null, backup);
+        } else {
+            // HornetQ applies updates in any order, and takes nothing but a missing backup from an older one. The
+            // backup is therefore the older update, and each backup has its own member.
+            String member = own + "-" + backup.url();
+            send(member, nextEventId(), null, null);
+            if (loggedIn) { // a member that has only a backup fails a concurrent attempt to connect
+                send(member, 0, null, backup);
+            }
         }
+    }
+
+    /** Repeats the announcement, because a client can miss its backup while it is still creating the session factory. */
+    void onLoggedIn() {
+        loggedIn = true;
+        if (!cluster.nodes().isEmpty()) {
+            announce();
+        }
+    }
+
+    /** The client ignores an update unless its ID exceeds that of the previous one, even from another leader. */
+    private long nextEventId() {
+        eventId = Math.max(eventId + 1, connection.loop().currentTimeMillis());
+        return eventId;
     }
 
     private static @Nullable Node backupOf(String name, List<Node> nodes) {
@@ -64,16 +89,14 @@ final class CoreClusterAnnouncer {
                 .orElse(others.isEmpty() ? null : others.getFirst());
     }
 
-    private void send(String name, @Nullable Node primary, @Nullable Node backup, boolean last) {
-        // The client ignores an update unless its ID exceeds that of the previous one, even from another leader.
-        eventId = Math.max(eventId + 1, connection.loop().currentTimeMillis());
+    private void send(String name, long id, @Nullable Node primary, @Nullable Node backup) {
         boolean v4 = connection.dialect() == CoreDialect.ARTEMIS && version >= TOPOLOGY_V4_VERSION;
         PacketWriter out = connection.packet(
                 v4 ? PacketType.CLUSTER_TOPOLOGY_V4 : PacketType.CLUSTER_TOPOLOGY_V2, CoreConnection.PING_CHANNEL);
-        out.bool(false).string(name.isEmpty() ? brokerId : brokerId + "-" + name).int64(eventId);
+        out.bool(false).string(name.isEmpty() ? brokerId : brokerId + "-" + name).int64(id);
         writeConnector(out, primary);
         writeConnector(out, backup);
-        out.bool(last).nulls(1);
+        out.bool(primary == null && backup == null).nulls(1); // whether the client may stop waiting for the topology
         if (v4) {
             // After failoverAttempts, this is the client's only source of the version. It would otherwise send
             // blocking commits in the old format, which looks like an asynchronous commit.

@@ -283,6 +283,9 @@ final class CoreConnection extends ProtocolConnection {
             if (open(session)) {
                 session.producers().deferBlockedPublishes(DEFER_AFTER);
                 names = new CoreNames(session, dialect(), settings().autoCreateQueues());
+                if (announcer != null) {
+                    announcer.onLoggedIn();
+                }
                 openSession(options);
             }
         };

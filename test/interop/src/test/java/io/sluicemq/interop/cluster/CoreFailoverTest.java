@@ -6,12 +6,17 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
 import com.rabbitmq.client.Channel;
+import io.sluicemq.clients.JavaxJmsAdapter;
 import io.sluicemq.interop.contract.CoreClient;
 import jakarta.jms.Connection;
 import jakarta.jms.Session;
+import java.lang.reflect.Field;
 import java.nio.file.Path;
+import java.util.ArrayDeque;
+import java.util.Deque;
 import java.util.EnumMap;
 import java.util.Map;
+import java.util.concurrent.Executor;
 import org.apache.activemq.artemis.api.core.client.ActiveMQClient;
 import org.apache.activemq.artemis.api.core.client.ServerLocator;
 import org.apache.activemq.artemis.api.core.client.TopologyMember;
@@ -36,18 +41,24 @@ class CoreFailoverTest {
         cluster.stop();
     }
 
-    /** Fails intermittently because of an open defect: a client sometimes does not move to another node. */
     @Test
-    @Tag("extended")
     void shouldMoveOnWhenTheirNodeStopsOrIsCutOff() throws Exception {
         cluster.clientUris = false;
         cluster.startAll();
         Map<CoreClient, Connection> connections = new EnumMap<>(CoreClient.class);
         Map<CoreClient, Session> sessions = new EnumMap<>(CoreClient.class);
+        var hornetQThreads = new ReorderingExecutor();
         awaitAnnounced();
         for (CoreClient client : CoreClient.values()) {
-            Connection connection = cluster.closing(client.connect(cluster.port("a"), "guest", "guest",
-                    Map.of(CoreClient.HA, true, "ReconnectAttempts", -1, "RetryInterval", 100L)));
+            Object opened = CoreClient.call(
+                    client.factory(cluster.port("a"),
+                            Map.of(CoreClient.HA, true, "ReconnectAttempts", -1, "RetryInterval", 100L)),
+                    "createConnection", "guest", "guest");
+            Connection connection =
+                    cluster.closing(opened instanceof Connection artemis ? artemis : JavaxJmsAdapter.adapt(opened));
+            if (client == CoreClient.HORNETQ) {
+                hornetQThreads.install(opened);
+            }
             Session session = connection.createSession(true, Session.SESSION_TRANSACTED);
             session.createConsumer(session.createQueue("witness"));
             connections.put(client, connection);
@@ -56,6 +67,7 @@ class CoreFailoverTest {
 
         cluster.node("a").stop();
         assertResumed("c", "after the stop", connections, sessions);
+        hornetQThreads.release();
 
         cluster.start("a");
         cluster.lead("b");
@@ -63,6 +75,52 @@ class CoreFailoverTest {
 
         cluster.isolate("b");
         assertResumed("c", "after the partition", connections, sessions);
+    }
+
+    /** HornetQ applies topology updates on a thread pool. This one withholds them, and then runs the latest first. */
+    private static final class ReorderingExecutor implements Executor {
+        private final Deque<Runnable> withheld = new ArrayDeque<>();
+        private Executor pool;
+        private Object factory;
+        private Object firstNode;
+        private boolean released;
+
+        synchronized void install(Object connection) throws Exception {
+            factory = field(connection, "sessionFactory").get(connection);
+            firstNode = CoreClient.call(factory, "getConnectorConfiguration");
+            pool = (Executor) field(factory, "threadPool").get(factory);
+            field(factory, "threadPool").set(factory, this);
+        }
+
+        private static Field field(Object owner, String name) throws NoSuchFieldException {
+            Field field = owner.getClass().getDeclaredField(name);
+            field.setAccessible(true);
+            return field;
+        }
+
+        @Override
+        public synchronized void execute(Runnable task) {
+            // The client still needs the updates of its first node in order to leave it.
+            if (!released && task.getClass().getName().contains("Channel0Handler") && hasMoved()) {
+                withheld.push(task);
+            } else {
+                pool.execute(task);
+            }
+        }
+
+        private boolean hasMoved() {
+            try {
+                return !firstNode.equals(CoreClient.call(factory, "getConnectorConfiguration"));
+            } catch (Exception e) {
+                throw new IllegalStateException(e);
+            }
+        }
+
+        synchronized void release() {
+            assertThat(withheld).hasSizeGreaterThan(1);
+            released = true;
+            withheld.forEach(Runnable::run);
+        }
     }
 
     private void awaitAnnounced() throws Exception {
@@ -80,7 +138,8 @@ class CoreFailoverTest {
     private void assertResumed(
             String node, String text, Map<CoreClient, Connection> connections, Map<CoreClient, Session> sessions)
             throws Exception {
-        await().atMost(TIMEOUT).ignoreExceptions()
+        // If an election takes so long that it interrupts a reconnect, HornetQ waits 30 s for each of its two sessions.
+        await().atMost(TIMEOUT.multipliedBy(2)).ignoreExceptions()
                 .until(() -> cluster.connect(node).createChannel().consumerCount("witness") == sessions.size());
         Channel reader = cluster.connect(node).createChannel();
         for (CoreClient client : CoreClient.values()) {

@@ -123,10 +123,12 @@ public final class ClusterFaultCampaign implements Callable<Integer> {
             cluster.useCommand(BrokerJvm.uncachedCommand("-XX:AOTCacheOutput=" + cache));
             cluster.start("b");
             cluster.useCommand(BrokerJvm.uncachedCommand());
+        } else if (Files.exists(cache)) {
+            cluster.useCommand(cached);
         } else {
             List<String> shared = BrokerJvm.command();
             shared.add(1, CHECK_RECORDS);
-            cluster.useCommand(Files.exists(cache) ? cached : shared);
+            cluster.useCommand(shared);
         }
         cluster.startAll();
         cluster.initialize();

@@ -109,6 +109,8 @@ final class ClusterFaultInjector {
             case REMOVE_AND_ADD -> removeAndAdd(random.nextBoolean() ? leader : follower);
             case TRANSFER -> operate("transfer", follower, () -> field(third, "leader").equals(follower));
             case ISOLATE_FOLLOWER -> {
+                // A Core client whose node and backup fail together waits for one of them, so let it learn a new backup.
+                workload.awaitProgress();
                 partition((sender, receiver, _) -> sender.equals(follower) || receiver.equals(follower));
                 // Every client must find the majority, although the follower still runs.
                 workload.awaitProgress();

@@ -1,11 +1,14 @@
 package io.sluicemq.crash.cluster;
 
+import com.sun.management.HotSpotDiagnosticMXBean;
+import com.sun.management.HotSpotDiagnosticMXBean.ThreadDumpFormat;
 import io.sluicemq.management.AdminSocketClient;
 import io.sluicemq.management.AdminSocketUnreachableException;
 import io.sluicemq.testkit.ChildJvm;
 import io.sluicemq.testkit.ClusterHistory;
 import io.sluicemq.testkit.TestCertificates;
 import java.io.IOException;
+import java.lang.management.ManagementFactory;
 import java.net.InetAddress;
 import java.net.ServerSocket;
 import java.nio.file.Files;
@@ -281,13 +284,21 @@ final class ClusterProcesses implements AutoCloseable {
                 last = e;
             }
         }
-        saveState();
-        throw new AssertionError("timed out waiting until " + expectation, last);
+        var timeout = new AssertionError("timed out waiting until " + expectation, last);
+        try {
+            saveState();
+        } catch (IOException e) {
+            timeout.addSuppressed(e);
+        }
+        throw timeout;
     }
 
-    /** Writes what each node reports next to its log. */
-    private void saveState() {
+    /** Writes the clients' threads and what each node reports next to the logs, and each node's threads to its log. */
+    private void saveState() throws IOException, InterruptedException {
+        ManagementFactory.getPlatformMXBean(HotSpotDiagnosticMXBean.class).dumpThreads(
+                directory.resolve("client-threads.txt").toAbsolutePath().toString(), ThreadDumpFormat.TEXT_PLAIN);
         for (String node : processes.keySet()) {
+            signal(node, "QUIT");
             for (String subject : List.of("cluster", "queues", "consumers", "connections", "why")) {
                 try {
                     JsonNode json = AdminSocketClient.request(data(node), "GET", "/api/" + subject, null).json();
