@@ -7,6 +7,7 @@ import io.sluicemq.cluster.ClusterOptions;
 import io.sluicemq.protocol.amqp10.Amqp10Provider;
 import io.sluicemq.protocol.amqp10.Amqp10Redirect;
 import io.sluicemq.protocol.artemis.CoreClusterView;
+import io.sluicemq.protocol.artemis.CoreRefusal;
 import io.sluicemq.server.config.ClusterConfig;
 import io.sluicemq.transport.ClientRelay;
 import io.sluicemq.transport.ListenerService;
@@ -58,7 +59,8 @@ final class ClientRouter implements CoreClusterView {
         this.listeners = List.copyOf(runtime.listeners().values());
         this.forwardPort = forwardPort;
         this.connector = new TcpConnector(loops, runtime.config().limits().handshakeTimeout());
-        this.relay = new ClientRelay(localNode(), loops.all(), connector);
+        Protocol refusal = new CoreRefusal();
+        this.relay = new ClientRelay(localNode(), loops.all(), connector, refusal);
         this.clientUri = listeners.stream()
                 .map(each -> new BridgeUrl(each.tls() != null, config.ownAddress().host(), each.address().getPort()))
                 .map(BridgeUrl::toString)
@@ -72,7 +74,10 @@ final class ClientRouter implements CoreClusterView {
                     Amqp10Provider.options(ProtocolFactory.settingsOf(runtime.config(), Set.of())),
                     () -> Optional.ofNullable(leader).map(this.config.clientUris()::get));
         };
-        listeners.forEach(each -> followerServices.put(each, each.newService(loops, List.of(protocol), false)));
+        for (TcpListener listener : listeners) {
+            followerServices.put(listener, listener.newService(loops, List.of(protocol, refusal), false));
+            listener.refuseWith(listener.newService(loops, List.of(refusal), false));
+        }
     }
 
     /** Whether another node is known to lead. */
@@ -162,11 +167,12 @@ final class ClientRouter implements CoreClusterView {
         listeners.forEach(TcpListener::resume);
     }
 
-    /** Makes the clients of a deposed leader try another node, since this one is probably cut off. */
-    synchronized void refuseUntilLeaderIsKnown() {
-        if (!closed && !isFollower()) {
-            listeners.forEach(each -> each.suspend(true));
-        }
+    /**
+     * Makes the clients of a deposed leader try another node, since this one is probably cut off. They reconnect at
+     * once, so they must not be disconnected before the returned futures complete.
+     */
+    synchronized List<CompletableFuture<Void>> refuseUntilLeaderIsKnown() {
+        return closed || isFollower() ? List.of() : listeners.stream().map(each -> each.suspend(true)).toList();
     }
 
     /** Closes the engine's clients, and aborts those that are still open after the timeout. */

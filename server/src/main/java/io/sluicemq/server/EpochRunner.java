@@ -126,7 +126,7 @@ final class EpochRunner {
             engine.checkpoint();
         } else {
             if (cluster.status().leader() == null) {
-                router.refuseUntilLeaderIsKnown();
+                router.refuseUntilLeaderIsKnown().forEach(CompletableFuture::join);
             }
             closeConnections("the cluster leader is changing", DEMOTION_CLOSE_TIMEOUT);
         }

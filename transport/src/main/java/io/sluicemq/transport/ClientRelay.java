@@ -32,6 +32,7 @@ public final class ClientRelay implements Protocol {
 
     private final String node;
     private final OutboundConnector connector;
+    private final Protocol refusal;
     private final List<Loop> loops;
     /** By loop index; each set is confined to its loop. */
     private final List<Set<RelayedConnection>> connections = new ArrayList<>();
@@ -39,8 +40,12 @@ public final class ClientRelay implements Protocol {
     private final LogRateLimiter failureLog = new LogRateLimiter(TimeUnit.SECONDS.toNanos(10));
     private volatile @Nullable Leader leader;
 
-    /** @param node the name of this node */
-    public ClientRelay(String node, List<Loop> loops, OutboundConnector connector) {
+    /**
+     * @param node the name of this node
+     * @param refusal disconnects the clients that no leader has accepted in time
+     */
+    public ClientRelay(String node, List<Loop> loops, OutboundConnector connector, Protocol refusal) {
+        this.refusal = refusal;
         this.node = node;
         this.loops = loops;
         this.connector = connector;
@@ -72,7 +77,8 @@ public final class ClientRelay implements Protocol {
     @Override
     public ProtocolEngine open(TransportConnection client) {
         Set<RelayedConnection> ofLoop = connections.get(client.loop().index());
-        RelayedConnection connection = new RelayedConnection(node, client, connector, ofLoop::remove, this::logTimeout);
+        RelayedConnection connection =
+                new RelayedConnection(node, client, connector, refusal, ofLoop::remove, this::logTimeout);
         ofLoop.add(connection);
         connection.follow(leader);
         return connection;

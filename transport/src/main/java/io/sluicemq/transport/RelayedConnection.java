@@ -4,6 +4,7 @@ import static java.util.Objects.requireNonNull;
 
 import io.netty.buffer.ByteBuf;
 import io.sluicemq.api.bridge.OutboundConnector;
+import io.sluicemq.api.transport.Protocol;
 import io.sluicemq.api.transport.ProtocolEngine;
 import io.sluicemq.api.transport.TransportConnection;
 import io.sluicemq.base.Loop;
@@ -27,6 +28,7 @@ final class RelayedConnection implements ProtocolEngine {
     private final String node;
     private final TransportConnection client;
     private final OutboundConnector connector;
+    private final Protocol refusal;
     private final Consumer<RelayedConnection> onClosed;
     private final Consumer<String> onTimeout;
 
@@ -34,6 +36,7 @@ final class RelayedConnection implements ProtocolEngine {
     private @Nullable Upstream upstream;
 
     private boolean accepted;
+    private @Nullable ProtocolEngine refusing;
     /** Null unless the client is waiting for a leader. */
     private Loop.@Nullable Timer timeout;
 
@@ -43,11 +46,13 @@ final class RelayedConnection implements ProtocolEngine {
             String node,
             TransportConnection client,
             OutboundConnector connector,
+            Protocol refusal,
             Consumer<RelayedConnection> onClosed,
             Consumer<String> onTimeout) {
         this.node = node;
         this.client = client;
         this.connector = connector;
+        this.refusal = refusal;
         this.onClosed = onClosed;
         this.onTimeout = onTimeout;
     }
@@ -80,7 +85,14 @@ final class RelayedConnection implements ProtocolEngine {
             long margin = accepted ? RETRY_NANOS : 0;
             timeout = client.loop().schedule(TcpListener.MAX_WAIT.toNanos() + margin, () -> {
                 onTimeout.accept(waitReason);
-                close();
+                if (accepted) {
+                    close();
+                } else {
+                    onClosed.accept(this);
+                    closeUpstream();
+                    refusing = refusal.open(client);
+                    client.resumeReading();
+                }
             });
         }
     }
@@ -118,6 +130,8 @@ final class RelayedConnection implements ProtocolEngine {
     public void input(ByteBuf in) {
         if (accepted) {
             copy(in, client, requireNonNull(upstream).transport());
+        } else if (refusing != null) {
+            refusing.input(in);
         } else {
             client.pauseReading();
         }

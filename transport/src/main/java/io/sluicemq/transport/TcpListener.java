@@ -107,9 +107,10 @@ public final class TcpListener {
      * Does not block.
      *
      * @param immediately false to let new connections wait for five seconds first
+     * @return completes when the port is closed, or its timer has started
      */
-    public void suspend(boolean immediately) {
-        changePort(() -> {
+    public CompletableFuture<Void> suspend(boolean immediately) {
+        return changePort(() -> {
             if (immediately) {
                 channel.close();
             } else {
@@ -123,13 +124,13 @@ public final class TcpListener {
         changePort(this::reopen);
     }
 
-    private void changePort(Runnable change) {
-        eventLoop.execute(() -> {
+    private CompletableFuture<Void> changePort(Runnable change) {
+        return CompletableFuture.runAsync(() -> {
             if (portChange != null) {
                 portChange.cancel(false);
             }
             change.run();
-        });
+        }, eventLoop);
     }
 
     private void reopen() {
@@ -186,6 +187,11 @@ public final class TcpListener {
         eventLoop.execute(() -> acceptor.route(service));
     }
 
+    /** Sets the service that disconnects the connections which have waited in vain. By default they are just closed. */
+    public void refuseWith(ListenerService service) {
+        eventLoop.execute(() -> acceptor.refusal = service);
+    }
+
     /** Returns the bound address, including the actual port if port 0 was requested. */
     public InetSocketAddress address() {
         return address;
@@ -239,6 +245,7 @@ public final class TcpListener {
         private final Map<DuplexChannel, Future<?>> parked = new LinkedHashMap<>();
 
         private @Nullable ListenerService target;
+        private @Nullable ListenerService refusal;
 
         @Override
         public void channelRead(ChannelHandlerContext context, Object message) {
@@ -272,7 +279,11 @@ public final class TcpListener {
             synchronized (TcpListener.this) {
                 retired = retired.plus(new ListenerCounters(0, 0, 0, 1, 0, 0, 0));
             }
-            accepted.unsafe().closeForcibly();
+            if (timeout == null || refusal == null || stopped) {
+                accepted.unsafe().closeForcibly();
+            } else {
+                refusal.accept(accepted, tls.get());
+            }
         }
 
         @Override

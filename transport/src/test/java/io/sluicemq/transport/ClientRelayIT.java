@@ -38,7 +38,7 @@ class ClientRelayIT {
     private final TaskFailureHandler failures = new TaskFailureHandler();
     private final NettyLoopGroup loops = new NettyLoopGroup(2, SocketIoBackend.preferred(), failures, Duration.ZERO);
     private final TcpConnector connector = new TcpConnector(loops, Duration.ofSeconds(30));
-    private final ClientRelay relay = new ClientRelay("b", loops.all(), connector);
+    private final ClientRelay relay = new ClientRelay("b", loops.all(), connector, StubProtocol.echo());
     private TcpListener follower;
 
     @BeforeEach
@@ -118,11 +118,11 @@ class ClientRelayIT {
     }
 
     @Test
-    void shouldCloseWaitingClientsWithoutALeader() throws Exception {
+    void shouldRefuseWaitingClientsWithoutALeader() throws Exception {
         TcpListener unrouted = TcpListener.bind(loops, ListenerOptions.of(HOST, 0));
         try (Socket relayed = connect(follower);
                 Socket parked = new Socket(HOST, unrouted.address().getPort())) {
-            assertThat(relayed.getInputStream().read()).isEqualTo(-1);
+            assertThat(relayed.getInputStream().readNBytes(FRAME.length)).as("from the refusal").isEqualTo(FRAME);
             assertThat(parked.getInputStream().read()).isEqualTo(-1);
             assertThat(unrouted.counters().refused()).isOne();
         }

@@ -389,7 +389,9 @@ public final class RaftMember implements Closeable {
     /** Returns the name of the leading node, or null if none is known. */
     public @Nullable String leader() {
         RaftPeerId leader = division.getInfo().getLeaderId();
-        return leader == null || !isHealthy() ? null : MemberIdentity.nodeOf(leader.toString());
+        // Ratis notifies the state machine of a deposed leader before it forgets that leader.
+        boolean deposed = id.equals(leader) && !division.getInfo().isLeader();
+        return leader == null || deposed || !isHealthy() ? null : MemberIdentity.nodeOf(leader.toString());
     }
 
     /** Returns the bound consensus port. */

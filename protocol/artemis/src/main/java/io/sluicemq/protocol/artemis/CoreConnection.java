@@ -36,7 +36,7 @@ final class CoreConnection extends ProtocolConnection {
     private static final Logger LOG = LoggerFactory.getLogger(CoreConnection.class);
 
     static final long PING_CHANNEL = 0;
-    private static final long LOGIN_CHANNEL = 1;
+    static final long LOGIN_CHANNEL = 1;
 
     // The protocol versions of Artemis 2.37 and later, and of Artemis 2.0.
     private static final int VERSION = 136;
@@ -45,7 +45,7 @@ final class CoreConnection extends ProtocolConnection {
     /** From this version, a client with a confirmation window requests a response to each send. */
     private static final int SEND_RESPONSE_VERSION = 130;
 
-    private static final int MAX_HANDSHAKE_PACKET_BYTES = 16 * 1024;
+    static final int MAX_HANDSHAKE_PACKET_BYTES = 16 * 1024;
 
     /** The limit on a packet without its message body. */
     private static final int MAX_BUFFERED_PACKET_BYTES = 260 * 1024;

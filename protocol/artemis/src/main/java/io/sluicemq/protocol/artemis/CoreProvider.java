@@ -12,6 +12,7 @@ import java.util.List;
 /** Registers the Core protocol, as spoken by the HornetQ and ActiveMQ Artemis clients. */
 public final class CoreProvider implements ProtocolProvider {
     static final String NAME = "Core";
+    static final List<String> SIGNATURES = List.of(CoreDialect.ARTEMIS.name(), CoreDialect.HORNETQ.name());
 
     private final CoreClusterView cluster;
 
@@ -30,7 +31,6 @@ public final class CoreProvider implements ProtocolProvider {
 
     @Override
     public Protocol create(ProtocolContext context) {
-        List<String> signatures = List.of(CoreDialect.ARTEMIS.name(), CoreDialect.HORNETQ.name());
-        return new SignatureProtocol(NAME, 0, signatures, transport -> new CoreConnection(transport, context, cluster));
+        return new SignatureProtocol(NAME, 0, SIGNATURES, transport -> new CoreConnection(transport, context, cluster));
     }
 }

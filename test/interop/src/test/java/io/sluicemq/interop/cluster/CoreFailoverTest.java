@@ -29,6 +29,10 @@ import org.junit.jupiter.api.io.TempDir;
 /** Core clients with {@code ha=true&reconnectAttempts=-1}, which know one node and learn the others. */
 @Tag("full")
 class CoreFailoverTest {
+    /** A client that waits for its call timeout fails the test. */
+    private static final Map<String, Object> FAILOVER = Map.of(
+            CoreClient.HA, true, "ReconnectAttempts", -1, "RetryInterval", 100L, "CallTimeout", 2 * TIMEOUT.toMillis());
+
     private InteropCluster cluster;
 
     @BeforeEach
@@ -50,10 +54,8 @@ class CoreFailoverTest {
         var hornetQThreads = new ReorderingExecutor();
         awaitAnnounced();
         for (CoreClient client : CoreClient.values()) {
-            Object opened = CoreClient.call(
-                    client.factory(cluster.port("a"),
-                            Map.of(CoreClient.HA, true, "ReconnectAttempts", -1, "RetryInterval", 100L)),
-                    "createConnection", "guest", "guest");
+            Object opened =
+                    CoreClient.call(client.factory(cluster.port("a"), FAILOVER), "createConnection", "guest", "guest");
             Connection connection =
                     cluster.closing(opened instanceof Connection artemis ? artemis : JavaxJmsAdapter.adapt(opened));
             if (client == CoreClient.HORNETQ) {
@@ -70,11 +72,34 @@ class CoreFailoverTest {
         hornetQThreads.release();
 
         cluster.start("a");
+        connections.values().forEach(cluster::closing); // a client cannot close once that node's stop ends the majority
         cluster.lead("b");
         assertResumed("c", "after the transfer", connections, sessions);
 
         cluster.isolate("b");
         assertResumed("c", "after the partition", connections, sessions);
+    }
+
+    @Test
+    void shouldTryAgainAtOnceIfNoLeaderAcceptsTheirReconnect() throws Exception {
+        cluster.clientUris = false;
+        cluster.startAll();
+        Map<CoreClient, Connection> connections = new EnumMap<>(CoreClient.class);
+        Map<CoreClient, Session> sessions = new EnumMap<>(CoreClient.class);
+        awaitAnnounced();
+        for (CoreClient client : CoreClient.values()) {
+            connections.put(client, cluster.closing(client.connect(cluster.port("a"), "guest", "guest", FAILOVER)));
+            Session session = connections.get(client).createSession(true, Session.SESSION_TRANSACTED);
+            session.createConsumer(session.createQueue("witness"));
+            sessions.put(client, session);
+        }
+
+        cluster.isolate("b");
+        cluster.stop("a"); // the clients reach their backup b, which has no leader
+        await().atMost(TIMEOUT).until(() -> !cluster.acceptsConnections("b"));
+        cluster.isolate("");
+
+        assertResumed("c", "after the outage", connections, sessions);
     }
 
     /** HornetQ applies topology updates on a thread pool. This one withholds them, and then runs the latest first. */
@@ -138,8 +163,7 @@ class CoreFailoverTest {
     private void assertResumed(
             String node, String text, Map<CoreClient, Connection> connections, Map<CoreClient, Session> sessions)
             throws Exception {
-        // If an election takes so long that it interrupts a reconnect, HornetQ waits 30 s for each of its two sessions.
-        await().atMost(TIMEOUT.multipliedBy(2)).ignoreExceptions()
+        await().atMost(TIMEOUT).ignoreExceptions()
                 .until(() -> cluster.connect(node).createChannel().consumerCount("witness") == sessions.size());
         Channel reader = cluster.connect(node).createChannel();
         for (CoreClient client : CoreClient.values()) {

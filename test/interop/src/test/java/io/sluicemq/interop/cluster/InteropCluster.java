@@ -16,6 +16,7 @@ import io.sluicemq.testkit.ChildJvm;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.ServerSocket;
+import java.net.Socket;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -143,6 +144,18 @@ final class InteropCluster {
         for (String each : embedded.keySet()) {
             writeConfig(each);
             node(each).reload();
+        }
+    }
+
+    void stop(String name) {
+        embedded.remove(name).stop();
+    }
+
+    boolean acceptsConnections(String node) {
+        try (var _ = new Socket(InetAddress.getLoopbackAddress(), port(node))) {
+            return true;
+        } catch (IOException refused) {
+            return false;
         }
     }
 
