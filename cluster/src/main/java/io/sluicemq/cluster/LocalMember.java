@@ -335,10 +335,10 @@ final class LocalMember implements RaftEvents, ReplicaListener {
             } else if (!isLeader() && diskSpace(monitor::latest).shouldPause(report())) {
                 stopRaft(Phase.DISK_FULL);
                 LogEvent.CLUSTER_OPERATION_FAILED.log(LOG, "This node is {}", report().problem());
-            } else if (backOff.update(server.term(), server.leader() != null, isLeader(), System.nanoTime())) {
+            } else if (hasElectionTimeoutChanged(server, monitor)) {
                 if (backOff.factor() > 1) {
                     LogEvent.CLUSTER_ELECTIONS_FAILING.log(
-                            LOG, "No leader after three terms; raising the election timeout to {} ms",
+                            LOG, "Elections keep failing; raising the election timeout to {} ms",
                             options.get().electionTimeout().toMillis() * backOff.factor());
                 }
                 stopRaft(Phase.STARTING);
@@ -357,6 +357,16 @@ final class LocalMember implements RaftEvents, ReplicaListener {
         } catch (IOException e) {
             fail(e);
         }
+    }
+
+    private boolean hasElectionTimeoutChanged(RaftMember server, NodeMonitor monitor) {
+        List<String> members = server.membership().memberIds();
+        long electing = members.stream()
+                .filter(id -> monitor.latest(MemberIdentity.nodeOf(id)).state() == NodeState.NO_QUORUM)
+                .count();
+        long now = System.nanoTime();
+        backOff.onElectionState(electing > members.size() / 2, options.get().electionTimeout(), now);
+        return backOff.update(server.term(), server.leader() != null, isLeader(), now);
     }
 
     DiskSpacePolicy diskSpace(Function<String, NodeReport> reports) {

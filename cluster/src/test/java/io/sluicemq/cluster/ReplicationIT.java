@@ -25,6 +25,8 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** Members that are slow, behind, low on disk space, or behind a connection that has died. */
 @Tag("full")
@@ -219,14 +221,15 @@ class ReplicationIT {
         LocalNodes.await("b leads", b::leads);
     }
 
-    @Test
-    void shouldElectALeaderAlthoughAVoteTakesLongerThanTheTimeout() throws IOException {
+    @ParameterizedTest(name = "pre-vote: {0}")
+    @ValueSource(booleans = {false, true})
+    void shouldElectALeaderAlthoughAVoteTakesLongerThanTheTimeout(boolean preVote) throws IOException {
         formCluster();
         List.of(c, b, a).forEach(LocalNodes.Node::crash);
         // Unlike a pre-vote, a vote request carries a new term.
         CodeInjectionForTesting.put(VOTE_RECEIVED, (voter, _, arguments) -> {
             long known = nodes.get(MemberIdentity.nodeOf(voter.toString())).cluster.status().term();
-            long syncMillis = (Long) arguments[0] > known ? 1200 : 0;
+            long syncMillis = ((Long) arguments[0] > known) != preVote ? 1200 : 0;
             return new CompletableFuture<Boolean>().completeOnTimeout(true, syncMillis, TimeUnit.MILLISECONDS).join();
         });
         nodes.electionTimeout = Duration.ofMillis(400);

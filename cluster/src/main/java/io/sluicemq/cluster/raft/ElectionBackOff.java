@@ -1,5 +1,6 @@
 package io.sluicemq.cluster.raft;
 
+import java.time.Duration;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.TimeUnit;
 
@@ -12,6 +13,9 @@ public final class ElectionBackOff {
     /** An election and its repetition after a split vote. */
     private static final int NORMAL_TERMS = 2;
 
+    /** How many election timeouts a majority may spend on pre-votes, which fail without starting a term. */
+    private static final int NORMAL_ROUNDS = 10;
+
     private static final int STEP = 4;
     private static final int MAX_FACTOR = 16;
     private static final long SETTLE_NANOS = TimeUnit.MINUTES.toNanos(1);
@@ -20,9 +24,25 @@ public final class ElectionBackOff {
     private long lastTerm = -1;
     private int termsWithoutLeader;
     private long resetAtNanos;
+    private boolean wasElecting;
+    private long electingSinceNanos;
 
     public int factor() {
         return factor;
+    }
+
+    /**
+     * Makes the next {@link #update} raise the factor if elections have taken too long.
+     *
+     * @param electing whether a majority of the members is reachable and knows no leader
+     */
+    public void onElectionState(boolean electing, Duration electionTimeout, long nowNanos) {
+        if (!electing || !wasElecting) {
+            electingSinceNanos = nowNanos;
+        } else if (nowNanos - electingSinceNanos > electionTimeout.toNanos() * factor * NORMAL_ROUNDS) {
+            termsWithoutLeader = NORMAL_TERMS + 1;
+        }
+        wasElecting = electing;
     }
 
     /** Returns whether the factor has changed, so that Ratis must be restarted. A leader is never restarted. */
@@ -32,6 +52,7 @@ public final class ElectionBackOff {
         lastTerm = term;
         if (termsWithoutLeader > NORMAL_TERMS) {
             termsWithoutLeader = 0;
+            wasElecting = false;
             factor = Math.min(factor * STEP, MAX_FACTOR);
         }
         if (!leaderKnown || leading) {

@@ -10,6 +10,7 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.TimeUnit;
 import org.apache.ratis.conf.Parameters;
 import org.apache.ratis.grpc.GrpcConfigKeys;
 import org.apache.ratis.grpc.GrpcFactory;
@@ -46,6 +47,8 @@ final class GrpcEndpoint implements ServerFactory, RaftServerRpc {
     /** Refuses every connection. */
     private static final NodeNetwork.Route UNCONFIGURED = new NodeNetwork.Route("127.0.0.1", 0, 0);
 
+    private static final long VOTE_CONNECTION_NANOS = TimeUnit.SECONDS.toNanos(5);
+
     /** Selects the endpoint in the parameters. Ratis instantiates this class by name. */
     public static final class Type implements RpcType {
         @Override
@@ -64,6 +67,9 @@ final class GrpcEndpoint implements ServerFactory, RaftServerRpc {
     private final ConsensusPort port;
     private final Set<RaftPeerId> peers = ConcurrentHashMap.newKeySet();
     private final Map<String, FollowerAppender> appenders = new ConcurrentHashMap<>();
+    /** When a vote request last replaced the connection to each member. */
+    private final Map<RaftPeerId, Long> voteConnections = new ConcurrentHashMap<>();
+
     private @Nullable RaftServer server;
     private NodeNetwork.Settings settings;
     private volatile @Nullable GrpcServicesImpl services;
@@ -165,9 +171,22 @@ final class GrpcEndpoint implements ServerFactory, RaftServerRpc {
     public RequestVoteReplyProto requestVote(RequestVoteRequestProto request) throws IOException {
         RaftPeerId voter = RaftPeerId.valueOf(request.getServerRequest().getReplyId());
         member.beforeVoteRequest(voter.toString(), request);
-        // After failed connection attempts, gRPC fails all calls for up to two minutes.
-        disconnect(services(), voter);
-        return services().requestVote(request);
+        // After failed connection attempts, gRPC fails all calls for up to two minutes. A connection that is only slow
+        // is kept for the next round, because TLS handshakes for every round can overload the nodes for good.
+        long now = System.nanoTime();
+        Long connected = voteConnections.get(voter);
+        if (connected == null || now - connected > VOTE_CONNECTION_NANOS) {
+            voteConnections.put(voter, now);
+            disconnect(services(), voter);
+        }
+        try {
+            return services().requestVote(request);
+        } catch (IOException e) {
+            if (!Thread.currentThread().isInterrupted()) { // Ratis interrupts the calls of a round that is over
+                voteConnections.remove(voter);
+            }
+            throw e;
+        }
     }
 
     /** Sends this member a request that it refuses, so that a failover does not wait for the classes of the client. */

@@ -176,8 +176,10 @@ public final class RaftMember implements Closeable {
 
     /** The candidate or the voter may learn here that it was rolled back. */
     void beforeVoteRequest(String voter, RequestVoteRequestProto request) throws IOException {
-        byte[] known = network.call(MemberIdentity.nodeOf(voter), NodeRequest.GENERATIONS, generations().encode());
-        mergeGenerations(MemberGenerations.decode(known));
+        if (!request.getPreVote()) { // a pre-vote decides nothing, and the exchange costs a connection
+            byte[] known = network.call(MemberIdentity.nodeOf(voter), NodeRequest.GENERATIONS, generations().encode());
+            mergeGenerations(MemberGenerations.decode(known));
+        }
         checkCandidate(request);
         recordVote();
     }

@@ -13,6 +13,7 @@ import jakarta.jms.XAConnection;
 import jakarta.jms.XASession;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.List;
 import java.util.UUID;
 import javax.transaction.xa.XAException;
@@ -70,12 +71,13 @@ final class FailoverJmsClient implements HistoryClient {
         this.queue = queue;
         this.consumes = consumes;
         this.useXa = useXa;
-        this.ports = ports;
+        this.ports = new ArrayList<>(ports);
         connect();
     }
 
     private void connect() throws Exception {
         String clientId = consumes && HistoryClient.isSubscription(queue) ? queue : "";
+        Collections.rotate(ports, 1); // a library without failover tries only the first
         Object opened = library.connect(ports, clientId, useXa);
         connection = opened instanceof Connection jakarta ? jakarta : JavaxJmsAdapter.adapt(opened);
         legacyQpid = opened instanceof AMQConnection qpid ? qpid : null;
@@ -242,6 +244,9 @@ final class FailoverJmsClient implements HistoryClient {
     public void recover() throws Exception {
         renewSessions();
         rollback();
+        if (library.stopsForRollback()) {
+            connection.start();
+        }
     }
 
     @Override

@@ -57,6 +57,11 @@ enum FailoverJmsLibrary {
         return this == QPID_010 || this == QPID_JMS;
     }
 
+    /** Whether a session stays stopped if a failover interrupts its rollback. */
+    boolean stopsForRollback() {
+        return this == HORNETQ;
+    }
+
     /**
      * Returns a connection of the library's own JMS API.
      *
@@ -95,8 +100,10 @@ enum FailoverJmsLibrary {
                         .getConstructor(String.class)
                         .newInstance("failover:" + tcp);
             }
+            // After a failover, this library sends the rest of an XA branch on a new session, outside any transaction.
             case QPID_010, QPID_091 -> new AMQConnectionFactory("amqp://anonymous:none@" + clientId
-                    + "/?sync_publish='all'&failover='roundrobin?cyclecount='1000''&brokerlist='"
+                    + "/?sync_publish='all'&failover='" + (xa ? "nofailover" : "roundrobin?cyclecount='1000'")
+                    + "'&brokerlist='"
                     + join(ports, "tcp://127.0.0.1:%d?sasl_mechs='ANONYMOUS'&connectdelay='500'", ";") + "'");
         };
     }
