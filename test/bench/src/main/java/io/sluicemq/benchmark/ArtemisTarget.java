@@ -29,7 +29,8 @@ record ArtemisTarget(Path checkout) implements BenchmarkTarget {
 
     @Override
     public Optional<String> skipReason(BenchmarkScenario scenario) {
-        return scenario.skipUnless(BenchmarkProtocol.AMQP091, BenchmarkProtocol.AMQP10, BenchmarkProtocol.CORE);
+        return scenario.skipUnless(BenchmarkProtocol.AMQP091, BenchmarkProtocol.AMQP10, BenchmarkProtocol.CORE,
+                BenchmarkProtocol.STOMP);
     }
 
     @Override

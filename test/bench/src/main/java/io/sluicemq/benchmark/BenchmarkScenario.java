@@ -76,14 +76,16 @@ enum BenchmarkScenario {
     CORE_500("core", false),
     CORE_PERSISTENT_500("core", true),
     OPENWIRE_500("openwire", false),
-    OPENWIRE_PERSISTENT_500("openwire", true);
+    OPENWIRE_PERSISTENT_500("openwire", true),
+    STOMP_500("stomp", false),
+    STOMP_PERSISTENT_500("stomp", true);
 
     private final String description;
     private final List<String> options;
 
     BenchmarkScenario(String protocol, boolean persistent) {
         this(
-                "JMS over " + protocol + ": 1 producer with up to 500 sends in flight, 1 consumer, 1 KiB "
+                "Over " + protocol + ": 1 producer with up to 500 sends in flight, 1 consumer, 1 KiB "
                         + (persistent ? "persistent" : "transient") + ", prefetch 500, an ack every 50",
                 "--protocol " + protocol + (persistent ? " --persistent --durable" : "")
                         + " --confirm 500 --prefetch 500 --ack-every 50");
@@ -161,7 +163,7 @@ enum BenchmarkScenario {
     /** The client library, unless {@code sluicemq bench} contains it. */
     Optional<MavenLibraries> client() {
         return switch (protocol()) {
-            case AMQP091, AMQP10 -> Optional.empty();
+            case AMQP091, AMQP10, STOMP -> Optional.empty();
             case AMQP010 -> Optional.of(MavenLibraries.QPID_CLIENT);
             case CORE -> Optional.of(MavenLibraries.ARTEMIS_CLIENT);
             case OPENWIRE -> Optional.of(MavenLibraries.ACTIVEMQ);

@@ -12,6 +12,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
+import org.jspecify.annotations.Nullable;
 
 /** Opens and closes a benchmark's AMQP 0-9-1 connections. Not thread-safe; listeners run on library threads. */
 final class BenchmarkConnectionFactory implements AutoCloseable {
@@ -55,6 +56,16 @@ final class BenchmarkConnectionFactory implements AutoCloseable {
         }
         if (plan.io() == ClientIoMode.NETTY) {
             factory.netty();
+        }
+    }
+
+    /** Returns null if the broker has no AMQP 0-9-1, in which case it must create the queues on first use. */
+    @Nullable
+    Connection connectIfSupported(String name) {
+        try {
+            return connect(name);
+        } catch (BenchmarkException e) {
+            return null;
         }
     }
 

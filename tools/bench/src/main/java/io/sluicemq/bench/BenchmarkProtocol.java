@@ -14,17 +14,21 @@ public enum BenchmarkProtocol {
     /** Core with the Artemis JMS client. */
     CORE,
     /** OpenWire with the ActiveMQ client. */
-    OPENWIRE;
+    OPENWIRE,
+    /** STOMP 1.2 with a built-in client. */
+    STOMP;
 
     /** Returns whether the distribution contains the client library. */
     public boolean isBundled() {
-        return this == AMQP091 || this == AMQP10;
+        return this == AMQP091 || this == AMQP10 || this == STOMP;
     }
 
     /** Returns the client. {@code libraries} is the directory of its JARs, or null if it is bundled. */
     public LoadGeneratorClient.Factory client(@Nullable Path libraries) {
-        return this == AMQP091
-                ? Amqp091LoadClient::new
-                : (plan, failure) -> new JmsLoadClient(this, libraries, plan, failure);
+        return switch (this) {
+            case AMQP091 -> Amqp091LoadClient::new;
+            case STOMP -> StompLoadClient::new;
+            case AMQP10, AMQP010, CORE, OPENWIRE -> (plan, failure) -> new JmsLoadClient(this, libraries, plan, failure);
+        };
     }
 }

@@ -81,10 +81,8 @@ public final class JmsLoadClient implements LoadGeneratorClient {
         if (plan.exchangeKind() != BenchmarkExchangeType.DIRECT) {
             return;
         }
-        try {
-            control = connector.connect("control");
-        } catch (BenchmarkException e) {
-            // No AMQP 0-9-1 support: rely on queue auto-creation.
+        control = connector.connectIfSupported("control");
+        if (control == null) {
             return;
         }
         if (String.valueOf(control.getServerProperties().get("product")).equals("RabbitMQ")) {

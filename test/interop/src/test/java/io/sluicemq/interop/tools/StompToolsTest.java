@@ -6,10 +6,13 @@ import static org.assertj.core.api.Assertions.assertThat;
 import com.rabbitmq.client.AMQP;
 import com.rabbitmq.client.Connection;
 import com.sun.net.httpserver.HttpServer;
+import io.sluicemq.bench.BenchCommand;
 import io.sluicemq.clients.StompClient;
 import io.sluicemq.interop.lab.InteropExtension;
 import io.sluicemq.interop.lab.InteropFixture;
 import java.io.File;
+import java.io.PrintWriter;
+import java.io.StringWriter;
 import java.net.InetSocketAddress;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -22,6 +25,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
+import picocli.CommandLine;
 
 /** stomp.py, and two clients that use WebSocket: stompjs in a real browser, and rhea for AMQP 1.0. */
 @ExtendWith(InteropExtension.class)
@@ -88,6 +92,18 @@ class StompToolsTest {
             assertThat(InteropFixture.text(reply)).isEqualTo("GRÜNE");
             assertThat(reply.getProps().getHeaders().get("url")).hasToString("a:b");
         });
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"direct", "topic"})
+    void shouldRunTheLoadGenerator(String type, InteropFixture lab) {
+        StringWriter output = new StringWriter();
+        int exitCode = new CommandLine(new BenchCommand()).setCaseInsensitiveEnumValuesAllowed(true)
+                .setOut(new PrintWriter(output, true)).setErr(new PrintWriter(output, true))
+                .execute("--protocol", "stomp", "--uri", ExternalClientProcess.uri(lab.broker()), "--exchange-type", type,
+                        "--rate", "200", "--confirm", "20", "--prefetch", "20", "--ack-every", "5", "--warmup", "0",
+                        "--seconds", "1");
+        assertThat(exitCode).as("%s", output).isZero();
     }
 
     @Test

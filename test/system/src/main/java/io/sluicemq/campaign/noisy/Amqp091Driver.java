@@ -84,9 +84,9 @@ final class Amqp091Driver implements ProtocolDriver {
             return null;
         }
         lastTag = delivery.getEnvelope().getDeliveryTag();
-        Number id = (Number) delivery.getProperties().getHeaders().get(ID_PROPERTY);
-        BodyPattern.verify(id.intValue(), 0, delivery.getBody(), delivery.getBody().length);
-        return new ReceivedMessage(id.intValue(), delivery.getBody().length);
+        int id = Integer.parseInt(delivery.getProperties().getHeaders().get(ID_PROPERTY).toString());
+        BodyPattern.verify(id, 0, delivery.getBody(), delivery.getBody().length);
+        return new ReceivedMessage(id, delivery.getBody().length);
     }
 
     @Override

@@ -7,16 +7,18 @@ enum ClientProtocol {
     AMQP091,
     AMQP10,
     CORE,
-    OPENWIRE;
+    OPENWIRE,
+    STOMP;
 
     /** Whether the client can requeue or reject a single message. */
     boolean hasNegativeAcknowledgements() {
-        return this == AMQP091 || this == AMQP10;
+        return this == AMQP091 || this == AMQP10 || this == STOMP;
     }
 
     ProtocolDriver connect(int port, String virtualHost, SessionMode mode, int prefetch) throws Exception {
         return switch (this) {
             case AMQP091 -> new Amqp091Driver(port, virtualHost, mode, prefetch);
+            case STOMP -> new StompDriver(port, virtualHost, mode, prefetch);
             case AMQP10, CORE, OPENWIRE -> new JmsProtocolDriver(this, port, virtualHost, mode, prefetch);
         };
     }

@@ -68,7 +68,7 @@ final class JmsProtocolDriver implements ProtocolDriver, CompletionListener {
                 new org.apache.activemq.ActiveMQConnectionFactory("tcp" + address + "?jms.closeTimeout=5000"
                         + prefetchOption);
             case CORE -> new ActiveMQConnectionFactory("tcp" + address + coreWindowOption(prefetch));
-            case AMQP091 -> throw new IllegalArgumentException(protocol + " has no JMS driver");
+            case AMQP091, STOMP -> throw new IllegalArgumentException(protocol + " has no JMS driver");
         };
     }
 
@@ -152,7 +152,7 @@ final class JmsProtocolDriver implements ProtocolDriver, CompletionListener {
 
     /** Throws if the body is corrupt. */
     static ReceivedMessage verify(BytesMessage message) throws JMSException {
-        int id = message.getIntProperty(ID_PROPERTY);
+        int id = message.getIntProperty(ID_PROPERTY); // also converts the text of a STOMP header
         int size = (int) message.getBodyLength();
         byte[] chunk = new byte[Math.min(size, 8192)];
         for (int position = 0; position < size; position += chunk.length) {

@@ -7,7 +7,8 @@ import java.util.Locale;
 
 /** The named workloads, each with its broker's heap and configuration. {@link ScenarioWorkloads} describes them. */
 enum NoisyScenario {
-    SLOW_CONSUMER(ScenarioWorkloads::slowConsumer, ClientProtocol.AMQP10, ClientProtocol.CORE, ClientProtocol.OPENWIRE),
+    SLOW_CONSUMER(ScenarioWorkloads::slowConsumer, ClientProtocol.AMQP10, ClientProtocol.CORE, ClientProtocol.OPENWIRE,
+            ClientProtocol.STOMP),
     LARGE_PREFETCH(ScenarioWorkloads::largePrefetch, 512, ""),
     PUBLISH_BEFORE_ACK(ScenarioWorkloads::publishBeforeAck),
     NEVER_ACK(ScenarioWorkloads::neverAck),
@@ -20,7 +21,7 @@ enum NoisyScenario {
     DEEP_FANOUT(ScenarioWorkloads::deepFanout),
     WIDE_FANOUT(ScenarioWorkloads::wideFanout),
     TINY_MESSAGES(ScenarioWorkloads::tinyMessages, 128, "", ClientProtocol.AMQP091,
-            ClientProtocol.CORE, ClientProtocol.OPENWIRE),
+            ClientProtocol.CORE, ClientProtocol.OPENWIRE, ClientProtocol.STOMP),
     SCHEDULED(ScenarioWorkloads::scheduled, ClientProtocol.AMQP10, ClientProtocol.CORE),
     FULL_STORAGE(ScenarioWorkloads::fullStorage, 256,
             "storage: {max-size: 64MiB, segment-size: 4MiB}\nlimits: {max-message-size: 1MiB}"),

@@ -16,6 +16,7 @@ final class HistoryClients {
         clients.put("amqp10", (ports, queue, _) -> JakartaHistoryClient.amqp10(ports.getFirst(), queue));
         clients.put("core", (ports, queue, _) -> JakartaHistoryClient.core(ports.getFirst(), queue));
         clients.put("openwire", (ports, queue, _) -> JakartaHistoryClient.openWire(ports.getFirst(), queue));
+        clients.put("stomp", (ports, queue, _) -> new StompHistoryClient(ports.getFirst(), queue));
         return clients;
     }
 

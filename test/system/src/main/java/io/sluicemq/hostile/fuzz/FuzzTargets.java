@@ -49,6 +49,8 @@ final class FuzzTargets {
             new FuzzedAmqp091("amqp08", 0x01_01_08_00, "qpid"),
             new FuzzedAmqp010(),
             new FuzzedOpenWire(),
+            new FuzzedStomp(false),
+            new FuzzedStomp(true),
             new FuzzedCore("artemis", CoreDialect.ARTEMIS),
             new FuzzedCore("hornetq", CoreDialect.HORNETQ),
             new FuzzedAmqp10());

@@ -39,7 +39,8 @@ public final class JazzerCampaign implements Callable<Void> {
         Jazzer.main(new String[] {
             "--target_class=" + JazzerEntryPoint.class.getName(),
             "--instrumentation_includes=" + String.join(File.pathSeparator,
-                    "io.sluicemq.protocol.**", "io.sluicemq.selector.**", "io.sluicemq.security.**"),
+                    "io.sluicemq.protocol.**", "io.sluicemq.selector.**", "io.sluicemq.security.**",
+                    "io.sluicemq.transport.websocket.**"),
             "--custom_hook_includes=io.sluicemq.protocol.**" + File.pathSeparator + "io.sluicemq.selector.**",
             "--keep_going=" + findings,
             "--reproducer_path=" + directory,
