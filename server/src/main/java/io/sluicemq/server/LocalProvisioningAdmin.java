@@ -1,6 +1,7 @@
 package io.sluicemq.server;
 
 import io.sluicemq.api.admin.AdminCaller;
+import io.sluicemq.api.admin.EffectiveSetting;
 import io.sluicemq.api.admin.PolicyDefinition;
 import io.sluicemq.api.admin.ProvisioningAdmin;
 import io.sluicemq.api.admin.ProvisioningAdmin.SettingDefinitions;
@@ -45,6 +46,21 @@ record LocalProvisioningAdmin(SharedSettings settings) implements ProvisioningAd
                     .forEach((key, value) -> definition.merge(key, value, VirtualHostPolicies::stricter));
         }
         return new AppliedPolicies(names.get(false), names.get(true), definition);
+    }
+
+    @Override
+    public List<EffectiveSetting> settingsOf(String virtualHost, QueueSpec queue) {
+        return report().ofQueue(virtualHost, queue);
+    }
+
+    @Override
+    public List<EffectiveSetting> settingsOfTopic(String topic) {
+        return report().ofTopic(topic);
+    }
+
+    private EffectiveSettingsReport report() {
+        return new EffectiveSettingsReport(
+                settings.effectiveConfig().addressSettings(), settings.stored().addressSettings());
     }
 
     @Override

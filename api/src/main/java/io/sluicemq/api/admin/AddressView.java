@@ -36,6 +36,7 @@ public record AddressView(
     /**
      * A producer that is waiting for capacity.
      *
+     * @param client the connection's name with its client ID and user
      * @param producer its name within the connection, such as {@code channel 1}
      * @param limit the limit that blocks it, such as {@code max-size-bytes 1000000}
      * @param blockedMillis the time its oldest publish has been blocked
@@ -44,18 +45,19 @@ public record AddressView(
      * @param awaitsResumeThreshold whether its message would fit, but usage must first fall to the resume threshold
      */
     public record BlockedProducer(
-            String connection, String producer, String limit, long blockedMillis, int position, int parkedMessages,
-            long parkedBytes, boolean awaitsResumeThreshold) {}
+            String connection, String client, String producer, String limit, long blockedMillis, int position,
+            int parkedMessages, long parkedBytes, boolean awaitsResumeThreshold) {}
 
     /**
      * A queue that holds messages of the address.
      *
      * @param paused whether an operator paused dispatch, so that no consumer can free capacity
      * @param rule the slow-consumer rule; null if none is configured
+     * @param subscription see {@link QueueDescriptor#describeSubscription}
      */
     public record QueueUsage(
             String name, long readyMessages, long delayedMessages, long unsettledMessages, boolean paused,
-            List<ConsumerUsage> consumers, @Nullable SlowConsumerRule rule) {}
+            List<ConsumerUsage> consumers, @Nullable SlowConsumerRule rule, @Nullable String subscription) {}
 
     /**
      * Slow-consumer thresholds for a {@link ConsumerLag}. Crossing any one marks the consumer as slow; -1 disables it.
@@ -73,8 +75,8 @@ public record AddressView(
      * @param lag null if no slow-consumer rule applies
      */
     public record ConsumerUsage(
-            String connection, String tag, long unsettledMessages, double settledPerSecond, long slowMillis,
-            @Nullable ConsumerLag lag) {
+            String connection, String client, String tag, long unsettledMessages, double settledPerSecond,
+            long slowMillis, @Nullable ConsumerLag lag) {
 
         public boolean isSlow() {
             return slowMillis >= 0;

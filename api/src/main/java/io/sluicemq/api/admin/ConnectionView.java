@@ -1,5 +1,6 @@
 package io.sluicemq.api.admin;
 
+import io.sluicemq.api.message.ConnectionIdentity;
 import io.sluicemq.api.session.ConnectionDetails;
 import io.sluicemq.api.session.WaitReason;
 import java.util.Map;
@@ -24,4 +25,10 @@ public record ConnectionView(
         long connectedMillis,
         int consumers,
         ConnectionDetails details,
-        Map<WaitReason, String> waits) {}
+        Map<WaitReason, String> waits) {
+
+    /** Returns the name with the client ID and the user. */
+    public String label() {
+        return ConnectionIdentity.label(name, identity, user);
+    }
+}

@@ -3,6 +3,7 @@ package io.sluicemq.api.admin;
 /**
  * A snapshot of a consumer.
  *
+ * @param client the connection's name with its client ID and user
  * @param prefetch the maximum number of unsettled deliveries; 0 for no limit
  * @param credit the credit mode: {@code none}, {@code shared} or {@code limit}
  * @param settledMessages the total since the consumer was created
@@ -12,6 +13,7 @@ public record ConsumerView(
         String virtualHost,
         String queue,
         String connection,
+        String client,
         String user,
         String tag,
         boolean autoAck,

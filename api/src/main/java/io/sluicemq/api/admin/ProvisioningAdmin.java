@@ -30,6 +30,12 @@ public interface ProvisioningAdmin {
 
     AppliedPolicies policiesOfExchange(String virtualHost, String exchange);
 
+    /** Returns every address setting of a queue, and its effective arguments. */
+    List<EffectiveSetting> settingsOf(String virtualHost, QueueSpec queue);
+
+    /** Returns the limits of a topic, and the address settings that its subscriptions inherit. */
+    List<EffectiveSetting> settingsOfTopic(String topic);
+
     /** Returns the reasons for which {@link #define} would fail. */
     List<String> check(SettingDefinitions definitions);
 

@@ -30,6 +30,7 @@ public record QueueView(
         long residentMessages,
         long residentBytes,
         int consumers,
+        int slowConsumers,
         long oldestMillis,
         boolean paused,
         long usedBytes,

@@ -6,6 +6,5 @@ package io.sluicemq.api.admin;
  * @param usedBytes the usage counted against its limit; 0 without a limit, as is {@code usedMessages}
  */
 public record VirtualHostView(
-        String name, int queues, int exchanges, long readyMessages, long unsettledMessages, long consumers,
-        MessageRates rates,
-        LimitsView limits, long usedBytes, long usedMessages) {}
+        String name, int queues, int exchanges, long readyMessages, long unsettledMessages, long delayedMessages,
+        long consumers, MessageRates rates, LimitsView limits, long usedBytes, long usedMessages) {}

@@ -26,6 +26,17 @@ public interface ConnectionIdentity {
         return new WeakReference<>(this);
     }
 
+    /** Returns a connection's name with its client ID and user, as in {@code 10.0.0.1:5000 -> … shop (user ann)}. */
+    static String label(String name, String clientId, String user) {
+        return name + (clientId.isEmpty() || name.endsWith(" " + clientId) ? "" : " " + clientId) + " (user " + user
+                + ")";
+    }
+
+    /** Names the client for operators; see {@link #label(String, String, String)}. The text starts with the name. */
+    default String label() {
+        return toString();
+    }
+
     /** Describes the connection in log lines, for example by its name, user, protocol and client product. */
     default String description() {
         return toString();

@@ -1,6 +1,7 @@
 package io.sluicemq.api.session;
 
 import io.sluicemq.api.producer.Producer;
+import io.sluicemq.api.topology.AddressOperations;
 import java.util.List;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
@@ -81,10 +82,16 @@ public record ConnectionDetails(
      *
      * @param producer see {@link Producer#description}
      * @param exchange empty for the default exchange
-     * @param routingKey the queue name for the default exchange, otherwise empty
+     * @param routingKey the queue or the topic for {@link #isNamedByKey} exchanges, otherwise empty
      * @param messages the number of messages published since tracking of this destination began
      */
-    public record Target(String producer, String exchange, String routingKey, long messages) {}
+    public record Target(String producer, String exchange, String routingKey, long messages) {
+
+        /** Returns whether the routing keys of an exchange are the names of queues or topics. */
+        public static boolean isNamedByKey(String exchange) {
+            return exchange.isEmpty() || exchange.equals(AddressOperations.TOPIC_EXCHANGE);
+        }
+    }
 
     /**
      * An AMQP 1.0 link, an AMQP 0-10 subscription or an OpenWire consumer.

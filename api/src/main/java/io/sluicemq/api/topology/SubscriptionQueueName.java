@@ -1,5 +1,7 @@
 package io.sluicemq.api.topology;
 
+import java.util.List;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -28,6 +30,12 @@ public final class SubscriptionQueueName {
     /** Returns the queue name of a non-durable subscription that can be resumed by link name. */
     public static String resumable(String clientId, String linkName) {
         return queue("link", clientId, linkName);
+    }
+
+    /** Returns the client ID and the name in a queue name, only the name of a global subscription, or nothing. */
+    public static List<String> parse(String queue) {
+        return Stream.of(queue.split(":", 3)).skip(1).map(part -> part.replace("%3A", ":").replace("%25", "%"))
+                .toList();
     }
 
     private static String queue(String kind, @Nullable String clientId, String name) {

@@ -48,7 +48,8 @@ import org.jspecify.annotations.Nullable;
  * Collects the usage, blocked producers and consumers of addresses, reading each value on the loop that owns it.
  * Consumers are sampled twice to measure their rate.
  */
-public record AddressStateCollector(Collection<VirtualHost> hosts, LoopContext[] contexts, SessionRegistry[] sessions) {
+public record AddressStateCollector(
+        Map<String, VirtualHost> hosts, LoopContext[] contexts, SessionRegistry[] sessions) {
 
     private static final long SAMPLE_INTERVAL_NANOS = TimeUnit.MILLISECONDS.toNanos(250);
     private static final int MAX_QUEUES_PER_HOST = 5;
@@ -91,7 +92,7 @@ public record AddressStateCollector(Collection<VirtualHost> hosts, LoopContext[]
                 : BatchedLoopQuery.concat(contexts, context -> BatchedLoopQuery.queryAll(
                         context.loop, () -> context.queues, BatchedLoopQuery.QUEUES,
                         queue -> queueAccount(queue, filter))));
-        for (VirtualHost host : hosts) {
+        for (VirtualHost host : hosts.values()) {
             parts.add(sharedAccounts(host, filter::includes));
         }
         return BatchedLoopQuery.concat(parts).thenCompose(samples -> resample(samples, mapper));
@@ -160,7 +161,7 @@ public record AddressStateCollector(Collection<VirtualHost> hosts, LoopContext[]
                 return null;
             }).thenApply(ignored -> List.copyOf(found.values())));
         }
-        for (VirtualHost host : hosts) {
+        for (VirtualHost host : hosts.values()) {
             parts.add(sharedAccounts(host, AddressStateCollector::isUnderPressure).thenApply(samples -> {
                 PressureCandidates found = new PressureCandidates(host.name(), max);
                 samples.forEach(each -> found.add(each.account(), () -> each));
@@ -241,7 +242,7 @@ public record AddressStateCollector(Collection<VirtualHost> hosts, LoopContext[]
 
     /** Samples the queue with the filter's name in each virtual host. */
     private CompletableFuture<List<AccountSample>> named(String name, AddressFilter filter) {
-        return BatchedLoopQuery.concat(List.copyOf(hosts).stream()
+        return BatchedLoopQuery.concat(List.copyOf(hosts.values()).stream()
                 .map(host -> host.table().queue(name))
                 .filter(Objects::nonNull)
                 .map(proxy -> named(proxy, filter))
@@ -323,7 +324,7 @@ public record AddressStateCollector(Collection<VirtualHost> hosts, LoopContext[]
                 .toList());
     }
 
-    private static CompletableFuture<Map<QueueSample, QueueState>> compare(List<AccountSample> samples) {
+    private CompletableFuture<Map<QueueSample, QueueState>> compare(List<AccountSample> samples) {
         Map<Loop, Set<QueueSample>> byLoop = new IdentityHashMap<>();
         samples.forEach(sample -> sample.queues().forEach(queue -> byLoop
                 .computeIfAbsent(queue.queue().loop(), loop -> Collections.newSetFromMap(new IdentityHashMap<>()))
@@ -359,11 +360,7 @@ public record AddressStateCollector(Collection<VirtualHost> hosts, LoopContext[]
     private List<CompletableFuture<List<BlockedProducer>>> blockedProducers(AccountSample sample) {
         List<CompletableFuture<List<BlockedProducer>>> parts = new ArrayList<>();
         String limit = sample.account().blockedBy();
-        List<VirtualHost> host = sample.tickets().isEmpty()
-                ? List.of()
-                : List.copyOf(hosts).stream()
-                        .filter(each -> each.name().equals(sample.account().virtualHost()))
-                        .toList();
+        VirtualHost host = hosts.get(sample.account().virtualHost());
         for (CapacityRequest ticket : sample.tickets()) {
             if (ticket.isDeferred()) {
                 continue;
@@ -373,7 +370,7 @@ public record AddressStateCollector(Collection<VirtualHost> hosts, LoopContext[]
             parts.add(BatchedLoopQuery.query(ticket.loop(), () -> !holder.isWaitingFor(ticket)
                     ? List.<BlockedProducer>of() // unblocked since the sample
                     : List.of(new BlockedProducer(
-                            holder.connection(), holder.producer(), limit + viaDivert(host, ticket),
+                            holder.connection(), holder.client(), holder.producer(), limit + viaDivert(host, ticket),
                             TimeUnit.NANOSECONDS.toMillis(sample.nowNanos() - ticket.sinceNanos()), position,
                             holder.parkedMessages(), holder.parkedBytes(), ticket.awaitsResumeThreshold()))));
         }
@@ -381,8 +378,8 @@ public record AddressStateCollector(Collection<VirtualHost> hosts, LoopContext[]
     }
 
     /** Names the divert without which a blocked producer would not reach the account. Call on the producer's loop. */
-    private static String viaDivert(List<VirtualHost> hosts, CapacityRequest ticket) {
-        for (VirtualHost host : hosts) {
+    private static String viaDivert(@Nullable VirtualHost host, CapacityRequest ticket) {
+        if (host != null) {
             for (Message message : ticket.requester().messages()) {
                 if (MulticastAccounts.divertTo(ticket.account(), host, message) instanceof Divert divert) {
                     return " through divert '" + divert.name() + "' from '" + message.address() + "'";
@@ -392,14 +389,14 @@ public record AddressStateCollector(Collection<VirtualHost> hosts, LoopContext[]
         return "";
     }
 
-    private static QueueState compare(QueueSample before) {
+    private QueueState compare(QueueSample before) {
         Queue queue = before.queue();
         Map<Object, Long> settledBefore = new HashMap<>();
         before.consumers().forEach(each -> settledBefore.put(each.identity(), each.settledMessages()));
         double seconds = SAMPLE_INTERVAL_NANOS / 1e9;
         List<ConsumerState> consumers = queue.gauges().consumers().stream()
                 .map(now -> new ConsumerState(
-                        now.connection(), now.tag(), now.unsettledMessages(),
+                        now.connection(), now.client(), now.tag(), now.unsettledMessages(),
                         (now.settledMessages() - settledBefore.getOrDefault(now.identity(), now.settledMessages()))
                                 / seconds,
                         measure(now)))
@@ -408,7 +405,14 @@ public record AddressStateCollector(Collection<VirtualHost> hosts, LoopContext[]
                 queue.name(), queue.gauges().ready(), queue.gauges().delayed(), queue.gauges().unsettled(),
                 queue.slowConsumerSettings(),
                 consumers,
-                queue.consumers().isPausedByOperator());
+                queue.consumers().isPausedByOperator(), subscriptionOf(queue));
+    }
+
+    private @Nullable String subscriptionOf(Queue queue) {
+        VirtualHost host = hosts.get(queue.account().virtualHost());
+        return host != null && host.table().queue(queue.name()) instanceof QueueProxy proxy
+                ? AdminViewMapper.info(host.name(), proxy).describeSubscription()
+                : null;
     }
 
     private static @Nullable ConsumerLag measure(ConsumerSample sample) {

@@ -46,7 +46,9 @@ final class AdminViewMapper {
     static QueueDescriptor info(String virtualHost, QueueProxy proxy) {
         Queue queue = proxy.queue();
         return new QueueDescriptor(
-                virtualHost, queue.spec(), queue.owner() == null ? "" : queue.owner().toString());
+                virtualHost, queue.spec(), queue.owner() == null ? "" : queue.owner().toString(),
+                proxy.ownership().kind(), proxy.ownership().user(),
+                queue.owner() instanceof ServerSession session ? session.clientId() : "");
     }
 
     static QueueView view(QueueDescriptor info, Queue queue) {
@@ -59,7 +61,8 @@ final class AdminViewMapper {
                 stats.unsettledBytes(), stats.delayedMessages(), stats.delayedBytes(),
                 deferral ? 0 : stats.pendingDeadLetters(),
                 deferral ? stats.pendingDeadLetters() : BlockedProducerGate.deferredMessages(tickets),
-                stats.residentMessages(), stats.residentBytes(), stats.consumers(), stats.oldestMillis(),
+                stats.residentMessages(), stats.residentBytes(), stats.consumers(),
+                queue.slowConsumerSettings() == null ? 0 : queue.gauges().slowConsumers(), stats.oldestMillis(),
                 stats.paused(), account.usedBytes(), account.usedMessages(), limits(account.limits()),
                 account.droppedMessages(), account.rejectedMessages(),
                 (int) tickets.stream().filter(ticket -> !ticket.isDeferred()).count(), stats.rates(),
@@ -82,7 +85,7 @@ final class AdminViewMapper {
         var spec = consumer.spec();
         String user = consumer.client() instanceof ServerSession session ? session.user() : "";
         return new ConsumerView(
-                queue.virtualHost(), queue.name(), sample.connection(), user, spec.tag(), spec.settled(),
+                queue.virtualHost(), queue.name(), sample.connection(), sample.client(), user, spec.tag(), spec.settled(),
                 spec.browseOnly(), spec.exclusive(), spec.priority(), spec.prefetch(),
                 spec.credit().name().toLowerCase(Locale.ROOT), sample.unsettledMessages(), sample.settledMessages(),
                 sample.slowMillis());
@@ -95,8 +98,9 @@ final class AdminViewMapper {
                 state.droppedMessages(), state.refusedMessages(),
                 state.waiting().stream()
                         .map(each -> new AddressView.BlockedProducer(
-                                each.connection(), each.producer(), each.limit(), each.waitingMillis(), each.position(),
-                                each.parkedMessages(), each.parkedBytes(), each.awaitsResumeThreshold()))
+                                each.connection(), each.client(), each.producer(), each.limit(), each.waitingMillis(),
+                                each.position(), each.parkedMessages(), each.parkedBytes(),
+                                each.awaitsResumeThreshold()))
                         .toList(),
                 state.queues().stream().map(AdminViewMapper::holder).toList(), state.deferredMessages());
     }
@@ -106,10 +110,11 @@ final class AdminViewMapper {
                 queue.name(), queue.readyMessages(), queue.delayedMessages(), queue.unsettledMessages(), queue.paused(),
                 queue.consumers().stream()
                         .map(each -> new AddressView.ConsumerUsage(
-                                each.connection(), each.tag(), each.unsettledMessages(), each.settledPerSecond(),
+                                each.connection(), each.client(), each.tag(), each.unsettledMessages(),
+                                each.settledPerSecond(),
                                 each.measure() == null ? -1 : each.measure().slowMillis(), measure(each.measure())))
                         .toList(),
-                rule(queue.consumerRule()));
+                rule(queue.consumerRule()), queue.subscription());
     }
 
     private static AddressView.@Nullable SlowConsumerRule rule(@Nullable SlowConsumerSettings rule) {

@@ -23,6 +23,7 @@ import java.util.Comparator;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
+import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 
 /**
@@ -43,7 +44,7 @@ public final class BlockingEpisodeRecorder implements BlockedProducerGate.Listen
     public BlockingEpisodeRecorder(Map<String, VirtualHost> hosts, LoopContext[] contexts, SessionRegistry[] sessions) {
         this.hosts = hosts;
         this.contexts = contexts;
-        this.addresses = new AddressStateCollector(hosts.values(), contexts, sessions);
+        this.addresses = new AddressStateCollector(hosts, contexts, sessions);
     }
 
     // ---- addresses
@@ -78,7 +79,7 @@ public final class BlockingEpisodeRecorder implements BlockedProducerGate.Listen
             }
         });
         episodesOf(account).addProducer(subject, account.virtualHost(),
-                () -> ticket.requester().producer() + " of " + ticket.requester().connection());
+                () -> ticket.requester().producer() + " of " + ticket.requester().client());
         EventSource events = contexts[account.home().index()].metrics.events;
         if (!ticket.internal() && events.isObserved(account.virtualHost())) {
             events.onBlocked(account, account.virtualHost(), account.name(), ticket.requester().connection(),
@@ -97,7 +98,7 @@ public final class BlockingEpisodeRecorder implements BlockedProducerGate.Listen
         CapacityAccount account = ticket.account();
         contexts[account.home().index()].metrics.events.emit(
                 BrokerEvent.Kind.LIMIT_REACHED, account.virtualHost(), account.name(),
-                ticket.requester().connection() + ", " + ticket.requester().producer() + " is blocked on "
+                ticket.requester().client() + ", " + ticket.requester().producer() + " is blocked on "
                         + account.kind().label() + " '" + account.name() + "': " + account.blockedBy());
     }
 
@@ -109,7 +110,8 @@ public final class BlockingEpisodeRecorder implements BlockedProducerGate.Listen
         }
         for (QueueState queue : address.queues().stream().limit(MAX_DESCRIBED).toList()) {
             int consumers = queue.consumers().size();
-            lines.add("queue " + queue.name() + ": " + queue.readyMessages() + " ready, "
+            lines.add(Objects.requireNonNullElse(queue.subscription(), "queue " + queue.name()) + ": "
+                    + queue.readyMessages() + " ready, "
                     + (queue.delayedMessages() == 0 ? "" : queue.delayedMessages() + " delayed, ")
                     + queue.unsettledMessages() + " unacknowledged, "
                     + (consumers == 0 ? "no consumers" : CountFormat.format(consumers, "consumer"))
@@ -124,7 +126,7 @@ public final class BlockingEpisodeRecorder implements BlockedProducerGate.Listen
     }
 
     private static String describe(ConsumerState consumer, boolean withRate) {
-        return "consumer " + consumer.tag() + " of " + consumer.connection() + ": " + consumer.unsettledMessages()
+        return "consumer " + consumer.tag() + " of " + consumer.client() + ": " + consumer.unsettledMessages()
                 + " unacknowledged"
                 + (withRate
                         ? String.format(Locale.ROOT, ", acknowledges %.1f per second", consumer.settledPerSecond())

@@ -100,7 +100,7 @@ public final class EngineAdmin implements BrokerAdmin {
         this.sessions = sessions;
         this.hosts = hosts;
         this.contexts = contexts;
-        this.addresses = new AddressStateCollector(hosts.values(), contexts, sessions);
+        this.addresses = new AddressStateCollector(hosts, contexts, sessions);
         this.actions = new AdminActions(engine, contexts, messageFactory);
     }
 
@@ -176,7 +176,8 @@ public final class EngineAdmin implements BrokerAdmin {
                             AdminViewMapper.limits(account == null ? AddressLimits.UNLIMITED : account.limits());
                     return Optional.of(new VirtualHostView(
                             name, table.queueCount(), table.exchangeCount(), sums.ready, sums.unsettled,
-                            sums.consumers, sums.rates, limits, account == null ? 0 : account.usedBytes(),
+                            sums.delayed, sums.consumers, sums.rates, limits,
+                            account == null ? 0 : account.usedBytes(),
                             account == null ? 0 : account.usedMessages()));
                 });
     }
@@ -186,12 +187,14 @@ public final class EngineAdmin implements BrokerAdmin {
         private MessageRates rates = MessageRates.NONE;
         private long ready;
         private long unsettled;
+        private long delayed;
         private long consumers;
 
         void add(QueueView queue) {
             rates = rates.plus(queue.rates());
             ready += queue.readyMessages();
             unsettled += queue.unsettledMessages();
+            delayed += queue.delayedMessages();
             consumers += queue.consumers();
         }
     }

@@ -4,6 +4,7 @@ import static java.util.Objects.requireNonNull;
 
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.admin.Counter;
+import io.sluicemq.api.message.ConnectionIdentity;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.base.Histogram;
 import io.sluicemq.base.Loop;
@@ -41,7 +42,7 @@ public final class AdmissionController {
     final LoopCounters counters;
     final LoopMemoryTracker memory;
     private final Histogram blockedNanos;
-    private final String name;
+    private final ConnectionIdentity client;
     /** Keyed by the identity of the ordering scope: a producer, a transaction or a dead-letter source queue. */
     private final Map<Object, ProducerWaitQueue> waitQueues = new LinkedHashMap<>(0);
     private final boolean internal;
@@ -56,17 +57,17 @@ public final class AdmissionController {
     /** @param internal whether the requests are the broker's own, which gates serve before producers */
     public AdmissionController(
             Loop loop, LoopCounters counters, LoopMemoryTracker memory, Histogram blockedNanos,
-            String name, boolean internal) {
+            ConnectionIdentity client, boolean internal) {
         this.loop = loop;
         this.counters = counters;
         this.memory = memory;
         this.blockedNanos = blockedNanos;
-        this.name = name;
+        this.client = client;
         this.internal = internal;
     }
 
-    String name() {
-        return name;
+    ConnectionIdentity client() {
+        return client;
     }
 
     /** Counts the memory of blocked requests as a connection's input. */

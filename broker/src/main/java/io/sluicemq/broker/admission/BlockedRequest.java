@@ -257,7 +257,12 @@ public final class BlockedRequest implements CapacityRequest.Requester {
 
     @Override
     public String connection() {
-        return admission.name();
+        return admission.client().toString();
+    }
+
+    @Override
+    public String client() {
+        return admission.client().label();
     }
 
     @Override

@@ -47,6 +47,7 @@ public record AddressState(
      */
     public record BlockedProducer(
             String connection,
+            String client,
             String producer,
             String limit,
             long waitingMillis,
@@ -61,11 +62,12 @@ public record AddressState(
      * @param delayedMessages messages scheduled for later delivery
      * @param consumerRule the slow-consumer settings, or null
      * @param paused whether an operator has paused delivery
+     * @param subscription describes a subscription; null for another queue
      */
     public record QueueState(
             String name, long readyMessages, long delayedMessages, long unsettledMessages,
             @Nullable SlowConsumerSettings consumerRule,
-            List<ConsumerState> consumers, boolean paused) {}
+            List<ConsumerState> consumers, boolean paused, @Nullable String subscription) {}
 
     /**
      * A consumer of a queue.
@@ -74,7 +76,7 @@ public record AddressState(
      * @param measure null if the queue has no slow-consumer settings
      */
     public record ConsumerState(
-            String connection, String tag, long unsettledMessages, double settledPerSecond,
+            String connection, String client, String tag, long unsettledMessages, double settledPerSecond,
             @Nullable ConsumerLag measure) {}
 
     /**

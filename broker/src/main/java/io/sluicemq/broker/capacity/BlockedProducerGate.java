@@ -287,7 +287,7 @@ public final class BlockedProducerGate {
                     account.blockedBy(),
                     usage.usedBytes(),
                     usage.usedMessages(),
-                    ticket.requester().connection(),
+                    ticket.requester().client(),
                     ticket.requester().producer(),
                     LogRateLimiter.suffix(times - 1));
         }

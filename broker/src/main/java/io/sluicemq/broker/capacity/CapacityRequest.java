@@ -31,6 +31,11 @@ public final class CapacityRequest {
         /** The connection's display name. */
         String connection();
 
+        /** The connection's name with its client ID and user. */
+        default String client() {
+            return connection();
+        }
+
         /** The producer's display name within its connection. */
         String producer();
 

@@ -5,6 +5,7 @@ import static java.util.Objects.requireNonNull;
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.Completion;
 import io.sluicemq.api.admin.Counter;
+import io.sluicemq.api.message.ConnectionIdentity;
 import io.sluicemq.api.message.DeadLetterEvent;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.producer.Producer;
@@ -80,7 +81,7 @@ public final class DeadLetterPublisher {
         this.context = context;
         this.admission = new AdmissionController(
                 context.loop, context.counters, context.memory, context.metrics.blockedNanos,
-                "virtual host '" + host.name() + "'", true);
+                ConnectionIdentity.named("virtual host '" + host.name() + "'"), true);
     }
 
     public DeadLetterSink sinkFor(Queue queue) {

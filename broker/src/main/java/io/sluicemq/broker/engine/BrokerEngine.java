@@ -453,7 +453,7 @@ public final class BrokerEngine implements BridgeBroker {
      */
     public CompletableFuture<List<AddressState>> addressStates(
             @Nullable String virtualHost, @Nullable String name, boolean blockedOnly) {
-        return new AddressStateCollector(hosts.values(), contexts, sessions).collect(
+        return new AddressStateCollector(hosts, contexts, sessions).collect(
                 new AddressStateCollector.AddressFilter(virtualHost, name, blockedOnly), Function.identity());
     }
 

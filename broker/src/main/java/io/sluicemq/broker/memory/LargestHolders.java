@@ -74,7 +74,7 @@ public final class LargestHolders {
         String unacknowledged = consumers.stream()
                 .filter(each -> each.unsettledMessages() > 0)
                 .max(Comparator.comparingInt(QueueGauges.ConsumerSample::unsettledMessages))
-                .map(each -> ", consumer '" + each.tag() + "' of " + each.connection() + " holds "
+                .map(each -> ", consumer '" + each.tag() + "' of " + each.client() + " holds "
                         + each.unsettledMessages())
                 .orElse("");
         return queue.gauges().ready() + " ready, " + queue.gauges().delayed() + " scheduled, "

@@ -20,7 +20,7 @@ public final class QueueGauges {
      * @param slowMillis how long it has been slow; negative if it is not
      */
     public record ConsumerSample(
-            Object identity, String connection, String tag, int unsettledMessages, long settledMessages,
+            Object identity, String connection, String client, String tag, int unsettledMessages, long settledMessages,
             SlowConsumerEvent.@Nullable LagMeasurement lag, long slowMillis) {}
 
     private final QueueCoordinator queue;
@@ -118,9 +118,13 @@ public final class QueueGauges {
 
     private ConsumerSample sample(QueueConsumer consumer) {
         return new ConsumerSample(
-                consumer, consumer.client().toString(), consumer.spec().tag(), consumer.unsettled(),
-                consumer.settledMessages(), queue.slowConsumers.currentLag(consumer),
+                consumer, consumer.client().toString(), consumer.client().label(), consumer.spec().tag(),
+                consumer.unsettled(), consumer.settledMessages(), queue.slowConsumers.currentLag(consumer),
                 queue.slowConsumers.slowMillis(consumer));
+    }
+
+    public int slowConsumers() {
+        return (int) queue.consumers.all().stream().filter(each -> queue.slowConsumers.slowMillis(each) >= 0).count();
     }
 
     /** Returns null if the queue has never changed. */

@@ -381,7 +381,7 @@ public final class ServerSession implements BridgeSession, UnsentMessageBudget.R
     }
 
     /** Returns an empty string if the session has no client ID. */
-    String clientId() {
+    public String clientId() {
         return clientId;
     }
 
@@ -415,10 +415,15 @@ public final class ServerSession implements BridgeSession, UnsentMessageBudget.R
     }
 
     @Override
+    public String label() {
+        return ConnectionIdentity.label(spec.name(), clientId, user());
+    }
+
+    @Override
     public String description() {
         return spec.name() + " (user " + spec.user().name() + ", " + spec.protocol()
                 + (spec.product().isEmpty() ? "" : ", " + spec.product())
-                + (clientId.isEmpty() ? "" : ", container " + clientId) + ")";
+                + (clientId.isEmpty() ? "" : ", client ID " + clientId) + ")";
     }
 
     @Override

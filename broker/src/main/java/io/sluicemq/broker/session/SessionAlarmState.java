@@ -1,5 +1,6 @@
 package io.sluicemq.broker.session;
 
+import io.sluicemq.api.message.ConnectionIdentity;
 import io.sluicemq.api.session.Broker.SessionSpec;
 import io.sluicemq.api.session.SessionListener;
 import io.sluicemq.base.Loop;
@@ -31,6 +32,7 @@ final class SessionAlarmState {
     private final ResourceAlarmMonitor alarms;
     private final SessionListener listener;
     private final SessionSpec spec;
+    private final ConnectionIdentity client;
     /** The route of the publish that blocked the session, or else of its latest one. */
     private RoutingResult route = RoutingResult.EMPTY;
     /** Whether that publish was persistent and arrived during a disk alarm. */
@@ -43,11 +45,12 @@ final class SessionAlarmState {
     private boolean closed;
     private Loop.@Nullable Timer transactionTimeout;
 
-    SessionAlarmState(LoopContext context, SessionSpec spec) {
+    SessionAlarmState(LoopContext context, SessionSpec spec, ConnectionIdentity client) {
         this.context = context;
         this.alarms = context.alarms;
         this.listener = spec.listener();
         this.spec = spec;
+        this.client = client;
         this.transactions = new SessionTransactions(context, this::refreshLater);
     }
 
@@ -114,7 +117,7 @@ final class SessionAlarmState {
         }
         blocked = !blocked;
         if (reason != null) {
-            alarms.onSessionBlocked(reason, spec.virtualHost(), spec.name());
+            alarms.onSessionBlocked(reason, spec.virtualHost(), client.label());
             listener.onResourceAlarm(reason);
         } else {
             publishBlocked = false;

@@ -74,11 +74,10 @@ public final class SessionProducers
         this.listener = spec.listener();
         this.input = context.memory.input().open(host.name(), this);
         this.admission = new AdmissionController(
-                context.loop, context.counters, context.memory, context.metrics.blockedNanos,
-                spec.name(), false);
+                context.loop, context.counters, context.memory, context.metrics.blockedNanos, session, false);
         admission.chargeTo(input);
         this.publisher = new PublishHandler(this, context, registry.spoolReader);
-        this.alarm = new SessionAlarmState(context, spec);
+        this.alarm = new SessionAlarmState(context, spec, session);
     }
 
     @Override

@@ -62,8 +62,8 @@ public final class SessionRegistry {
     private void addMemoryHolders(LargestHolders largest) {
         for (ServerSession session : sessions) {
             largest.add(
-                    session.virtualHost(), session.producers().alarm().bufferedBytes(), () -> "connection " + session,
-                    () -> "incomplete or blocked input");
+                    session.virtualHost(), session.producers().alarm().bufferedBytes(),
+                    () -> "connection " + session.label(), () -> "incomplete or blocked input");
             addTransactions(largest, session, session.producers().transactions().memoryBytes());
         }
     }
@@ -74,15 +74,15 @@ public final class SessionRegistry {
             SessionProducers producers = session.producers();
             addTransactions(largest, session, producers.transactions().journalBytes());
             largest.add(session.virtualHost(), uploads.getOrDefault(producers.input(), 0L),
-                    () -> "connection " + session, () -> "incomplete messages");
-            largest.add(session.virtualHost(), producers.blockedJournalBytes(), () -> "connection " + session,
+                    () -> "connection " + session.label(), () -> "incomplete messages");
+            largest.add(session.virtualHost(), producers.blockedJournalBytes(), () -> "connection " + session.label(),
                     () -> "blocked publishes");
         }
     }
 
     private static void addTransactions(LargestHolders largest, ServerSession session, long bytes) {
         largest.add(
-                session.virtualHost(), bytes, () -> "transactions of connection " + session,
+                session.virtualHost(), bytes, () -> "transactions of connection " + session.label(),
                 () -> session.producers().transactions().count() + " uncommitted");
     }
 

@@ -181,6 +181,11 @@ public final class AddressSettings {
                 : templates.isEmpty() ? merged : merged.withTargetsFor(queue.address());
     }
 
+    /** Returns the merged rules of a topic. */
+    public AddressRule ruleOfTopic(String topic) {
+        return merge(matching(topic, RoutingType.MULTICAST));
+    }
+
     private boolean matchesTemplate(String queue) {
         return templates.stream().anyMatch(template -> template.matches(queue));
     }

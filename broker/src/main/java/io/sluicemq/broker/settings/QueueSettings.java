@@ -21,6 +21,7 @@ import io.sluicemq.base.option.Option;
 import io.sluicemq.broker.queue.options.ArgumentValidator;
 import io.sluicemq.broker.queue.options.QueueOptions;
 import java.time.Duration;
+import java.util.Collections;
 import java.util.HashMap;
 import java.util.Map;
 import java.util.Optional;
@@ -68,6 +69,7 @@ public final class QueueSettings {
     private final AddressRule rule;
     private final QueueOptions options;
     private final long autoDeleteMillis;
+    private final boolean defaultQueue;
 
     /** @param declared the options parsed from {@code queue} alone */
     public QueueSettings(AddressSettings settings, String virtualHost, QueueSpec queue, QueueOptions declared) {
@@ -77,7 +79,7 @@ public final class QueueSettings {
         settings.policiesOf(virtualHost).of(queue).reversed().forEach(this::addPolicy);
         addDeadLetterTargets(deadLetters);
         boolean hasDefaults = isCreatedByUse(queue) && !settings.receivesDeadLetters(queue.name());
-        boolean defaultQueue = hasDefaults && !rule.has(DEAD_LETTER_ADDRESS)
+        this.defaultQueue = hasDefaults && !rule.has(DEAD_LETTER_ADDRESS)
                 && arguments.get(DEAD_LETTER_EXCHANGE) == null;
         if (declared.deliveryLimit() == QueueOptions.NONE && arguments.get(DELIVERY_LIMIT) == null) {
             addDeliveryLimit(deadLetters, declared.quorum());
@@ -193,6 +195,16 @@ public final class QueueSettings {
     /** Returns the time allowed for acknowledging a delivery; 0 for no limit. */
     public long consumerTimeoutMillis() {
         return ArgumentValidator.consumerTimeoutMillis(arguments);
+    }
+
+    /** Returns the declared arguments with those of policies, address settings and defaults. */
+    public Map<String, @Nullable Object> arguments() {
+        return Collections.unmodifiableMap(arguments);
+    }
+
+    /** Returns whether dead letters go to {@link QueueOptions#DEFAULT_DEAD_LETTER_QUEUE} because nothing is set. */
+    public boolean usesDefaultDeadLetterQueue() {
+        return defaultQueue;
     }
 
     /** Returns where the effective value of an argument comes from; empty if nothing sets it. */

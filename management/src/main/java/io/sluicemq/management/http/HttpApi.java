@@ -30,6 +30,7 @@ import io.sluicemq.management.http.resource.MessageHttpRoutes;
 import io.sluicemq.management.http.resource.MessageImportHttpRoutes;
 import io.sluicemq.management.http.resource.MessageOperationHttpRoutes;
 import io.sluicemq.management.http.resource.QueueHttpRoutes;
+import io.sluicemq.management.http.resource.TopicHttpRoutes;
 import io.sluicemq.management.http.resource.XaHttpRoutes;
 import io.sluicemq.management.http.route.ApiException;
 import io.sluicemq.management.http.route.ApiRequest;
@@ -105,6 +106,7 @@ public final class HttpApi {
         routes.addAll(new MessageOperationHttpRoutes(broker).routes());
         routes.addAll(new MessageImportHttpRoutes(broker).routes());
         routes.addAll(new AddressHttpRoutes(broker).routes());
+        routes.addAll(new TopicHttpRoutes(broker, snapshots, server).routes());
         routes.addAll(new ExchangeHttpRoutes(broker, server.provisioning()).routes());
         routes.addAll(new BindingHttpRoutes(broker).routes());
         routes.addAll(new ConnectionHttpRoutes(broker, snapshots, server.nodeName()).routes());
@@ -233,6 +235,9 @@ public final class HttpApi {
             }
         }
         CsrfGuard.check(request);
+        if (route.method().equals("PUT")) { // other methods refer to existing names, and a connection's can be longer
+            match.path().forEach(ApiRequest::checkLength);
+        }
         // Never buffer the body of an unauthenticated request.
         Body body = login == null ? Body.NONE : request.body();
         ApiRequest call = new ApiRequest(

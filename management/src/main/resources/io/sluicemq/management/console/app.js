@@ -9,7 +9,9 @@ import {overview} from './pages/overview.js';
 import {flow} from './pages/flow.js';
 import {queues} from './pages/queues.js';
 import {queue} from './pages/queue.js';
-import {addresses} from './pages/addresses.js';
+import {subscriptions, topic, topics} from './pages/topics.js';
+import {address, addresses} from './pages/addresses.js';
+import {links} from './pages/links.js';
 import {exchange, exchanges} from './pages/exchanges.js';
 import {connection, connections} from './pages/connections.js';
 import {cluster} from './pages/cluster.js';
@@ -28,7 +30,10 @@ const PAGES = {
     '': {0: overview},
     flow: {0: flow, 1: flow, 3: flow},
     queues: {0: queues, 2: queue},
-    addresses: {0: addresses},
+    topics: {0: topics, 2: topic},
+    subscriptions: {0: subscriptions},
+    addresses: {0: addresses, 2: address},
+    links: {0: links},
     exchanges: {0: exchanges, 2: exchange},
     connections: {0: connections, 1: connection},
     cluster: {0: cluster},
@@ -42,8 +47,9 @@ const PAGES = {
 
 /** Entries of [first path segment, text, required role]. */
 const MENU = [
-    ['', 'Overview'], ['flow', 'Flow map'], ['why', 'Why blocked'], ['queues', 'Queues'], ['addresses', 'Addresses'],
-    ['exchanges', 'Exchanges'], ['connections', 'Connections'], ['events', 'Events'], ['cluster', 'Cluster'], ['vhosts', 'Virtual hosts'],
+    ['', 'Overview'], ['flow', 'Flow map'], ['why', 'Why blocked'], ['queues', 'Queues'], ['topics', 'Topics'],
+    ['subscriptions', 'Subscriptions'], ['addresses', 'Addresses'], ['exchanges', 'Exchanges'], ['connections', 'Connections'],
+    ['links', 'Bridges'], ['events', 'Events'], ['cluster', 'Cluster'], ['vhosts', 'Virtual hosts'],
     ['users', 'Users', 'administrator'], ['permissions', 'Permissions', 'administrator'], ['settings', 'Settings', 'administrator'],
 ];
 
@@ -271,16 +277,18 @@ function connectivityListener(poller) {
     };
 }
 
+/** A producer that waits for credit has no parked message. */
+const isBlocking = ({counters}) => counters.parkedMessages > 0 || counters.producersBlocked > 0;
+
 /** Announces flow-control changes to screen readers. */
 function announceChanges(before, after) {
     if (!before) {
         return;
     }
-    const wait = sample => sample.counters.parkedMessages > 0;
     if (Boolean(after.resource_alarm) !== Boolean(before.resource_alarm)) {
         announce(after.resource_alarm ? 'Resource alarm: ' + after.resource_alarm.reason : 'The resource alarm has cleared.');
-    } else if (wait(after) !== wait(before)) {
-        announceThrottled(wait(after) ? 'Producers are blocked.' : 'Producers are no longer blocked.');
+    } else if (isBlocking(after) !== isBlocking(before)) {
+        announceThrottled(isBlocking(after) ? 'Producers are blocked.' : 'Producers are no longer blocked.');
     }
 }
 
@@ -431,7 +439,11 @@ function health() {
     if (last.resource_alarm) {
         return chip('bad', 'resource alarm');
     }
-    return last.counters.parkedMessages > 0 ? chip('warn', 'producers blocked') : chip('good', 'healthy');
+    if (isBlocking(last)) {
+        return chip('warn', 'producers blocked');
+    }
+    return last.blocked_links > 0 ? chip('warn', 'bridge blocked')
+        : last.counters.slowConsumers > 0 ? chip('warn', 'slow consumer') : chip('good', 'no producer blocked');
 }
 
 function unreachable() {

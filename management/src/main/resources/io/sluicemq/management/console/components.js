@@ -121,11 +121,35 @@ export function declaredLimits(args, brief = false) {
         + (OVERFLOW_POLICIES[args['x-overflow'] ?? 'drop-head'] || args['x-overflow']));
 }
 
-/** Warnings that the queue's state does not cover. */
-export const queueWarnings = each => [
-    each.messages_ready > 0 && each.consumers === 0 && chip('warn', 'no consumer'),
-    each.consumer_details?.some(consumer => consumer.slow) && chip('warn', 'slow consumer'),
+/** The problems of a queue, subscription or topic that its state does not cover. */
+export const problemsOf = each => [
+    ...each.problems, ...each.messages_ready > 0 && each.consumers === 0 ? ['no consumer'] : [],
+    ...each.offline_subscriptions > 0 && each.messages > 0 ? [each.offline_subscriptions + ' offline'] : [],
 ];
+
+/** The state and the problems. Nothing with a problem is green. */
+export function health(each) {
+    const problems = problemsOf(each);
+    return [(each.state !== 'running' || problems.length === 0) && state(each.state), problems.map(text => [' ', chip('warn', text)])];
+}
+
+/** Turns `10.0.0.1:5000 -> 10.0.0.2:5672 shop (user ann)` into `shop (user ann) at 10.0.0.1:5000`. */
+export function clientName(label) {
+    const parts = /^(\S+) -> \S+ (?:\((user .*)\)|(.+))$/s.exec(label);
+    return parts ? (parts[2] ?? parts[3]) + ' at ' + parts[1] : label;
+}
+
+export const clientLink = (connection, label) => h('a', {href: link('connections', connection), title: connection}, clientName(label));
+
+export const capitalized = text => text[0].toUpperCase() + text.slice(1);
+
+export const tile = (name, value, more) => h('li', null,
+    h('span', {class: 'name'}, name), h('b', null, value), h('span', {class: 'muted'}, more));
+
+/** A filter control that includes the broker's own queues. */
+export const internalFilter = (params, setParams) => h('label', null, h('span', null, 'Internal queues'), h('select', {
+    name: 'internal', value: params.get('internal') || '', onchange: event => setParams({internal: event.target.value, page: ''}),
+}, h('option', {value: ''}, 'hidden'), h('option', {value: 'true'}, 'shown')));
 
 export const argumentsOf = (args, none = 'none') => Object.keys(args).length === 0 ? h('span', {class: 'muted'}, none)
     : h('ul', {class: 'plain-list'}, Object.entries(args).map(([name, value]) => h('li', {key: name},
@@ -179,6 +203,7 @@ export function listQuery(params, defaults) {
         page: Math.max(1, parseInt(params.get('page'), 10) || 1),
         page_size: PAGE_SIZE,
         name: params.get('name') || '',
+        internal: params.get('internal'),
         sort,
         sort_reverse: params.has('sort') ? params.get('reverse') === 'true' : defaults.reverse,
     };

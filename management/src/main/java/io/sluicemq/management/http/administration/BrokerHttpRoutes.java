@@ -16,6 +16,7 @@ import io.sluicemq.management.http.route.CommonJsonFields;
 import io.sluicemq.management.http.route.HttpRoute;
 import io.sluicemq.management.http.route.RecordJson;
 import io.sluicemq.management.http.snapshot.BrokerSnapshotCache;
+import io.sluicemq.management.http.snapshot.QueueHealth;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -77,7 +78,8 @@ public record BrokerHttpRoutes(BrokerAdmin broker, BrokerSnapshotCache snapshots
                 .put("message_bytes", overview.memoryBytes())
                 .put("message_limit_bytes", overview.memoryLimitBytes());
         overview.resourceAlarm().ifPresentOrElse(
-                alarm -> json.set("resource_alarm", ApiJson.tree(alarm)), () -> json.putNull("resource_alarm"));
+                alarm -> json.set("resource_alarm", RecordJson.write(alarm)), () -> json.putNull("resource_alarm"));
+        json.put("blocked_links", QueueHealth.of(call, server).blockedLinks());
         ObjectNode byKey = json.putObject("counters");
         new TreeMap<>(counters).forEach((counter, value) -> byKey.put(counter.key(), value));
         json.set("loops", ApiJson.tree(overview.loops()));
@@ -172,9 +174,10 @@ public record BrokerHttpRoutes(BrokerAdmin broker, BrokerSnapshotCache snapshots
                 .put("queues", view.queues())
                 .put("exchanges", view.exchanges())
                 .put("consumers", view.consumers())
-                .put("messages", view.readyMessages() + view.unsettledMessages())
+                .put("messages", view.readyMessages() + view.unsettledMessages() + view.delayedMessages())
                 .put("messages_ready", view.readyMessages())
                 .put("messages_unacknowledged", view.unsettledMessages())
+                .put("messages_delayed", view.delayedMessages())
                 .put("used_bytes", view.usedBytes())
                 .put("used_messages", view.usedMessages());
         json.set("message_stats", CommonJsonFields.stats(view.rates()));

@@ -5,6 +5,8 @@ import io.sluicemq.api.admin.BackpressureView;
 import io.sluicemq.api.admin.BrokerAdmin;
 import io.sluicemq.api.admin.BrokerEvent;
 import io.sluicemq.api.admin.ClusterUnavailableException;
+import io.sluicemq.api.admin.LimitsView;
+import io.sluicemq.api.admin.QueueDescriptor;
 import io.sluicemq.api.admin.ResourceAlarmView;
 import io.sluicemq.api.admin.ResourceHolderView;
 import io.sluicemq.api.admin.ServerAdmin;
@@ -26,6 +28,8 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Predicate;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.node.ArrayNode;
 import tools.jackson.databind.node.ObjectNode;
@@ -54,17 +58,17 @@ public record FlowControlHttpRoutes(
         return List.of(
                 HttpRoute.get("/api/addresses", AdminRole.MONITOR,
                         "The usage, limits, blocked producers and consumers of all addresses",
-                        call -> addresses(call, call.login().user()::canAccess)).paged(),
+                        call -> addresses(call, call.login().user()::canAccess)).paged().withInternal(),
                 HttpRoute
                         .get("/api/addresses/{vhost}", AdminRole.MONITOR, "The addresses of a virtual host",
                                 call -> addresses(call, call.existingVirtualHost()::equals))
-                        .paged(),
+                        .paged().withInternal(),
                 HttpRoute.get("/api/addresses/{vhost}/{name}", AdminRole.MONITOR,
                         "The queue and exchange addresses with this name", this::named),
                 HttpRoute.get("/api/why", AdminRole.MONITOR,
                         "Addresses that are full or have blocked producers, waiting connections and any alarm",
                         this::why)
-                        .with("subject", "string", "an address name, or part of a blocked connection's name"),
+                        .with("subject", "string", "an address name, or part of a blocked client's ID, user or address"),
                 HttpRoute.get("/api/events", AdminRole.MONITOR, "Recent events, newest first", this::events)
                         .with("kind", "string", "restrict to this event kind")
                         .with("count", "integer", "maximum number of events, 1 to 10000 (default 200)"),
@@ -87,15 +91,43 @@ public record FlowControlHttpRoutes(
     // ---- addresses
 
     private ApiResponse addresses(ApiRequest call, Predicate<String> inHost) {
-        List<AddressView> all =
-                snapshots.addresses(call).stream().filter(each -> inHost.test(each.virtualHost())).toList();
+        boolean internal = call.flag("internal");
+        List<AddressView> all = new ArrayList<>();
+        Map<String, List<AddressView>> byHost =
+                snapshots.addresses(call).stream().collect(Collectors.groupingBy(AddressView::virtualHost));
+        for (String host : broker.virtualHosts().stream().filter(inHost).toList()) {
+            List<AddressView> accounts = byHost.getOrDefault(host, List.of());
+            accounts.stream().filter(each -> internal || !isInternal(each)).forEach(all::add);
+            Map<String, AddressView> byName =
+                    accounts.stream().collect(Collectors.toMap(AddressView::address, each -> each, (one, _) -> one));
+            broker.declaredAddresses(host).stream()
+                    .filter(each -> !byName.containsKey(each.name()))
+                    .forEach(each -> all.add(withoutAccount(host, each.name(), byName)));
+        }
         return LISTING.respond(call, all, RecordJson::write);
+    }
+
+    private boolean isInternal(AddressView address) {
+        return address.blockedProducers().isEmpty()
+                && broker.queue(address.virtualHost(), address.address()).filter(QueueDescriptor::isInternal)
+                        .isPresent();
+    }
+
+    /** A declared address without limits has no account, so its usage is that of its queues. */
+    private AddressView withoutAccount(String host, String name, Map<String, AddressView> accounts) {
+        List<AddressView> queues = broker.address(host, name).stream()
+                .flatMap(address -> address.queues().stream())
+                .flatMap(queue -> Stream.ofNullable(accounts.get(queue.name())))
+                .toList();
+        return new AddressView(host, name, "address", new LimitsView("page", -1, -1, -1),
+                queues.stream().mapToLong(AddressView::usedBytes).sum(),
+                queues.stream().mapToLong(AddressView::usedMessages).sum(), 0, 0, 0, 0, 0, List.of(), List.of(), 0);
     }
 
     private ApiResponse named(ApiRequest call) {
         String host = call.existingVirtualHost();
         List<AddressView> found = call.await(broker.addresses(host, call.path("name"), false));
-        if (found.isEmpty()) {
+        if (found.isEmpty() && broker.address(host, call.path("name")).isEmpty()) {
             throw ApiException.notFound("no address '" + call.path("name") + "' in vhost '" + host + "'");
         }
         return ApiResponse.ofEach(found, RecordJson::write);
@@ -146,7 +178,7 @@ public record FlowControlHttpRoutes(
         ObjectNode report = new AddressReport(visible, omitted, alarm).toJson();
         report.setAll(WaitReport.of(snapshots.connections(call).stream()
                 .filter(each -> call.login().user().canAccess(each.virtualHost()))
-                .filter(each -> subject == null || each.name().contains(subject))
+                .filter(each -> subject == null || each.label().contains(subject))
                 .toList()).toJson());
         links.explain(call, visible, report);
         return report;
@@ -166,7 +198,7 @@ public record FlowControlHttpRoutes(
         call.await(blocked).stream()
                 .filter(each -> !each.address().equals(subject))
                 .filter(each -> each.blockedProducers().stream()
-                        .anyMatch(producer -> producer.connection().contains(subject)))
+                        .anyMatch(producer -> producer.client().contains(subject)))
                 .forEach(found::add);
         return found;
     }

@@ -8,7 +8,6 @@ import io.sluicemq.api.admin.ExchangeView;
 import io.sluicemq.api.admin.MessageRates;
 import io.sluicemq.api.admin.QueueDescriptor;
 import io.sluicemq.api.admin.QueueView;
-import io.sluicemq.api.bridge.BridgeQueueSpec;
 import io.sluicemq.api.session.ConnectionDetails;
 import io.sluicemq.api.topology.AddressOperations;
 import io.sluicemq.api.topology.TopologyOperations.BindingSpec;
@@ -24,21 +23,27 @@ import io.sluicemq.management.http.route.HttpRoute;
 import io.sluicemq.management.http.route.RecordJson;
 import io.sluicemq.management.http.snapshot.BrokerSnapshotCache;
 import io.sluicemq.management.http.snapshot.BrokerSnapshotCache.QueueSummary;
+import io.sluicemq.management.http.snapshot.QueueHealth;
+import io.sluicemq.management.http.snapshot.Subscription;
 import java.util.ArrayList;
 import java.util.Comparator;
+import java.util.HashMap;
 import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import tools.jackson.databind.node.ArrayNode;
 import tools.jackson.databind.node.ObjectNode;
 
 /**
- * Serves the flow map: a graph of producers, exchanges, queues and consumers. It shows queues with blocked producers
+ * Serves the flow map: a graph of producers, topics, exchanges, queues and consumers. It shows queues with blocked producers
  * first, then the fullest and busiest, and aggregates the rest. The selection may be cached ({@link BrokerSnapshotCache}); the
  * statistics of the selected queues are always current.
  */
@@ -47,26 +52,31 @@ public record FlowMapHttpRoutes(BrokerAdmin broker, BrokerSnapshotCache snapshot
     private static final int MAX_QUEUES = BrokerSnapshotCache.MAX_TOP_QUEUES;
     private static final int DEFAULT_QUEUES = 12;
     private static final int MAX_EXCHANGES = 12;
+    private static final int MAX_TOPICS = 24;
     private static final int MAX_PRODUCERS = 300;
     private static final int MAX_CONSUMERS = 300;
     private static final int MAX_KEYS = 3;
 
-    /** Identifies a queue or an exchange; unique only within one kind. */
+    /** Identifies a queue, a topic or an exchange; unique only within one kind. */
     private record NodeId(String virtualHost, String name) {}
 
     public List<HttpRoute> routes() {
         return List.of(HttpRoute.get("/api/flow", AdminRole.MONITOR,
                 "The flow map: producers, exchanges, queues, consumers and blocked publishes", this::flow)
                 .with("vhost", "string", "restrict to this virtual host; required with `name`")
-                .with("kind", "string", "the kind of `name`: `queue` (default) or `exchange`")
-                .with("name", "string", "restrict to this queue or exchange; the default exchange is `amq.default`")
+                .with("kind", "string", "the kind of `name`: `queue` (default), `topic` or `exchange`")
+                .with("name", "string", "restrict to this resource; the default exchange is `amq.default`")
                 .with("most", "integer", "maximum number of queues, 1 to 50 (default 12)"));
     }
 
     private ApiResponse flow(ApiRequest call) {
         List<String> hosts = hosts(call);
         String name = call.query("name");
-        boolean ofExchange = isOfExchange(call);
+        String kind = Objects.requireNonNullElse(call.query("kind"), "queue");
+        if (!List.of("queue", "topic", "exchange").contains(kind)) {
+            throw ApiException.badRequest("kind is '" + kind + "': expected queue, topic or exchange");
+        }
+        boolean ofExchange = kind.equals("exchange");
         if (name != null && call.query("vhost") == null) {
             throw ApiException.badRequest("query parameter name requires vhost");
         }
@@ -74,33 +84,45 @@ public record FlowMapHttpRoutes(BrokerAdmin broker, BrokerSnapshotCache snapshot
         // The default exchange routes to every queue.
         Selection selection = name == null || ofExchange && ExchangeHttpRoutes.resolveName(name).isEmpty()
                 ? busiest(call, hosts, max)
-                : select(call, ofExchange
-                        ? boundQueues(hosts.getFirst(), ExchangeHttpRoutes.resolveName(name))
-                        : List.of(queue(hosts.getFirst(), name)), max);
+                : select(call, switch (kind) {
+                    case "exchange" -> boundQueues(hosts.getFirst(), ExchangeHttpRoutes.resolveName(name));
+                    case "topic" -> snapshots.subscriptions(call, hosts).stream()
+                            .filter(each -> each.receives(name)).map(Subscription::descriptor).toList();
+                    default -> List.of(queue(hosts.getFirst(), name));
+                }, max);
         List<QueueView> shown =
                 call.await(broker.describeQueues(selection.queues().stream().map(QueueView::descriptor).toList()));
 
         Set<NodeId> queues = new LinkedHashSet<>();
         shown.forEach(each -> queues.add(new NodeId(each.descriptor().virtualHost(), each.name())));
         Map<NodeId, ExchangeView> exchanges = new LinkedHashMap<>();
-        if (name != null && ofExchange && !ExchangeHttpRoutes.resolveName(name).isEmpty()) {
+        if (name != null && ofExchange && !ConnectionDetails.Target.isNamedByKey(ExchangeHttpRoutes.resolveName(name))) {
             add(exchanges, new NodeId(hosts.getFirst(), name));
         }
         ArrayNode routes = routes(queues, exchanges);
-        Map<NodeId, AddressView> limited = limited(call, exchanges.keySet());
         List<AddressView> blocked = blocked(call, hosts, shown);
-
-        ObjectNode json = ApiJson.object();
-        ArrayNode queueRows = json.putArray("queues");
-        shown.forEach(each -> queueRows.add(json(each)));
-        ArrayNode exchangeRows = json.putArray("exchanges");
-        exchanges.forEach((node, view) -> exchangeRows.add(json(view, limited.get(node))));
-        json.set("routes", routes);
         List<ConnectionView> connections = snapshots.connections(call).stream()
                 .filter(each -> hosts.contains(each.virtualHost()))
                 .toList();
+        Set<NodeId> topics = name != null && kind.equals("topic")
+                ? Set.of(new NodeId(hosts.getFirst(), name))
+                : topics(queues, connections, blocked);
+        addTopicRoutes(routes, topics, queues);
+        Map<List<Object>, AddressView> limited = limited(call, exchanges.keySet(), topics);
+        QueueHealth health = QueueHealth.of(call, links.server());
+
+        ObjectNode json = ApiJson.object();
+        ArrayNode queueRows = json.putArray("queues");
+        shown.forEach(each -> queueRows.add(json(each, health)));
+        ArrayNode exchangeRows = json.putArray("exchanges");
+        exchanges.forEach((node, view) -> exchangeRows
+                .add(json(node, limited.get(List.of("exchange", node))).put("type", view.spec().type())));
+        ArrayNode topicRows = json.putArray("topics");
+        topics.forEach(node -> topicRows.add(json(node, limited.get(List.of("topic", node)))));
+        json.set("routes", routes);
+        Map<String, Set<NodeId>> nodes = Map.of("queue", queues, "topic", topics, "exchange", exchanges.keySet());
         ObjectNode omitted = ApiJson.object();
-        json.set("producers", producers(connections, queues, exchanges.keySet(), blocked, omitted));
+        json.set("producers", producers(connections, nodes, blocked, omitted));
         ArrayNode consumers = json.putArray("consumers");
         List<ConsumerView> consumerViews =
                 call.await(broker.consumers(shown.stream().map(QueueView::descriptor).toList()));
@@ -111,7 +133,7 @@ public record FlowMapHttpRoutes(BrokerAdmin broker, BrokerSnapshotCache snapshot
                 .forEach(each -> consumers.add(ConnectionHttpRoutes.json(each)));
         ArrayNode addresses = json.putArray("waiting");
         blocked.stream()
-                .filter(each -> name == null || isShown(each, queues, exchanges.keySet()))
+                .filter(each -> name == null || isShown(each, nodes))
                 .limit(MAX_QUEUES)
                 .forEach(each -> addresses.add(RecordJson.write(each)));
         call.await(broker.resourceAlarm()).ifPresentOrElse(
@@ -187,14 +209,6 @@ public record FlowMapHttpRoutes(BrokerAdmin broker, BrokerSnapshotCache snapshot
         return blocked;
     }
 
-    private static boolean isOfExchange(ApiRequest call) {
-        String kind = call.query("kind");
-        if (kind == null || kind.equals("queue") || kind.equals("exchange")) {
-            return "exchange".equals(kind);
-        }
-        throw ApiException.badRequest("kind is '" + kind + "': expected queue or exchange");
-    }
-
     // ---- selection
 
     private List<String> hosts(ApiRequest call) {
@@ -235,7 +249,7 @@ public record FlowMapHttpRoutes(BrokerAdmin broker, BrokerSnapshotCache snapshot
 
     private static boolean isUsed(QueueView queue) {
         // A link's own queues always have a consumer.
-        boolean consumed = queue.consumers() > 0 && !queue.name().startsWith(BridgeQueueSpec.PREFIX);
+        boolean consumed = queue.consumers() > 0 && !queue.descriptor().isInternal();
         return queue.blockedProducers() > 0 || queue.messages() > 0 || consumed
                 || BrokerSnapshotCache.throughput(queue.rates()) > 0;
     }
@@ -257,18 +271,71 @@ public record FlowMapHttpRoutes(BrokerAdmin broker, BrokerSnapshotCache snapshot
         broker.bindingsTo(to.virtualHost(), to.name(), toExchange)
                 .forEach(each -> bySource.computeIfAbsent(each.source(), source -> new ArrayList<>()).add(each));
         bySource.forEach((source, bindings) -> {
-            if (!add(exchanges, new NodeId(to.virtualHost(), source))) {
+            if ((!toExchange && source.equals(AddressOperations.TOPIC_EXCHANGE))
+                    || !add(exchanges, new NodeId(to.virtualHost(), source))) {
                 return;
             }
             ObjectNode route = routes.addObject()
                     .put("vhost", to.virtualHost())
                     .put("source", source)
+                    .put("source_type", "exchange")
                     .put("destination", to.name())
                     .put("destination_type", toExchange ? "exchange" : "queue")
                     .put("bindings", bindings.size());
             ArrayNode keys = route.putArray("routing_keys");
             bindings.stream().limit(MAX_KEYS).forEach(each -> keys.add(each.routingKey()));
         });
+    }
+
+    private List<String> topicKeys(NodeId queue) {
+        return broker.bindingsTo(queue.virtualHost(), queue.name(), false).stream()
+                .filter(each -> each.source().equals(AddressOperations.TOPIC_EXCHANGE))
+                .map(BindingSpec::routingKey)
+                .limit(MAX_TOPICS)
+                .toList();
+    }
+
+    /** Returns the topics that reach the queues. A wildcard stands for itself unless a producer's topic matches it. */
+    private Set<NodeId> topics(Set<NodeId> queues, List<ConnectionView> connections, List<AddressView> blocked) {
+        Set<NodeId> active = new LinkedHashSet<>();
+        blocked.stream().filter(each -> each.kind().equals("topic"))
+                .forEach(each -> active.add(new NodeId(each.virtualHost(), each.address())));
+        connections.forEach(each -> each.details().channels().stream()
+                .flatMap(channel -> channel.targets().stream())
+                .filter(target -> kindOf(target).equals("topic"))
+                .forEach(target -> active.add(new NodeId(each.virtualHost(), target.routingKey()))));
+        return queues.stream()
+                .flatMap(queue -> topicKeys(queue).stream().flatMap(key -> {
+                    List<NodeId> matches =
+                            active.stream().filter(topic -> reaches(topic, queue, key)).limit(MAX_KEYS).toList();
+                    return matches.isEmpty() ? Stream.of(new NodeId(queue.virtualHost(), key)) : matches.stream();
+                }))
+                .distinct()
+                .limit(MAX_TOPICS)
+                .collect(Collectors.toCollection(LinkedHashSet::new));
+    }
+
+    private static boolean reaches(NodeId topic, NodeId queue, String key) {
+        return topic.virtualHost().equals(queue.virtualHost()) && Subscription.receives(key, topic.name());
+    }
+
+    private void addTopicRoutes(ArrayNode routes, Set<NodeId> topics, Set<NodeId> queues) {
+        for (NodeId queue : queues) {
+            List<String> keys = topicKeys(queue);
+            topics.stream().filter(topic -> keys.stream().anyMatch(key -> reaches(topic, queue, key)))
+                    .forEach(topic -> routes.addObject()
+                            .put("vhost", queue.virtualHost())
+                            .put("source", topic.name())
+                            .put("source_type", "topic")
+                            .put("destination", queue.name())
+                            .put("destination_type", "queue"));
+        }
+    }
+
+    private static String kindOf(ConnectionDetails.Target target) {
+        return target.exchange().isEmpty()
+                ? "queue"
+                : target.exchange().equals(AddressOperations.TOPIC_EXCHANGE) ? "topic" : "exchange";
     }
 
     /** Returns false if the exchange does not exist or the map is full. */
@@ -281,33 +348,32 @@ public record FlowMapHttpRoutes(BrokerAdmin broker, BrokerSnapshotCache snapshot
                 .orElse(false);
     }
 
-    /** Returns the addresses of the exchanges that have limits. */
-    private Map<NodeId, AddressView> limited(ApiRequest call, Set<NodeId> exchanges) {
-        Map<NodeId, CompletableFuture<List<AddressView>>> futures = new LinkedHashMap<>();
-        exchanges.forEach(each -> futures.put(each, broker.addresses(each.virtualHost(), each.name(), false)));
-        Map<NodeId, AddressView> found = new LinkedHashMap<>();
-        futures.forEach((node, response) -> call.await(response).stream()
-                .filter(each -> each.kind().equals("exchange"))
-                .forEach(each -> found.put(node, each)));
+    /** Returns the addresses of the exchanges and topics that have limits, by kind and node. */
+    private Map<List<Object>, AddressView> limited(ApiRequest call, Set<NodeId> exchanges, Set<NodeId> topics) {
+        List<CompletableFuture<List<AddressView>>> responses = Stream.concat(exchanges.stream(), topics.stream())
+                .map(each -> broker.addresses(each.virtualHost(), each.name(), false))
+                .toList();
+        Map<List<Object>, AddressView> found = new HashMap<>();
+        responses.forEach(response -> call.await(response).forEach(
+                each -> found.put(List.of(each.kind(), new NodeId(each.virtualHost(), each.address())), each)));
         return found;
     }
 
-    private static boolean isShown(AddressView address, Set<NodeId> queues, Set<NodeId> exchanges) {
-        NodeId node = new NodeId(address.virtualHost(), address.address());
-        return switch (address.kind()) {
-            case "queue" -> queues.contains(node);
-            case "exchange" -> exchanges.contains(node);
-            case "topic" -> exchanges.contains(new NodeId(address.virtualHost(), AddressOperations.TOPIC_EXCHANGE));
-            default -> true; // a virtual host limit affects every node
-        };
+    /** The limit of a virtual host affects every node, and that of {@code amq.topic} every topic. */
+    private static boolean isShown(AddressView address, Map<String, Set<NodeId>> nodes) {
+        Set<NodeId> ofKind = nodes.get(address.kind());
+        return ofKind == null || ofKind.contains(new NodeId(address.virtualHost(), address.address()))
+                || (address.address().equals(AddressOperations.TOPIC_EXCHANGE)
+                        && !nodes.getOrDefault("topic", Set.of()).isEmpty());
     }
 
     // ---- JSON
 
-    private static ObjectNode json(QueueView queue) {
+    private static ObjectNode json(QueueView queue, QueueHealth health) {
         ObjectNode json = ApiJson.object()
                 .put("name", queue.name())
                 .put("vhost", queue.descriptor().virtualHost())
+                .put("subscription", queue.descriptor().describeSubscription())
                 .put("state", queue.state())
                 .put("paused", queue.paused())
                 .put("consumers", queue.consumers())
@@ -317,17 +383,15 @@ public record FlowMapHttpRoutes(BrokerAdmin broker, BrokerSnapshotCache snapshot
                 .put("used_bytes", queue.usedBytes())
                 .put("used_messages", queue.usedMessages())
                 .put("waiting_producers", queue.blockedProducers());
+        health.problemsOf(queue).forEach(json.putArray("problems")::add);
         json.set("arguments", ApiJson.map(queue.descriptor().spec().arguments()));
         json.set("limits", RecordJson.write(queue.limits()));
         json.set("message_stats", CommonJsonFields.stats(queue.rates()));
         return json;
     }
 
-    private static ObjectNode json(ExchangeView exchange, @Nullable AddressView address) {
-        ObjectNode json = ApiJson.object()
-                .put("name", exchange.spec().name())
-                .put("vhost", exchange.virtualHost())
-                .put("type", exchange.spec().type());
+    private static ObjectNode json(NodeId node, @Nullable AddressView address) {
+        ObjectNode json = ApiJson.object().put("name", node.name()).put("vhost", node.virtualHost());
         if (address == null) {
             json.putNull("limits");
             return json.put("used_bytes", 0).put("used_messages", 0).put("waiting_producers", 0);
@@ -340,24 +404,25 @@ public record FlowMapHttpRoutes(BrokerAdmin broker, BrokerSnapshotCache snapshot
 
     /** Returns the producers of the shown nodes, blocked producers first. */
     private static ArrayNode producers(
-            List<ConnectionView> connections, Set<NodeId> queues, Set<NodeId> exchanges, List<AddressView> blocked,
+            List<ConnectionView> connections, Map<String, Set<NodeId>> nodes, List<AddressView> blocked,
             ObjectNode omitted) {
         List<ObjectNode> all = new ArrayList<>();
         for (ConnectionView connection : connections) {
             for (ConnectionDetails.Channel channel : connection.details().channels()) {
                 for (ConnectionDetails.Target target : channel.targets()) {
-                    boolean direct = target.exchange().isEmpty();
+                    String kind = kindOf(target);
                     NodeId node = new NodeId(
-                            connection.virtualHost(), direct ? target.routingKey() : target.exchange());
-                    if ((direct ? queues : exchanges).contains(node)) {
+                            connection.virtualHost(), kind.equals("exchange") ? target.exchange() : target.routingKey());
+                    if (nodes.getOrDefault(kind, Set.of()).contains(node)) {
                         all.add(ApiJson.object()
                                 .put("connection", connection.name())
+                                .put("client", connection.label())
                                 .put("user", connection.user())
                                 .put("protocol", connection.protocol())
                                 .put("product", connection.product())
                                 .put("producer", target.producer())
                                 .put("vhost", connection.virtualHost())
-                                .put("kind", direct ? "queue" : "exchange")
+                                .put("kind", kind)
                                 .put("address", node.name())
                                 .put("messages", target.messages())
                                 .put("waits", isBlocked(connection, target, blocked)));

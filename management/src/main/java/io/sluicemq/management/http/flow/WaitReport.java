@@ -21,24 +21,27 @@ public record WaitReport(List<Wait> waits) {
      *
      * @param reason see {@link WaitReason#label}
      * @param connections the names of the first few of them
+     * @param clients the same names, each with its client ID and user
      */
     public record Wait(
-            String virtualHost, String reason, String waitsFor, String holder, int count, List<String> connections) {}
+            String virtualHost, String reason, String waitsFor, String holder, int count, List<String> connections,
+            List<String> clients) {}
 
     private record Cause(String virtualHost, WaitReason reason, String holder) {}
 
     /** Groups the waits of these connections, and keeps the largest groups. */
     public static WaitReport of(List<ConnectionView> connections) {
-        Map<Cause, List<String>> groups = new LinkedHashMap<>();
+        Map<Cause, List<ConnectionView>> groups = new LinkedHashMap<>();
         for (ConnectionView each : connections) {
             each.waits().forEach((reason, holder) -> groups
                     .computeIfAbsent(new Cause(each.virtualHost(), reason, holder), _ -> new ArrayList<>())
-                    .add(each.name()));
+                    .add(each));
         }
         List<Wait> waits = new ArrayList<>();
-        groups.forEach((cause, names) -> waits.add(new Wait(
-                cause.virtualHost, cause.reason.label(), cause.reason.description(), cause.holder, names.size(),
-                names.stream().limit(MAX_NAMED_CONNECTIONS).toList())));
+        groups.forEach((cause, all) -> waits.add(new Wait(
+                cause.virtualHost, cause.reason.label(), cause.reason.description(), cause.holder, all.size(),
+                all.stream().limit(MAX_NAMED_CONNECTIONS).map(ConnectionView::name).toList(),
+                all.stream().limit(MAX_NAMED_CONNECTIONS).map(ConnectionView::label).toList())));
         waits.sort(Comparator.comparingInt(Wait::count).reversed());
         return new WaitReport(waits.stream().limit(MAX_WAITS).toList());
     }

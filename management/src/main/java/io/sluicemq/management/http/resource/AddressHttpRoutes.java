@@ -94,8 +94,9 @@ public record AddressHttpRoutes(BrokerAdmin broker) {
 
     private ApiResponse publish(ApiRequest call) {
         RoutingType type = call.textOrNull("routing_type") instanceof String text ? routingType(text) : null;
+        String name = ApiRequest.checkLength("name", call.path("name"));
         int reached = call.await(broker.publish(call.actor(), call.virtualHost(),
-                Destination.address(call.path("name"), type), MessageJsonCodec.publication(call, "")));
+                Destination.address(name, type), MessageJsonCodec.publication(call, "")));
         return ApiResponse.of(ApiJson.object().put("routed", reached > 0).put("queues", reached));
     }
 }

@@ -36,13 +36,14 @@ public record ConnectionHttpRoutes(BrokerAdmin broker, BrokerSnapshotCache snaps
     }
 
     private static final ListPaginator<ConnectionView> CONNECTIONS = new ListPaginator<>(
-            ConnectionView::name,
+            ConnectionView::label,
             Comparator.comparing(ConnectionView::virtualHost)
                     .thenComparing(ConnectionView::name)
                     .thenComparing(ConnectionView::connectedMillis))
             .key("name", ConnectionView::name)
             .key("vhost", ConnectionView::virtualHost)
             .key("user", ConnectionView::user)
+            .key("client_id", ConnectionView::identity)
             .key("protocol", ConnectionView::protocol)
             .key("product", ConnectionView::product)
             .key("state", connection -> CommonJsonFields.lowerCase(connection.details().state()))
@@ -162,6 +163,8 @@ public record ConnectionHttpRoutes(BrokerAdmin broker, BrokerSnapshotCache snaps
                 .put("protocol", connection.protocol())
                 .put("product", connection.product())
                 .put("container_id", connection.identity())
+                .put("client_id", connection.identity())
+                .put("client", connection.label())
                 .put("state", CommonJsonFields.lowerCase(details.state()))
                 .put("blocked_by", details.blockedReason());
         putAddress(json, "peer_", details.peer());
@@ -244,6 +247,7 @@ public record ConnectionHttpRoutes(BrokerAdmin broker, BrokerSnapshotCache snaps
                 .put("transactional", channel.transactional());
         json.putObject("connection_details")
                 .put("name", each.connection().name())
+                .put("client", each.connection().label())
                 .put("user", each.connection().user());
         ArrayNode links = json.putArray("links");
         channel.links().forEach(link -> links.addObject()
@@ -267,6 +271,7 @@ public record ConnectionHttpRoutes(BrokerAdmin broker, BrokerSnapshotCache snaps
         json.putObject("queue").put("name", consumer.queue()).put("vhost", consumer.virtualHost());
         json.putObject("channel_details")
                 .put("connection_name", consumer.connection())
+                .put("client", consumer.client())
                 .put("user", consumer.user());
         return json.put("ack_required", !consumer.autoAck())
                 .put("browses", consumer.browseOnly())

@@ -20,6 +20,8 @@ import io.sluicemq.management.http.route.ListPaginator;
 import io.sluicemq.management.http.route.RecordJson;
 import io.sluicemq.management.http.snapshot.BrokerSnapshotCache;
 import io.sluicemq.management.http.snapshot.BrokerSnapshotCache.SortEntry;
+import io.sluicemq.management.http.snapshot.QueueHealth;
+import io.sluicemq.management.http.snapshot.Subscription;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
@@ -35,7 +37,8 @@ public final class QueueHttpRoutes {
     private final BrokerAdmin broker;
     private final BrokerSnapshotCache snapshots;
     private final String node;
-    private final ProvisioningAdmin provisioning;
+    private final ServerAdmin server;
+
     /** Sort keys that are available without querying the queue's event loop. */
     private final ListPaginator<QueueDescriptor> byDefinition = new ListPaginator<>(
             QueueDescriptor::name,
@@ -79,16 +82,18 @@ public final class QueueHttpRoutes {
         this.broker = broker;
         this.snapshots = snapshots;
         this.node = server.nodeName();
-        this.provisioning = server.provisioning();
+        this.server = server;
     }
 
     public List<HttpRoute> routes() {
         return List.of(
                 HttpRoute.get("/api/queues", AdminRole.MONITOR, "All queues",
-                        call -> list(call, call.visibleVirtualHosts())).paged(),
+                        call -> list(call, call.visibleVirtualHosts())).paged().withInternal(),
                 HttpRoute.get("/api/queues/{vhost}", AdminRole.MONITOR, "The queues of a virtual host", this::ofHost)
-                        .paged(),
-                HttpRoute.get(ONE, AdminRole.MONITOR, "A queue", this::one),
+                        .paged().withInternal(),
+                HttpRoute.get(ONE, AdminRole.MONITOR, "A queue", this::one).withInternal(),
+                HttpRoute.get(ONE + "/settings", AdminRole.MONITOR, "The settings of a queue and their sources",
+                        this::settings).withInternal(),
                 HttpRoute.put(ONE, AdminRole.OPERATOR, "Declares a queue",
                         "`durable` (true), `auto_delete` (false), `type`, `arguments`", this::declare),
                 HttpRoute.delete(ONE, AdminRole.OPERATOR, "Deletes a queue", this::delete)
@@ -113,10 +118,13 @@ public final class QueueHttpRoutes {
     /** Keeps only the sort key of each queue, then fetches full statistics for the requested page. */
     private ApiResponse list(ApiRequest call, List<String> hosts) {
         ColumnSelection columns = ColumnSelection.of(call);
-        Function<QueueView, ObjectNode> row = this::json;
+        QueueHealth health = QueueHealth.of(call, server);
+        Function<QueueView, ObjectNode> row = queue -> json(call, queue, health);
+        boolean internal = call.flag("internal");
         String sort = call.query("sort");
         if (sort == null || byDefinition.hasKey(sort)) {
-            var page = byDefinition.page(call, snapshots.queues(call, hosts));
+            var page = byDefinition.page(call,
+                    snapshots.queues(call, hosts).stream().filter(each -> internal || !each.isInternal()).toList());
             return page.of(call.await(broker.describeQueues(page.items()))).toResponse(row, columns);
         }
         if (!byAll.hasKey(sort)) {
@@ -127,7 +135,8 @@ public final class QueueHttpRoutes {
                 Comparator.comparing((SortEntry each) -> each.info().virtualHost())
                         .thenComparing(each -> each.info().name()))
                 .key(sort, SortEntry::key)
-                .page(call, snapshots.sortEntries(call, hosts, sort, byAll.key(sort)));
+                .page(call, snapshots.sortEntries(call, hosts, sort, byAll.key(sort)).stream()
+                        .filter(each -> internal || !each.info().isInternal()).toList());
         List<QueueView> views = call.await(broker.describeQueues(page.items().stream().map(SortEntry::info).toList()));
         // Sort again: the values may have changed since the page was selected.
         return page.of(views.stream().sorted(byAll.order(call)).toList()).toResponse(row, columns);
@@ -145,14 +154,21 @@ public final class QueueHttpRoutes {
         if (found.isEmpty()) {
             throw ApiException.notFound("queue '" + info.name() + "' was deleted during the request");
         }
-        ObjectNode json = json(found.getFirst());
+        ObjectNode json = json(call, found.getFirst(), QueueHealth.of(call, server));
+        Subscription.topicsOf(broker, info).forEach(json.putArray("topics")::add);
         ArrayNode consumers = json.putArray("consumer_details");
         call.await(broker.consumers(List.of(info)))
                 .forEach(consumer -> consumers.add(ConnectionHttpRoutes.json(consumer)));
         return ApiResponse.of(json);
     }
 
-    private ObjectNode json(QueueView queue) {
+    private ApiResponse settings(ApiRequest call) {
+        QueueDescriptor info = find(call);
+        return ApiResponse.ofEach(server.provisioning().settingsOf(info.virtualHost(), info.spec()).stream()
+                .filter(each -> QueueArguments.isShown(call, info, each.name())).toList(), RecordJson::write);
+    }
+
+    private ObjectNode json(ApiRequest call, QueueView queue, QueueHealth health) {
         QueueSpec spec = queue.descriptor().spec();
         ObjectNode json = ApiJson.object()
                 .put("name", queue.name())
@@ -162,9 +178,13 @@ public final class QueueHttpRoutes {
                 .put("durable", spec.durable())
                 .put("auto_delete", spec.autoDelete())
                 .put("exclusive", spec.exclusive())
-                .put("owner", queue.descriptor().owner().isEmpty() ? null : queue.descriptor().owner());
-        json.set("arguments", ApiJson.map(spec.arguments()));
-        ProvisioningAdmin.AppliedPolicies policies = provisioning.policiesOf(queue.descriptor().virtualHost(), spec);
+                .put("owner", queue.descriptor().owner().isEmpty() ? null : queue.descriptor().owner())
+                .put("auto_created", spec.arguments().containsKey(QueueSpec.AUTO_CREATED))
+                .put("subscription", queue.descriptor().describeSubscription());
+        json.set("arguments", QueueArguments.json(call, queue.descriptor()));
+        health.problemsOf(queue).forEach(json.putArray("problems")::add);
+        ProvisioningAdmin.AppliedPolicies policies =
+                server.provisioning().policiesOf(queue.descriptor().virtualHost(), spec);
         json.put("policy", policies.policy())
                 .put("operator_policy", policies.operatorPolicy())
                 .set("effective_policy_definition", ApiJson.map(policies.definition()));

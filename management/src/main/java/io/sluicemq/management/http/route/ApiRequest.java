@@ -213,11 +213,15 @@ public final class ApiRequest {
 
     /** Returns the body's {@code routing_key}, which is empty by default and as limited as in the protocols. */
     public String routingKey() {
-        String key = text("routing_key", "");
-        if (!FieldValueConverter.fitsShortString(key)) {
-            throw ApiException.badRequest("routing_key is longer than 255 bytes");
+        return checkLength("routing_key", text("routing_key", ""));
+    }
+
+    /** Returns a name that is about to be stored or routed, unless it is too long for the protocols. */
+    public static String checkLength(String parameter, String name) {
+        if (!FieldValueConverter.fitsShortString(name)) {
+            throw ApiException.badRequest(parameter + " is longer than 255 bytes");
         }
-        return key;
+        return name;
     }
 
     /** Returns a boolean field of the body. Accepts strings, which some tools send. */

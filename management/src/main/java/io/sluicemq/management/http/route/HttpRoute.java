@@ -75,6 +75,11 @@ public record HttpRoute(
                 .with("columns", "string", "comma-separated columns to return");
     }
 
+    /** Returns a copy with the parameter that shows what the broker creates for itself. */
+    public HttpRoute withInternal() {
+        return with("internal", "boolean", "include the broker's own queues and arguments");
+    }
+
     /** Returns a copy that also serves requests without credentials. A user who logs in still needs the role. */
     public HttpRoute allowingAnonymous() {
         return new HttpRoute(method, path, role, true, summary, query, body, handler);

@@ -41,6 +41,7 @@ public final class BrokerSnapshotCache {
     private final SingleFlightCache<BackpressureView> pressure = new SingleFlightCache<>(System::nanoTime);
     private final SingleFlightCache<List<AddressView>> addresses = new SingleFlightCache<>(System::nanoTime);
     private final SingleFlightCache<List<ConnectionView>> connections = new SingleFlightCache<>(System::nanoTime);
+    private final SingleFlightCache<List<Subscription>> subscriptions = new SingleFlightCache<>(System::nanoTime);
     private final Map<String, SingleFlightCache<List<SortEntry>>> sortEntries = new ConcurrentHashMap<>();
     private final Map<String, SingleFlightCache<VirtualHostTotals>> totals = new ConcurrentHashMap<>();
     private volatile int connectionsSeen;
@@ -108,6 +109,16 @@ public final class BrokerSnapshotCache {
             call.await(broker.describeQueues(queues.subList(from, Math.min(queues.size(), from + BATCH_SIZE))))
                     .forEach(visitor);
         }
+    }
+
+    /** Returns the subscriptions of these virtual hosts, including the queues of links. */
+    public List<Subscription> subscriptions(ApiRequest call, List<String> hosts) {
+        return get(call, hasManyQueues(), subscriptions, () -> {
+            List<Subscription> found = new ArrayList<>();
+            scan(call, all(call).stream().filter(each -> !Subscription.topicsOf(broker, each).isEmpty()).toList(),
+                    view -> found.add(Subscription.of(broker, view)));
+            return List.copyOf(found);
+        }).stream().filter(each -> hosts.contains(each.descriptor().virtualHost())).toList();
     }
 
     /** Returns a summary per virtual host. */

@@ -29,11 +29,20 @@ export const dialogButton = (text, dialog, context, label) => h('button', {
 
 export const actionGroup = (...buttons) => h('div', {class: 'actions', role: 'group', 'aria-label': 'Actions'}, ...buttons);
 
-/** Creates a user or virtual host. The API's PUT would silently change an existing one. */
-export async function create(collection, noun, name, body) {
+export const hostField = ({hosts, params}) => ({
+    name: 'vhost', label: 'Virtual host', options: hosts.map(each => [each, each]), value: params.get('vhost') || hosts[0],
+});
+
+export function checkName(name) {
     if (name === '.' || name === '..') {
         throw new InputError('A URL cannot address the name ' + name + '; choose another.');
     }
+    return name;
+}
+
+/** Creates a user or virtual host. The API's PUT would silently change an existing one. */
+export async function create(collection, noun, name, body) {
+    checkName(name);
     if ((await api.get(api.path(collection))).some(each => each.name === name)) {
         throw new InputError('The ' + noun + ' ' + name + ' already exists.');
     }

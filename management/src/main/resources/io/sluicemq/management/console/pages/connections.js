@@ -3,11 +3,11 @@
 import {h} from '../dom.js';
 import * as api from '../api.js';
 import * as f from '../format.js';
-import {showDialog, chip, detailList, filters, link, listOrder, listQuery, readOnlyHint, pager, panel, table, title, connectionState} from '../components.js';
+import {showDialog, chip, clientLink, clientName, detailList, filters, listOrder, listQuery, readOnlyHint, pager, panel, table, title, connectionState} from '../components.js';
 import {explainBlocking} from './why.js';
 
 const ORDER = {sort: 'name', reverse: false};
-const COLUMNS = 'name,vhost,user,protocol,product,state,blocked_by,channels,consumers,recv_oct,send_oct,connected_at';
+const COLUMNS = 'name,client,vhost,user,protocol,product,state,blocked_by,channels,consumers,recv_oct,send_oct,connected_at';
 
 export const connections = {
     title: () => 'Connections',
@@ -20,17 +20,17 @@ export const connections = {
 
     view: (data, {params, setParams, hosts}) => [
         title('Connections'),
-        filters(params, setParams, hosts, 'Name'),
+        filters(params, setParams, hosts, 'Client ID, user or address'),
         panel('All connections', table({
             caption: 'Connections', rows: data.items, key: each => each.name, empty: 'No connections.',
             order: listOrder(params, setParams, ORDER, ['name', 'vhost', 'user', 'protocol', 'product', 'state']),
             columns: [
-                {name: 'Name', sort: 'name', cell: each => h('a', {href: link('connections', each.name)}, each.name)},
+                {name: 'Client', sort: 'name', cell: each => clientLink(each.name, each.client)},
                 {name: 'State', sort: 'state', cell: connectionState},
                 {name: 'User', sort: 'user', cell: each => each.user},
                 {name: 'Virtual host', sort: 'vhost', wide: true, cell: each => each.vhost},
                 {name: 'Protocol', sort: 'protocol', cell: each => h('span', {class: 'nowrap'}, each.protocol)},
-                {name: 'Client', sort: 'product', wide: true, cell: each => each.product},
+                {name: 'Product', sort: 'product', wide: true, cell: each => each.product},
                 {name: 'Channels', sort: 'channels', number: true, cell: each => f.count(each.channels)},
                 {name: 'Consumers', sort: 'consumers', number: true, cell: each => f.count(each.consumers)},
                 {name: 'Received', sort: 'recv_oct', number: true, wide: true, cell: each => f.bytes(each.recv_oct)},
@@ -51,18 +51,19 @@ export const connection = {
 
     view({info, blocking}, context) {
         return [
-            title(['Connection ', h('span', {class: 'name'}, info.name)], connectionState({state: info.state})),
+            title(['Connection ', h('span', {class: 'name'}, clientName(info.client))], connectionState({state: info.state})),
             h('div', {class: 'actions'}, context.canOperate
                 ? h('button', {type: 'button', class: 'danger', onclick: () => close(info, context)}, 'Close connection…')
                 : readOnlyHint()),
             info.blocked_by && blocking.length === 0 && h('p', {class: 'banner warn'}, 'Blocked, waiting for ' + info.blocked_by + '.'),
             blocking.length > 0 && panel('Blocked by', blocking.map(explainBlocking)),
             panel('Details', detailList([
+                ['Name', info.name],
+                info.client_id && ['Client ID', info.client_id],
                 ['User', info.user],
                 ['Virtual host', info.vhost],
                 ['Protocol', info.protocol],
-                ['Client', info.product || '–'],
-                info.container_id && ['Container ID', info.container_id],
+                ['Product', info.product || '–'],
                 ['Remote address', info.peer_host + (info.peer_port ? ' port ' + info.peer_port : '')],
                 ['Connected', f.dateTime(info.connected_at) + ', ' + f.duration(Date.now() - info.connected_at) + ' ago'],
                 ['Received', f.bytes(info.recv_oct)],

@@ -1,10 +1,10 @@
-// The flow map: producers → exchanges → queues → consumers, with rates, usage and blocked producers.
+// The flow map: producers → topics and exchanges → queues → consumers, with rates, usage and blocked producers.
 
 import {h} from '../dom.js';
 import * as api from '../api.js';
 import * as f from '../format.js';
 import {
-    chip, exchangeLink, exchangeName, usageOf, usageMeter, usageText, link, severity, panel, table, title,
+    chip, clientName, exchangeLink, problemsOf, exchangeName, usageOf, usageMeter, usageText, link, severity, panel, table, title,
 } from '../components.js';
 import {isLinkConsumer, linkId, linksPanel, stateText} from './links.js';
 import {explainBlocking} from './why.js';
@@ -30,7 +30,7 @@ export const flow = {
 
     view(data, {route, params, setParams, hosts}) {
         const [kind, , name] = route.rest;
-        const focused = kind === 'queue' || kind === 'exchange';
+        const focused = ['queue', 'topic', 'exchange'].includes(kind);
         const graph = graphOf(data);
         const blocking = data.waiting.filter(each => each.waiting.length > 0);
         return [
@@ -64,7 +64,7 @@ export const flow = {
     },
 };
 
-const pageOf = ([kind, vhost, name]) => kind === 'queue' ? link('queues', vhost, name)
+const pageOf = ([kind, vhost, name]) => kind !== 'exchange' ? link(kind + 's', vhost, name)
     : exchangeLink(vhost, name === 'amq.default' ? '' : name);
 
 // ---- producer and consumer rates, derived from consecutive counter samples
@@ -116,7 +116,7 @@ const isEstimated = members => members.some(each => each.estimated && each.rate 
 
 // ---- the graph
 
-const COLUMNS = ['Producers', 'Exchanges', 'Queues', 'Consumers'];
+const COLUMNS = ['Producers', 'Topics and exchanges', 'Queues and subscriptions', 'Consumers'];
 
 function groupBy(list, of) {
     const groups = new Map();
@@ -128,10 +128,12 @@ function groupBy(list, of) {
 }
 
 /** Groups clients by connection, or by user if there are too many connections. */
-function clients(list, connectionOf, userOf) {
+function clients(list, connectionOf, labelOf, userOf) {
     const byConnection = groupBy(list, connectionOf);
     const all = byConnection.size <= MAX_NODES
-        ? [...byConnection].map(([name, members]) => ({id: 'c ' + name, name, members, connections: 1, href: link('connections', name)}))
+        ? [...byConnection].map(([name, members]) => ({
+            id: 'c ' + name, name: clientName(labelOf(members[0])), members, connections: 1, href: link('connections', name),
+        }))
         : [...groupBy(list, userOf)].map(([user, members]) => {
             const connections = new Set(members.map(connectionOf)).size;
             return {id: 'u ' + user, name: 'user ' + user, members, connections, href: '#/connections?sort=user'};
@@ -146,25 +148,27 @@ function clients(list, connectionOf, userOf) {
 const nodeId = (kind, vhost, name) => kind + ' ' + vhost + '\0' + name;
 
 function graphOf(data) {
-    const producers = clients(data.producers, each => each.connection, each => each.user).map(each => ({
+    const producers = clients(data.producers, each => each.connection, each => each.client, each => each.user).map(each => ({
         ...each, column: 0, blocked: each.members.some(member => member.waits), rate: sum(each.members, member => member.rate),
     }));
-    const consumers = clients(data.consumers, each => each.channel_details.connection_name, each => each.channel_details.user)
+    const consumers = clients(data.consumers, each => each.channel_details.connection_name, each => each.channel_details.client,
+        each => each.channel_details.user)
         .map(each => ({
             ...each, column: 3, rate: sum(each.members, member => member.rate), estimated: isEstimated(each.members),
             unacked: sum(each.members, member => member.messages_unacknowledged) ?? 0,
             slow: each.members.some(member => member.slow),
         }));
-    const exchanges = data.exchanges.map(each => ({
-        id: nodeId('exchange', each.vhost, each.name), column: 1, name: exchangeName(each.name), info: each,
-        href: link('flow', 'exchange', each.vhost, each.name === '' ? 'amq.default' : each.name),
+    const source = (kind, each) => ({
+        id: nodeId(kind, each.vhost, each.name), column: 1, noun: kind === 'topic' ? 'Topic' : 'Exchange', name: exchangeName(each.name), info: each,
+        href: link('flow', kind, each.vhost, each.name === '' ? 'amq.default' : each.name),
         blocked: each.waiting_producers > 0, usage: each.limits === null ? null : usageOf(each),
-    }));
+    });
+    const exchanges = [...data.topics.map(each => source('topic', each)), ...data.exchanges.map(each => source('exchange', each))];
     const queues = data.queues.map(each => ({
-        id: nodeId('queue', each.vhost, each.name), column: 2, name: each.name, info: each,
+        id: nodeId('queue', each.vhost, each.name), column: 2, noun: each.subscription ? 'Subscription' : 'Queue', info: each,
+        name: each.subscription?.replace(/^subscription (of )?/, '') ?? each.name,
         href: link('flow', 'queue', each.vhost, each.name), blocked: each.waiting_producers > 0, usage: usageOf(each),
-        stuck: each.paused || (each.messages_ready > 0 && each.consumers === 0),
-        slowed: data.consumers.some(consumer => consumer.slow && consumer.queue.vhost === each.vhost && consumer.queue.name === each.name),
+        problem: problemsOf(each)[0], stuck: each.paused || problemsOf(each).length > 0,
         flows: each.message_stats.publish_details.rate + each.message_stats.deliver_get_details.rate > 0,
     }));
     const edges = [];
@@ -175,7 +179,7 @@ function graphOf(data) {
     }
     for (const each of data.routes) {
         edges.push({
-            from: nodeId('exchange', each.vhost, each.source), to: nodeId(each.destination_type, each.vhost, each.destination),
+            from: nodeId(each.source_type, each.vhost, each.source), to: nodeId(each.destination_type, each.vhost, each.destination),
             keys: each.routing_keys, bindings: each.bindings, rate: null, route: true,
         });
     }
@@ -187,7 +191,7 @@ function graphOf(data) {
     }
     const links = [...groupBy(data.links, linkId)].map(([id, members]) => ({
         id, members, column: members[0].direction === 'out' ? 3 : 0, name: members[0].kind + ' ' + members[0].name,
-        peer: members[0].peer, href: '#/flow', blocked: members.some(each => each.blocked), rate: sum(members, each => each.rate),
+        peer: members[0].peer, href: '#/links', blocked: members.some(each => each.blocked), rate: sum(members, each => each.rate),
     }));
     for (const each of data.links) {
         const local = nodeId(each.messages_ready === null ? 'exchange' : 'queue', each.vhost, each.queue);
@@ -294,9 +298,9 @@ function nodeText(each) {
         };
     }
     const mark = each.blocked ? '‖ ' + f.count(each.info.waiting_producers) + ' blocked'
-        : each.info.paused ? '○ paused' : each.stuck ? '▲ no consumer' : '';
+        : each.info.paused ? '○ paused' : each.stuck ? '▲ ' + each.problem : '';
     if (each.column === 1) {
-        return {detail: each.info.type + (each.usage ? ' · ' + f.percent(each.usage.share) + ' full' : ''), mark, right: ''};
+        return {detail: (each.info.type ? each.info.type + ' exchange' : 'topic') + (each.usage ? ' · ' + f.percent(each.usage.share) + ' full' : ''), mark, right: ''};
     }
     return {
         detail: f.short(each.info.messages) + ' messages' + (each.usage ? ' · ' + f.percent(each.usage.share) + ' full' : ''),
@@ -338,12 +342,12 @@ function fit(text, width, font, truncate = f.truncate) {
 function node(each) {
     const {detail, mark, right} = nodeText(each);
     const client = each.column === 0 || each.column === 3;
-    const description = [COLUMNS[each.column].slice(0, -1), each.name + ':', detail + (right ? ', ' + right : '') + (mark ? ', ' + mark.slice(2) : '')
+    const description = [each.noun ?? COLUMNS[each.column].slice(0, -1), each.name + ':', detail + (right ? ', ' + right : '') + (mark ? ', ' + mark.slice(2) : '')
         + (each.usage ? ', uses ' + usageText(each.usage) : '')
         + (each.estimated ? '; ≈ is an estimate for an auto-ack consumer, based on the queue delivery rate' : '')].join(' ');
     const inside = BOX.width - 24;
     const beside = client ? (right ? inside - widthOf(right, MORE) - 8 : inside) : each.usage ? inside - GAUGE_WIDTH - 8 : inside;
-    const name = client ? fit(short(each), inside, LABEL, f.truncateMiddle) : fit(each.name, inside, LABEL);
+    const name = fit(client ? short(each) : each.name, inside, LABEL);
     return h('a', {
         key: each.id, href: each.href, 'aria-label': description, tabindex: '0',
         class: each.blocked ? 'blocked' : each.stuck || each.slow ? 'stuck' : null,
@@ -361,17 +365,14 @@ function node(each) {
         }));
 }
 
-/** Shortens `127.0.0.1:5000 -> 127.0.0.1:5672 name` to the client name and port, or to the remote address. */
-function short(each) {
-    const parts = /^(\S+) -> \S+(?: (.+))?$/.exec(each.name);
-    return parts ? (parts[2] ? parts[2] + ' ' + parts[1].replace(/^.*:/, ':') : parts[1]) : each.name;
-}
+/** Omits the user of a client that has an ID, because the second line of its box shows it. */
+const short = each => each.name.replace(/ \(user .*\) at \S+:(\d+)$/s, ' :$1');
 
 const key = () => h('ul', {class: 'key', 'aria-hidden': 'true'},
     h('li', null, h('svg', {viewBox: '0 0 30 10', width: '30', height: '10', class: 'map-key'},
         h('path', {class: 'line s1', d: 'M1 5H29'})), 'line width: message rate'),
     h('li', null, '‖ blocked: the address is full'),
-    h('li', null, '▲ no consumer or slow consumer'),
+    h('li', null, '▲ a problem, such as no consumer or a slow consumer'),
     h('li', null, 'bar: usage of the limit'),
     h('li', null, 'no rate: idle, not yet sampled, or a binding (not measured)'),
     h('li', null, '≈ estimated rate of an auto-ack consumer'));
@@ -407,8 +408,8 @@ function asTable(data, {edges, byId}) {
             {name: 'Queue', slim: true, cell: each => [h('a', {href: each.href}, each.name),
                 each.info.vhost !== '/' && h('span', {class: 'muted'}, ' in ' + each.info.vhost)]},
             {name: 'State', cell: each => each.blocked ? chip('bad', f.blockedProducers(each.info.waiting_producers))
-                : each.info.paused ? chip('neutral', 'paused') : each.stuck ? chip('warn', 'no consumer')
-                    : each.slowed ? chip('warn', 'slow consumer') : each.flows ? chip('good', 'active') : chip('neutral', 'idle')},
+                : each.info.paused ? chip('neutral', 'paused') : each.stuck ? chip('warn', each.problem)
+                    : each.flows ? chip('good', 'active') : chip('neutral', 'idle')},
             {name: 'From', cell: each => names(from(each.id))},
             {name: 'Upstream', cell: each => names(from(each.id).filter(other => other.node.column === 1)
                 .flatMap(other => from(other.node.id)))},

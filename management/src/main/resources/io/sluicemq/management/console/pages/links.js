@@ -1,8 +1,9 @@
 // The state of bridges and federations, with the causes that other brokers report.
 
 import {h} from '../dom.js';
+import * as api from '../api.js';
 import * as f from '../format.js';
-import {chip, panel, table} from '../components.js';
+import {chip, filters, link, listQuery, pager, panel, table, title} from '../components.js';
 
 export const linkId = each => [each.vhost, each.name, each.peer, each.direction].join('\0');
 
@@ -12,13 +13,33 @@ export const stateText = each => each.state.replace('-', ' ');
 export const isLinkConsumer = ({consumer_tag: tag, queue}, links) => links.some(each => each.vhost === queue.vhost
     && each.queue === queue.name && (tag === 'link ' + each.name || tag.startsWith('link ' + each.name + ' from ')));
 
+const ADVICE = {
+    'no-room': 'The receiving queue is full. On the receiving broker, free its capacity or raise its limit; the link then continues by itself.',
+    connecting: 'The peer is not reachable. Check the peer and the network; the link reconnects by itself.',
+    refused: 'One side refuses the login, the link or a message. Correct the user, its permissions or the queue that the cause names.',
+    'in-doubt': 'The peer may already have these messages. They are settled when it reconnects, or by sluicemq link release.',
+};
+
+export const links = {
+    title: () => 'Bridges',
+    load: ({params}, signal) => api.get((params.get('vhost') ? api.path('links', params.get('vhost')) : '/api/links')
+        + api.query(listQuery(params, {})), signal),
+    view: (data, {params, setParams, hosts}) => [
+        title('Bridges and federations'),
+        filters(params, setParams, hosts, 'Name'),
+        linksPanel({links: data.items}) ?? h('p', {class: 'muted'}, 'No links.'),
+        pager(data, setParams, 'links'),
+    ],
+};
+
 /** Returns null if there are no links. */
 export function linksPanel({links, links_omitted: omitted}) {
     return links.length === 0 ? null : panel('Links to other brokers', table({
         caption: 'Links by queue', rows: links, key: each => linkId(each) + each.queue, empty: 'No links.',
         columns: [
             {name: 'Link', cell: each => each.kind + ' ' + each.name},
-            {name: 'Queue', cell: each => each.queue ?? ''},
+            {name: 'Queue', cell: each => each.queue && (each.direction === 'out' || each.messages_ready >= 0 && each.messages_ready !== null
+                ? h('a', {href: link('queues', each.vhost, each.queue)}, each.queue) : each.queue)},
             {name: 'Peer', cell: each => (each.direction === 'out' ? 'to ' : 'from ') + each.peer},
             {name: 'State', cell: each => chip(each.blocked ? 'bad' : each.state === 'flowing' ? 'good' : 'neutral', stateText(each))},
             {name: 'For', number: true, cell: each => f.duration(each.since_ms)},
@@ -26,5 +47,7 @@ export function linksPanel({links, links_omitted: omitted}) {
             {name: 'In doubt', number: true, cell: each => f.count(each.in_doubt)},
             {name: 'Cause', cell: each => h('span', {class: 'text'}, each.reasons.join(' → '))},
         ],
-    }), omitted > 0 && h('p', {class: 'muted'}, 'And ' + f.plural(omitted, 'link') + ' more; run ', h('code', null, 'sluicemq get links')));
+    }), [...new Set(links.filter(each => each.blocked).map(each => each.state))].map(state => h('p', {key: state},
+        h('b', null, stateText({state}) + ': '), ADVICE[state])),
+    omitted > 0 && h('p', {class: 'muted'}, 'And ' + f.plural(omitted, 'link') + ' more; run ', h('code', null, 'sluicemq get links')));
 }

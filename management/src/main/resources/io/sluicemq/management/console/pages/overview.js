@@ -3,26 +3,28 @@
 import {h} from '../dom.js';
 import * as api from '../api.js';
 import * as f from '../format.js';
-import {chip, detailList, meter, panel, table, title} from '../components.js';
+import {chip, detailList, health as queueHealth, link, meter, panel, problemsOf, table, tile, title} from '../components.js';
 import {eventTable} from './events.js';
 import {historyCharts, loadHistory} from './history.js';
+import {linksPanel} from './links.js';
 import {blockedPanel} from './why.js';
 
 const LAG_MS = 50;
 const UNROUTED_ROWS = 20;
+const ATTENTION_ROWS = 10;
 
 export const overview = {
     title: () => 'Overview',
 
     async load(context, signal) {
-        const [why, events, history, unrouted] = await Promise.all([
+        const [why, events, history, unrouted, flow] = await Promise.all([
             api.get('/api/why', signal), api.get('/api/events?count=8', signal), loadHistory('/api/history', context.state, signal),
-            api.get('/api/unrouted', signal),
+            api.get('/api/unrouted', signal), api.get('/api/flow?most=50', signal),
         ]);
-        return {why, events, history, unrouted};
+        return {why, events, history, unrouted, unhealthy: flow.queues.filter(each => each.paused || problemsOf(each).length > 0)};
     },
 
-    view({why, events, history, unrouted}, context) {
+    view({why, events, history, unrouted, unhealthy}, context) {
         const last = context.overview;
         if (!last) {
             return [title('Overview'), h('p', {class: 'muted'}, 'Loading…')];
@@ -40,6 +42,8 @@ export const overview = {
                 tile('Unacknowledged', f.short(last.queue_totals.messages_unacknowledged), 'messages'),
                 tile('Blocked', f.short(last.counters.parkedMessages), 'messages waiting for capacity')),
             blockedPanel(why, last),
+            linksPanel(why),
+            unhealthy.length > 0 && attentionPanel(unhealthy),
             historyCharts(history, {stats, totals: last.queue_totals, blocked: last.counters.parkedMessages}, context),
             h('div', {class: 'two'},
                 panel('Broker', detailList([
@@ -70,6 +74,18 @@ export const overview = {
     },
 };
 
+/** Covers the queues that the flow map selects: the blocking, the fullest and the busiest. */
+const attentionPanel = rows => panel('Queues that need attention', table({
+    caption: 'Queues that are paused or have a problem', key: each => each.vhost + '\n' + each.name,
+    rows: rows.toSorted((a, b) => b.problems.length - a.problems.length).slice(0, ATTENTION_ROWS),
+    columns: [
+        {name: 'Queue', cell: each => h('a', {href: link('queues', each.vhost, each.name)}, each.subscription ?? each.name)},
+        {name: 'State', cell: queueHealth},
+        {name: 'Virtual host', wide: true, cell: each => each.vhost},
+        {name: 'Messages', number: true, cell: each => f.count(each.messages)},
+    ],
+}));
+
 const unroutedPanel = rows => panel('Messages that reached no queue', table({
     caption: 'Persistent messages that reached no queue, by address', rows: rows.slice(0, UNROUTED_ROWS),
     key: each => [each.vhost, each.kind, each.address].join('\n'),
@@ -82,9 +98,6 @@ const unroutedPanel = rows => panel('Messages that reached no queue', table({
     ],
 }));
 
-const tile = (name, value, more) => h('li', null,
-    h('span', {class: 'name'}, name), h('b', null, value), h('span', {class: 'muted'}, more));
-
 function health(last) {
     const lag = Math.max(0, ...last.loops.map(loop => loop.lagNanos)) / 1e6;
     const {counters} = last;
@@ -95,6 +108,8 @@ function health(last) {
         row(counters.parkedMessages === 0, 'No blocked messages',
             f.plural(counters.parkedMessages, 'message') + ' (' + f.bytes(counters.parkedBytes) + ') blocked',
             '#/addresses?sort=waiting_producers&reverse=true'),
+        counters.producersBlocked > 0 && row(false, '', f.blockedProducers(counters.producersBlocked), '#/why'),
+        row(last.blocked_links === 0, 'No blocked bridges', f.plural(last.blocked_links, 'blocked link'), '#/links'),
         row(!counters.slowConsumers, 'No slow consumers',
             f.plural(counters.slowConsumers, 'slow consumer'),
             '#/events?kind=slow_consumer'),

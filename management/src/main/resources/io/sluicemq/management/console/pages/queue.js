@@ -5,31 +5,43 @@ import * as api from '../api.js';
 import * as f from '../format.js';
 import {
     argumentsOf, showDialog, chip, exchangeLink, exchangeName, detailList, usageMeter, isLimited, describeLimits, link, readOnlyHint, messages,
-    declaredLimits, panel, state, table, title, queueWarnings,
+    declaredLimits, panel, table, title, capitalized, clientLink, health, tile,
 } from '../components.js';
 import {ACTIONS, getFields, getMessages} from './actions.js';
+import {limitsButton, settingsPanel} from './effective.js';
 import {historyCharts, loadHistory} from './history.js';
-import {explainBlocking} from './why.js';
+import {linksPanel} from './links.js';
+import {deleteSubscriptionButton, subscriptionOf} from './topics.js';
+import {explainBlocking, problemAdvice} from './why.js';
 
 export const queue = {
     title: ({rest}) => 'Queue ' + rest[1],
 
     async load({route, state: pageState}, signal) {
         const [vhost, name] = route.rest;
-        const [info, bindings, addresses, history] = await Promise.all([
+        const [info, bindings, why, settings, history] = await Promise.all([
             api.get(api.path('queues', vhost, name), signal),
             api.get(api.path('queues', vhost, name, 'bindings'), signal),
-            api.get(api.path('addresses', vhost, name), signal),
+            api.get('/api/why' + api.query({subject: name}), signal),
+            api.get(api.path('queues', vhost, name, 'settings'), signal),
             loadHistory(api.path('history', vhost, name), pageState, signal),
         ]);
-        return {info, bindings, history, address: addresses.find(each => each.kind === 'queue')};
+        return {
+            info, bindings, history, settings,
+            address: why.addresses.find(each => each.kind === 'queue' && each.vhost === vhost && each.address === name),
+            links: why.links.filter(each => each.vhost === vhost && each.queue === name),
+            subscription: await subscriptionOf(info, signal),
+        };
     },
 
-    view({info, bindings, history, address}, context) {
+    view({info, bindings, history, address, settings, links, subscription}, context) {
         const rates = info.message_stats;
         return [
-            title(['Queue ', h('span', {class: 'name'}, info.name)], state(info.state), queueWarnings(info)),
-            actions(info, context),
+            title(info.subscription ? h('span', {class: 'name'}, capitalized(info.subscription))
+                : ['Queue ', h('span', {class: 'name'}, info.name)], health(info)),
+            actions(info, subscription, context),
+            problemAdvice(info),
+            linksPanel({links}),
             address && address.waiting.length > 0 && panel('Blocked producers', explainBlocking(address)),
             h('ul', {class: 'tiles'},
                 tile('Ready', f.short(info.messages_ready), f.bytes(info.message_bytes_ready)),
@@ -52,9 +64,13 @@ export const queue = {
                     ['Rejected', f.count(info.refused_messages)],
                     ['Blocked producers', f.count(info.waiting_producers)],
                     rule(address) && ['Slow-consumer policy', rule(address)],
-                ])),
+                ]), limitsButton(info.name, settings, context)),
                 panel('Details', detailList([
                     ['Virtual host', info.vhost],
+                    info.subscription && ['Queue', info.name],
+                    subscription && ['Topics', subscription.topics.map(name => [h('a', {href: link('topics', info.vhost, name)}, name), ' '])],
+                    subscription?.selector && ['Selector', h('code', null, subscription.selector)],
+                    info.auto_created && ['Created', 'automatically, at its first use'],
                     ['Durability', info.durable ? 'durable' : 'transient'],
                     info.auto_delete && ['Auto-delete', 'when the last consumer is cancelled'],
                     info.exclusive && ['Exclusive', 'to one connection'],
@@ -76,14 +92,13 @@ export const queue = {
                         : each.browses ? chip('neutral', 'browsing')
                             : each.prefetch_count > 0 && each.messages_unacknowledged >= each.prefetch_count
                                 ? chip('warn', 'prefetch limit reached') : chip('good', 'ready')},
-                    {name: 'Connection', cell: each => h('a', {href: link('connections', each.channel_details.connection_name)},
-                        each.channel_details.connection_name)},
-                    {name: 'User', wide: true, cell: each => each.channel_details.user},
+                    {name: 'Client', cell: each => clientLink(each.channel_details.connection_name, each.channel_details.client)},
                     {name: 'Unacked', number: true, cell: each => f.count(each.messages_unacknowledged)
                         + (each.prefetch_count ? ' of ' + f.count(each.prefetch_count) : '')},
                     {name: 'Acked', number: true, cell: each => f.count(each.acknowledged)},
                 ],
             })),
+            settingsPanel(info.name, settings, context),
             panel('Bindings', table({
                 caption: 'Bindings', rows: bindings, key: each => each.source + ' ' + each.properties_key,
                 columns: [
@@ -111,10 +126,7 @@ function rule(address) {
     ].filter(Boolean).join(', or ') + '; then ' + (SLOW_CONSUMER_POLICIES[settings.policy] || settings.policy);
 }
 
-const tile = (name, value, more) => h('li', null,
-    h('span', {class: 'name'}, name), h('b', null, value), h('span', {class: 'muted'}, more));
-
-function actions(info, context) {
+function actions(info, subscription, context) {
     const links = [
         h('a', {class: 'button', href: link('flow', 'queue', info.vhost, info.name)}, 'Show in flow map'),
         h('a', {class: 'button', href: link('why') + api.query({name: info.name})}, 'Blocking episodes'),
@@ -135,7 +147,8 @@ function actions(info, context) {
         action('move', 'Move…'),
         action('pause', info.paused ? 'Resume…' : 'Pause…'),
         action('purge', 'Purge…', true),
-        action('delete', 'Delete…', true));
+        info.subscription && subscription?.consumers === 0 ? deleteSubscriptionButton(subscription, context, '#/subscriptions')
+            : action('delete', 'Delete…', true));
 }
 
 function showGetDialog(info, context) {

@@ -3,16 +3,51 @@
 import {h} from '../dom.js';
 import * as api from '../api.js';
 import * as f from '../format.js';
-import {usageMeter, filters, link, listOrder, listQuery, pager, panel, state, table, title, queueWarnings} from '../components.js';
+import {InputError, filters, health, internalFilter, link, listOrder, listQuery, pager, panel, table, title, usageMeter} from '../components.js';
+import {actionGroup, checkName, dialogButton, hostField} from './administration.js';
 
 const ORDER = {sort: 'name', reverse: false};
 const COLUMNS = [
     'name', 'vhost', 'state', 'messages', 'messages_ready', 'messages_unacknowledged', 'message_bytes', 'consumers',
     'message_stats.publish_details.rate', 'message_stats.deliver_get_details.rate', 'message_stats.ack_details.rate',
-    'used_bytes', 'used_messages', 'limits', 'waiting_producers', 'paused', 'arguments',
+    'used_bytes', 'used_messages', 'limits', 'waiting_producers', 'paused', 'arguments', 'problems', 'subscription',
 ].join(',');
 
 const rates = each => each.message_stats;
+
+/** Reads lines of `name=value`. As on the command line, a value is JSON if it can be. */
+function parseArguments(text) {
+    return Object.fromEntries(text.split('\n').map(line => line.trim()).filter(Boolean).map(line => {
+        const [, name, value] = /^([^=]+?)\s*=\s*(.*)$/.exec(line) ?? [];
+        if (name === undefined) {
+            throw new InputError('Expected name=value, but found: ' + line);
+        }
+        try {
+            return [name, JSON.parse(value)];
+        } catch (e) {
+            return [name, value];
+        }
+    }));
+}
+
+function addDialog(context) {
+    let added;
+    return {
+        heading: 'Add a queue', button: 'Add', text: 'Its page then shows its limits and other settings.',
+        fields: [
+            {name: 'name', label: 'Name', required: true},
+            hostField(context),
+            {name: 'durable', label: 'Durability', options: [['true', 'durable: survives a restart'], ['false', 'transient']]},
+            {name: 'arguments', label: 'Arguments', rows: 3, hint: 'Optional; one name=value per line, such as x-message-ttl=60000.'},
+        ],
+        action: async ({name, vhost, durable, arguments: text}) => {
+            await api.put(api.path('queues', vhost, checkName(name)), {durable: durable === 'true', arguments: parseArguments(text)});
+            added = link('queues', vhost, name);
+            return 'Declared queue ' + name + '.';
+        },
+        next: () => added,
+    };
+}
 
 export const queues = {
     title: () => 'Queues',
@@ -23,17 +58,18 @@ export const queues = {
             + api.query({...listQuery(params, ORDER), columns: COLUMNS}), signal);
     },
 
-    view: (data, {params, setParams, hosts}) => [
+    view: (data, context, {params, setParams, hosts} = context) => [
         title('Queues'),
-        filters(params, setParams, hosts, 'Name'),
+        context.canOperate && actionGroup(dialogButton('Add queue…', addDialog(context), context)),
+        filters(params, setParams, hosts, 'Name', internalFilter(params, setParams)),
         panel('All queues', table({
             caption: 'Queues', rows: data.items, key: each => each.vhost + ' ' + each.name,
             empty: params.get('name') ? 'No matching queues.' : 'No queues yet.',
             order: listOrder(params, setParams, ORDER, ['name', 'vhost', 'state']),
             columns: [
-                {name: 'Name', sort: 'name', cell: each => h('a', {href: link('queues', each.vhost, each.name)}, each.name)},
+                {name: 'Name', sort: 'name', cell: each => h('a', {href: link('queues', each.vhost, each.name)}, each.subscription ?? each.name)},
                 {name: 'Virtual host', sort: 'vhost', wide: true, cell: each => each.vhost},
-                {name: 'State', sort: 'state', cell: each => [state(each.state), ' ', queueWarnings(each)]},
+                {name: 'State', sort: 'state', cell: health},
                 {name: 'Usage', cell: each => usageMeter(each, true)},
                 {name: 'Ready', sort: 'messages_ready', number: true, cell: each => f.count(each.messages_ready)},
                 {name: 'Unacked', sort: 'messages_unacknowledged', number: true, cell: each => f.count(each.messages_unacknowledged)},

@@ -2,14 +2,30 @@
 
 import {h} from '../dom.js';
 import * as f from '../format.js';
-import {chip, exchangeName, usageOf, usageText, link, panel, POLICIES} from '../components.js';
+import {capitalized, chip, clientLink, exchangeName, usageOf, usageText, link, panel, POLICIES} from '../components.js';
 
 const MAX_ITEMS = 5;
 
-export const flowLink = each => each.kind === 'virtual host'
+const flowLink = each => each.kind === 'virtual host'
     ? link('flow', 'vhost', each.vhost, '-')
-    : each.kind === 'topic' ? link('flow', 'exchange', each.vhost, 'amq.topic')
     : link('flow', each.kind, each.vhost, each.address === '' ? 'amq.default' : each.address);
+
+const PAGES = {queue: 'queues', topic: 'topics', exchange: 'exchanges', address: 'addresses'};
+
+/** The page on which an address's limits are shown. */
+export const detailsLink = each => each.kind === 'virtual host' ? link('vhosts', each.vhost)
+    : link(PAGES[each.kind], each.vhost, each.address === '' ? 'amq.default' : each.address);
+
+const PROBLEMS = {
+    'repeated redeliveries': 'Consumers return messages again and again without acknowledging them. This is typical of a poison message,'
+        + ' which holds up the messages behind it. Either pause the queue, move or delete its first message and resume it; or, under Settings,'
+        + ' limit the delivery attempts and name a dead-letter queue.',
+    'stalled consumer': 'The consumers hold messages and acknowledge none. Closing a consumer’s connection returns its messages to the queue.',
+};
+
+/** Explains the problems of a queue that no other panel covers. */
+export const problemAdvice = queue => queue.problems.filter(each => Object.hasOwn(PROBLEMS, each))
+    .map(each => h('p', {class: 'banner warn', key: each}, PROBLEMS[each]));
 
 /** Returns one list item of advice for each queue that holds the address's messages. */
 function unblockAdvice(address) {
@@ -18,7 +34,8 @@ function unblockAdvice(address) {
         return [h('li', null, 'No queue holds messages for this address; its capacity is reserved for messages in flight.')];
     }
     const items = holders.slice(0, MAX_ITEMS).map(queue => h('li', {key: queue.name},
-        'Queue ', h('a', {href: link('queues', address.vhost, queue.name)}, queue.name), ...queueAdvice(queue)));
+        !queue.subscription && 'Queue ',
+        h('a', {href: link('queues', address.vhost, queue.name)}, queue.subscription ? capitalized(queue.subscription) : queue.name), ...queueAdvice(queue)));
     if (holders.length > MAX_ITEMS) {
         items.push(h('li', {key: '…'}, 'And ' + f.plural(holders.length - MAX_ITEMS, 'queue') + ' more.'));
     }
@@ -30,12 +47,12 @@ function queueAdvice(queue) {
         return [' is paused by an operator. Resume it.'];
     }
     if (queue.consumers.length === 0) {
-        return [' has no consumer for its ' + f.plural(depth(queue), 'message') + '. Start a consumer, or move or purge the messages.'];
+        return [' has no consumer for its ' + f.plural(depth(queue), 'message') + (queue.subscription
+            ? '. Start the subscriber or, if it will not return, delete the subscription.' : '. Start a consumer, or move or purge the messages.')];
     }
     const first = [...queue.consumers].sort((a, b) =>
         b.slow - a.slow || b.messages_unacknowledged - a.messages_unacknowledged)[0];
-    const consumer = ['consumer ' + (first.consumer_tag || '(unnamed)') + ' of ', h('a', {href: link('connections', first.connection)},
-        first.connection)];
+    const consumer = ['consumer ' + (first.consumer_tag || '(unnamed)') + ' of ', clientLink(first.connection, first.client)];
     if (first.acknowledged_per_second === 0 && first.messages_unacknowledged > 0) {
         return [': ', ...consumer, ' is stalled. It holds ' + f.plural(first.messages_unacknowledged, 'message')
             + ' and is not acknowledging' + (first.slow ? '; it exceeds the slow-consumer thresholds' : '')
@@ -48,16 +65,17 @@ function queueAdvice(queue) {
 }
 
 /** Suggests the command that raises the limit, if the name needs no shell quoting. */
-function raiseLimitAdvice({waiting, address, kind}) {
+function raiseLimitAdvice({waiting, address, kind, vhost}) {
     const limit = /^(max|page)-[a-z-]+/.exec(waiting[0]?.limit ?? '')?.[0];
     return limit && kind !== 'virtual host' && /^[\w.-]+$/.test(address) && h('li', {key: 'raise'},
-        'Or raise the limit: ', h('code', null, 'sluicemq limit ' + address + ' ' + limit + '=…'));
+        'Or raise the limit ', h('a', {href: detailsLink({address, kind, vhost})}, 'on its page'), ' or with ',
+        h('code', null, 'sluicemq limit ' + address + ' ' + limit + '=…'));
 }
 
 const depth = queue => queue.messages_ready + queue.messages_unacknowledged + queue.messages_delayed;
 
 const addressName = each => each.kind === 'virtual host' ? 'virtual host ' + each.vhost
-    : each.kind + ' ' + exchangeName(each.address);
+    : each.kind === 'queue' && each.queues[0]?.subscription || each.kind + ' ' + exchangeName(each.address);
 
 /** Describes one address that is full or has blocked producers. */
 export function explainBlocking(address) {
@@ -72,7 +90,7 @@ export function explainBlocking(address) {
         address.deferred_messages > 0 && h('p', null, f.plural(address.deferred_messages, 'message')
             + ' accepted and waiting for capacity (deferred).'),
         waiting.length > 0 && h('ul', null, waiting.slice(0, MAX_ITEMS).map(each => h('li', {key: each.connection + each.producer},
-            h('a', {href: link('connections', each.connection)}, each.connection), ', ' + each.producer + ', blocked for '
+            clientLink(each.connection, each.client), ', ' + each.producer + ', blocked for '
                 + f.duration(each.waiting_ms) + ' by ' + each.limit
                 + (each.parked_messages > 0 ? ', with ' + f.plural(each.parked_messages, 'message') + ' ('
                     + f.bytes(each.parked_bytes) + ')' : ', waiting for credit')
@@ -86,7 +104,7 @@ export function explainBlocking(address) {
 const explainWait = wait => h('p', {key: wait.vhost + ' ' + wait.reason + ' ' + wait.holder},
     chip('warn', f.plural(wait.count, 'connection')), ' waiting for ' + wait.waits_for
         + (wait.vhost === '/' ? '' : ' in ' + wait.vhost) + ', such as ',
-    h('a', {href: link('connections', wait.connections[0])}, wait.connections[0]), '. Held by ' + wait.holder + '.');
+    clientLink(wait.connections[0], wait.clients[0]), '. Held by ' + wait.holder + '.');
 
 /** Returns null if there is no full address, no resource alarm and no waiting connection. */
 export function blockedPanel(why, overview) {

@@ -33,32 +33,32 @@ class AddressReportTest {
                "peak_bytes": 7, "credit_bytes": 8, "credit_messages": 9, "dropped_messages": 10, "refused_messages": 11,
                "deferred_messages": 24,
                "limits": {"policy": "block", "max_size_bytes": 5000000000, "max_messages": 0, "page_limit_bytes": null},
-               "waiting": [{"connection": "c", "producer": "p", "limit": "l", "waiting_ms": 12, "position": 1,
+               "waiting": [{"connection": "c", "client": "c", "producer": "p", "limit": "l", "waiting_ms": 12, "position": 1,
                             "parked_messages": 13, "parked_bytes": 14, "awaits_resume_threshold": true}],
                "queues": [
                 {"name": "a", "messages_ready": 15, "messages_delayed": 16, "messages_unacknowledged": 17,
-                 "paused": true,
+                 "paused": true, "subscription": null,
                  "slow_consumer_rule": {"policy": "flow", "message_count": 18, "depth_bytes": null,
                                         "message_age_ms": 19, "messages_per_second": null},
                  "consumers": [
-                  {"connection": "c", "consumer_tag": "slow", "messages_unacknowledged": 20,
+                  {"connection": "c", "client": "c", "consumer_tag": "slow", "messages_unacknowledged": 20,
                    "acknowledged_per_second": 0.3, "slow": true, "slow_ms": 0,
                    "measure": {"messages": 21, "bytes": 22, "oldest_ms": 23, "messages_per_second": null}},
-                  {"connection": "c", "consumer_tag": "new", "messages_unacknowledged": 0,
+                  {"connection": "c", "client": "c", "consumer_tag": "new", "messages_unacknowledged": 0,
                    "acknowledged_per_second": 0.0, "slow": false, "slow_ms": null, "measure": null}]},
                 {"name": "b", "messages_ready": 0, "messages_delayed": 0, "messages_unacknowledged": 0,
-                 "paused": false, "slow_consumer_rule": null, "consumers": []}]}]}
+                 "paused": false, "subscription": null, "slow_consumer_rule": null, "consumers": []}]}]}
             """);
 
     private static AddressReport report(double rate) {
         List<ConsumerUsage> consumers = List.of(
-                new ConsumerUsage("c", "slow", 20, rate, 0, new ConsumerLag(21, 22, 23, -1)),
-                new ConsumerUsage("c", "new", 0, 0, -1, null));
+                new ConsumerUsage("c", "c", "slow", 20, rate, 0, new ConsumerLag(21, 22, 23, -1)),
+                new ConsumerUsage("c", "c", "new", 0, 0, -1, null));
         List<QueueUsage> queues = List.of(
-                new QueueUsage("a", 15, 16, 17, true, consumers, new SlowConsumerRule(18, -1, 19, -1, "flow")),
-                new QueueUsage("b", 0, 0, 0, false, List.of(), null));
+                new QueueUsage("a", 15, 16, 17, true, consumers, new SlowConsumerRule(18, -1, 19, -1, "flow"), null),
+                new QueueUsage("b", 0, 0, 0, false, List.of(), null, null));
         AddressView address = new AddressView("/", "orders", "queue", new LimitsView("block", 5_000_000_000L, 0, -1),
-                5, 6, 7, 8, 9, 10, 11, List.of(new BlockedProducer("c", "p", "l", 12, 1, 13, 14, true)), queues, 24);
+                5, 6, 7, 8, 9, 10, 11, List.of(new BlockedProducer("c", "c", "p", "l", 12, 1, 13, 14, true)), queues, 24);
         return new AddressReport(List.of(address), 2, AddressReport.Alarm.of(
                 new ResourceAlarmView("no memory", 3), List.of(new ResourceHolderView("/", 4, "queue 'q'"))));
     }

@@ -129,7 +129,8 @@ sealed class ProducerLink extends TerminusLink permits PeerProducerLink {
             return null;
         }
         PublishDestination to = fixed.destination();
-        String key = to.exchange().isEmpty() && to.routingKey() != null ? to.routingKey() : "";
+        String key =
+                ConnectionDetails.Target.isNamedByKey(to.exchange()) && to.routingKey() != null ? to.routingKey() : "";
         return new ConnectionDetails.Target(producer().description(), to.exchange(), key, receivedMessages);
     }
 

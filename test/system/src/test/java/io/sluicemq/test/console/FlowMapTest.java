@@ -159,7 +159,7 @@ class FlowMapTest {
         assertThat(requestFlow("?vhost=%2F&name=nobody").statusCode()).isEqualTo(404);
         assertThat(requestFlow("?vhost=%2F&kind=exchange&name=nobody").statusCode()).isEqualTo(404);
         assertThat(requestFlow("?vhost=nowhere").statusCode()).isEqualTo(404);
-        assertThat(requestFlow("?kind=topic").statusCode()).isEqualTo(400);
+        assertThat(requestFlow("?kind=stream").statusCode()).isEqualTo(400);
         assertThat(requestFlow("?most=51").statusCode()).isEqualTo(400);
         assertThat(get("/api/flow").statusCode()).isEqualTo(401);
     }

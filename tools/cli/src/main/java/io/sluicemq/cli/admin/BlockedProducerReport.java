@@ -15,6 +15,7 @@ import io.sluicemq.management.http.flow.WaitReport;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
+import java.util.Objects;
 import java.util.Set;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
@@ -66,7 +67,7 @@ final class BlockedProducerReport {
                 lines.add(UnitFormat.count(wait.count(), "connection") + " in virtual host " + wait.virtualHost()
                         + " waiting for " + wait.waitsFor());
                 lines.add("  held by " + wait.holder());
-                wait.connections().forEach(name -> lines.add("  " + name));
+                wait.clients().forEach(name -> lines.add("  " + name));
             }
         }
         return lines.stream().map(TerminalEscaper::escape).toList();
@@ -108,12 +109,16 @@ final class BlockedProducerReport {
     private void address(AddressView state, @Nullable String subject) {
         List<BlockedProducer> producers = state.blockedProducers().stream()
                 .filter(each -> subject == null || subject.equals(state.address())
-                        || each.connection().contains(subject))
+                        || each.client().contains(subject))
                 .toList();
         int blocked = producers.size();
         String summary = (blocked == 0 ? "no producers" : UnitFormat.count(blocked, "producer")) + " blocked";
         String where = state.kind().equals("virtual host") ? "" : " in virtual host " + state.virtualHost();
         lines.add(state.kind() + " " + state.address() + where + ": " + summary);
+        if (state.kind().equals("queue")) {
+            state.queues().stream().map(QueueUsage::subscription).filter(Objects::nonNull)
+                    .forEach(subscription -> lines.add("  " + subscription));
+        }
         lines.add("  usage: " + used(state) + "; policy " + state.limits().policy());
         if (state.creditMessages() > 0) {
             lines.add("  " + UnitFormat.count(state.creditMessages(), "message") + " and "
@@ -173,7 +178,7 @@ final class BlockedProducerReport {
     }
 
     private void producer(BlockedProducer blocked) {
-        lines.add("  " + blocked.position() + ". " + blocked.producer() + " of " + blocked.connection()
+        lines.add("  " + blocked.position() + ". " + blocked.producer() + " of " + blocked.client()
                 + " blocked for " + UnitFormat.millis(blocked.blockedMillis()) + " by " + blocked.limit()
                 + (blocked.parkedMessages() == 0
                         ? ""
@@ -195,13 +200,14 @@ final class BlockedProducerReport {
     }
 
     private void queue(QueueUsage queue) {
-        lines.add("    queue " + queue.name() + ": " + queue.readyMessages() + " ready, "
+        lines.add("    " + Objects.requireNonNullElse(queue.subscription(), "queue " + queue.name()) + ": "
+                + queue.readyMessages() + " ready, "
                 + (queue.delayedMessages() == 0 ? "" : queue.delayedMessages() + " delayed, ")
                 + queue.unsettledMessages() + " unacknowledged"
                 + (queue.consumers().isEmpty() ? ", no consumers" : "")
                 + (queue.paused() ? "; delivery paused by an operator" : ""));
         for (ConsumerUsage consumer : queue.consumers().stream().limit(MAX_LISTED).toList()) {
-            lines.add("      consumer " + consumer.tag() + " of " + consumer.connection() + ": "
+            lines.add("      consumer " + consumer.tag() + " of " + consumer.client() + ": "
                     + consumer.unsettledMessages() + " unacknowledged, acknowledges "
                     + String.format(Locale.ROOT, "%.1f", consumer.settledPerSecond()) + " per second");
             if (queue.rule() != null && consumer.lag() != null) {

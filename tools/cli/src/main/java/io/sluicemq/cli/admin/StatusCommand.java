@@ -65,7 +65,7 @@ public final class StatusCommand extends BrokerCommand {
         if (alarm.isObject()) {
             String blocked = alarm.path("blocked").asString(ResourceAlarmView.ALL_PRODUCERS);
             problems.add("resource alarm: " + blocked + " blocked for "
-                    + UnitFormat.millis(alarm.path("sinceMillis").asLong()) + ": " + alarm.path("reason").asString());
+                    + UnitFormat.millis(alarm.path("since_ms").asLong()) + ": " + alarm.path("reason").asString());
         }
         overview.path("loops").forEach(loop -> {
             if (loop.path("lagNanos").asLong() > MAX_LAG_NANOS) {
@@ -117,6 +117,10 @@ public final class StatusCommand extends BrokerCommand {
         long parked = counters.path("parkedMessages").asLong();
         if (parked > 0) {
             lines.add("  " + UnitFormat.count(parked, "message") + " blocked by address limits; see 'sluicemq why'");
+        }
+        long links = overview.path("blocked_links").asLong(0);
+        if (links > 0) {
+            lines.add("  " + UnitFormat.count(links, "blocked link") + "; see 'sluicemq get links'");
         }
         long slow = counters.path("slowConsumers").asLong();
         if (slow > 0) {

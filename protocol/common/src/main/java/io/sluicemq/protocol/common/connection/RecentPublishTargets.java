@@ -7,8 +7,8 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Counts a channel's publishes per exchange, or per queue for the default exchange, for the management API. Repeated
- * publishes to one target do not allocate. At {@link #MAX_TARGETS} targets, a new one evicts the oldest.
+ * Counts a channel's publishes per queue, topic or exchange, for the management API. At {@link #MAX_TARGETS} targets, a
+ * new one reuses the entry of the oldest, so that publishes do not allocate.
  */
 @LoopOwned
 final class RecentPublishTargets {
@@ -19,20 +19,15 @@ final class RecentPublishTargets {
     private @Nullable Target latest;
     private int next;
 
-    /** The key is empty except for the default exchange. */
     private static final class Target {
 
-        private final String exchange;
-        private final String key;
+        private String exchange = "";
+        /** Null unless the key names a queue or a topic. */
+        private @Nullable String key;
         private long messages;
 
-        Target(String exchange, String key) {
-            this.exchange = exchange;
-            this.key = key;
-        }
-
         boolean matches(String toExchange, String withKey) {
-            return exchange.equals(toExchange) && (!exchange.isEmpty() || key.equals(withKey));
+            return exchange.equals(toExchange) && (key == null || key.equals(withKey));
         }
     }
 
@@ -49,19 +44,21 @@ final class RecentPublishTargets {
                 return target;
             }
         }
-        Target target = new Target(exchange, exchange.isEmpty() ? routingKey : "");
         if (targets.size() < MAX_TARGETS) {
-            targets.add(target);
-        } else {
-            targets.set(next, target);
-            next = (next + 1) % MAX_TARGETS;
+            targets.add(new Target());
         }
+        Target target = targets.get(next);
+        next = (next + 1) % MAX_TARGETS;
+        target.exchange = exchange;
+        target.key = ConnectionDetails.Target.isNamedByKey(exchange) ? routingKey : null;
+        target.messages = 0;
         return target;
     }
 
     List<ConnectionDetails.Target> list(String producer) {
         return targets.stream()
-                .map(target -> new ConnectionDetails.Target(producer, target.exchange, target.key, target.messages))
+                .map(target -> new ConnectionDetails.Target(
+                        producer, target.exchange, target.key == null ? "" : target.key, target.messages))
                 .toList();
     }
 }

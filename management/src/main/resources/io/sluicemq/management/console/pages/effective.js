@@ -1,0 +1,99 @@
+// The effective settings of a queue or topic, and the dialogs that change them at run time.
+
+import {h} from '../dom.js';
+import * as api from '../api.js';
+import {InputError, POLICIES, panel, table} from '../components.js';
+import {actionGroup, dialogButton, isAdministrator} from './administration.js';
+
+const LIMITS = [
+    {name: 'max-size-messages', label: 'Maximum messages', hint: 'A number, or none.'},
+    {name: 'max-size-bytes', label: 'Maximum size', hint: 'A size such as 10MiB, or none.'},
+    {name: 'address-full-policy', label: 'When full', options: Object.entries(POLICIES).map(([name, text]) => [name, name + ': ' + text])},
+    {name: 'page-limit-bytes', label: 'Maximum size including disk', hint: 'Only with the policy page. A size, or none.'},
+];
+
+const DEAD_LETTERS = [
+    {name: 'max-delivery-attempts', label: 'Maximum delivery attempts', hint: 'A number, or none. A message that fails this often is dead-lettered.'},
+    {name: 'dead-letter-address', label: 'Dead-letter queue', hint: 'Created on demand. With none, dead letters are discarded.'},
+    {name: 'redelivery-delay', label: 'Redelivery delay', hint: 'A duration such as 5s. Other messages are delivered meanwhile.'},
+];
+
+const SCOPE = 'The change applies at once and survives a restart and a failover.';
+
+const patternField = name => ({
+    name: 'match', label: 'Applies to', value: name, required: true,
+    hint: 'A name or a pattern such as orders.#, in every virtual host.',
+});
+
+async function save(match, values) {
+    if (Object.keys(values).length === 0) {
+        throw new InputError('Nothing was changed.');
+    }
+    await api.put(api.path('address-settings', match), values);
+    return 'Set ' + Object.entries(values).map(([key, value]) => key + ' = ' + value).join(', ') + ' for ' + match + '.';
+}
+
+/** Stores only the fields that the user changes, so that the others remain inherited. */
+function editDialog(heading, name, fields, settings) {
+    const current = key => settings.find(each => each.name === key).value;
+    return {
+        heading: heading + ' of ' + name, text: SCOPE, button: 'Save',
+        fields: [...fields.map(field => ({...field, value: current(field.name), required: true})), patternField(name)],
+        action: ({match, ...values}) =>
+            save(match, Object.fromEntries(Object.entries(values).filter(([key, value]) => value !== current(key)))),
+    };
+}
+
+export const limitsButton = (name, settings, context) => isAdministrator(context.me)
+    && h('p', null, dialogButton('Edit limits…', editDialog('Limits', name, LIMITS, settings), context));
+
+const SOURCES = {
+    default: () => 'default',
+    argument: () => 'queue argument',
+    configuration: name => 'configuration, for ' + name,
+    'run-time': name => 'set at run time, for ' + name,
+    policy: name => 'policy ' + name,
+    'operator-policy': name => 'operator policy ' + name,
+};
+
+const settingsTable = (caption, rows) => table({
+    caption, rows, key: each => each.name, empty: 'Only defaults apply.',
+    columns: [
+        {name: 'Setting', cell: each => h('code', null, each.name)},
+        {name: 'Value', cell: each => [each.value, each.overridden_by && h('span', {class: 'muted'}, ' (overridden by ' + each.overridden_by + ')')]},
+        {name: 'Source', cell: each => SOURCES[each.source](each.source_name)},
+    ],
+});
+
+function buttons(name, settings, context) {
+    const patterns = [...new Set(settings.filter(each => each.source === 'run-time').map(each => each.source_name))];
+    const keys = settings.filter(each => ['default', 'configuration', 'run-time'].includes(each.source) && each.name !== 'slow-consumer');
+    return actionGroup(
+        dialogButton('Edit dead-lettering…', editDialog('Dead-lettering', name, DEAD_LETTERS, settings), context),
+        dialogButton('Change a setting…', {
+            heading: 'Change a setting of ' + name, text: SCOPE, button: 'Save',
+            fields: [
+                {name: 'key', label: 'Setting', options: keys.map(each => [each.name, each.name + ' (now ' + each.value + ')'])},
+                {name: 'value', label: 'Value', required: true, hint: 'As in the configuration file.'},
+                patternField(name),
+            ],
+            action: ({key, value, match}) => save(match, {[key]: value}),
+        }, context),
+        patterns.length > 0 && dialogButton('Reset…', {
+            heading: 'Remove run-time settings', danger: true, button: 'Remove',
+            text: 'Removes everything that was set at run time for the pattern. The configuration applies again.',
+            fields: [{name: 'match', label: 'Pattern', options: patterns.map(each => [each, each])}],
+            action: async ({match}) => {
+                await api.remove(api.path('address-settings', match));
+                return 'Removed the run-time settings for ' + match + '.';
+            },
+        }, context));
+}
+
+export function settingsPanel(name, settings, context) {
+    const defaults = settings.filter(each => each.source === 'default');
+    return panel('Settings',
+        isAdministrator(context.me) ? buttons(name, settings, context) : h('p', {class: 'muted'}, 'Changes require the administrator role.'),
+        settingsTable('Settings', settings.filter(each => each.source !== 'default')),
+        h('details', null, h('summary', null, 'Defaults'), settingsTable('Defaults', defaults)));
+}

@@ -1,0 +1,154 @@
+// Topics and their subscriptions. A subscription's own page is that of its queue.
+
+import {h} from '../dom.js';
+import * as api from '../api.js';
+import * as f from '../format.js';
+import {
+    clientLink, describeLimits, detailList, filters, health, internalFilter, link, listOrder, listQuery, pager, panel, table, tile, title,
+    usageMeter,
+} from '../components.js';
+import {addAddressButton} from './addresses.js';
+import {actionGroup, dialogButton} from './administration.js';
+import {limitsButton, settingsPanel} from './effective.js';
+import {explainBlocking} from './why.js';
+
+const TOPIC_ORDER = {sort: 'name', reverse: false};
+const SUBSCRIPTION_ORDER = {sort: 'messages', reverse: true};
+
+const list = (collection, order) => ({params}, signal) => api.get(
+    (params.get('vhost') ? api.path(collection, params.get('vhost')) : api.path(collection)) + api.query(listQuery(params, order)), signal);
+
+const BACKLOG_COLUMNS = [
+    {name: 'Backlog', sort: 'messages', number: true, cell: each => f.count(each.messages)},
+    {name: 'Oldest', sort: 'oldest_message_age_ms', number: true, cell: each => f.duration(each.oldest_message_age_ms)},
+    {name: 'In', sort: 'message_stats.publish_details.rate', number: true, cell: each => f.rate(each.message_stats.publish_details.rate)},
+    {name: 'Out', sort: 'message_stats.deliver_get_details.rate', number: true,
+        cell: each => f.rate(each.message_stats.deliver_get_details.rate)},
+];
+
+const hostColumn = hosts => hosts.length > 1 ? [{name: 'Virtual host', sort: 'vhost', wide: true, cell: each => each.vhost}] : [];
+
+// ---- subscriptions
+
+/** Loads the subscription of a queue; null for another queue, or if a large broker's snapshot does not have it yet. */
+export async function subscriptionOf(queue, signal) {
+    if (queue.topics.length === 0) {
+        return null;
+    }
+    const found = await api.get(api.path('subscriptions', queue.vhost) + api.query({name: queue.name, internal: true}), signal);
+    return found.find(each => each.queue === queue.name) ?? null;
+}
+
+const nameOf = each => (each.name ?? '(unnamed)') + (each.client_id ? ' of ' + each.client_id : '');
+
+export const deleteSubscriptionButton = (each, context, next) => dialogButton('Delete subscription…', {
+    heading: 'Delete subscription ' + nameOf(each), danger: true, button: 'Delete subscription',
+    text: 'Deletes the subscription and its ' + f.plural(each.messages, 'message') + '. If the client returns, it gets a new, empty'
+        + ' subscription. Other subscriptions keep their messages. This cannot be undone.',
+    action: async () => {
+        const {messages} = await api.remove(api.path('subscriptions', each.vhost, each.queue));
+        return 'Deleted subscription ' + nameOf(each) + ' with ' + f.plural(messages, 'message') + '.';
+    },
+    next: () => next,
+}, context, 'Delete subscription ' + nameOf(each));
+
+const subscriptionTable = (rows, context, more) => table({
+    caption: 'Subscriptions', rows, key: each => each.vhost + ' ' + each.queue, empty: 'No subscriptions.', order: more.order,
+    columns: [
+        {name: 'Subscription', sort: 'name', slim: true, cell: each => [
+            h('a', {href: link('queues', each.vhost, each.queue)}, each.name ?? '(unnamed)'), h('br'),
+            h('span', {class: 'muted'}, (each.shared ? 'shared, ' : '') + (each.durable ? 'durable' : 'non-durable'))]},
+        {name: 'Client', sort: 'client_id', cell: each => [each.client_id, each.client_id && h('br'),
+            each.user && h('span', {class: 'muted'}, 'user ' + each.user)]},
+        {name: 'Topic and selector', sort: 'topics', cell: each => [
+            each.topics.slice(0, 5).map(name => [h('a', {href: link('topics', each.vhost, name)}, name), ' ']),
+            each.topics.length > 5 && '…', each.selector && [h('br'), h('code', null, each.selector)]]},
+        ...hostColumn(more.hosts ?? []),
+        {name: 'State', cell: health},
+        {name: 'Consumers', sort: 'consumers', number: true, cell: each => f.count(each.consumers)},
+        ...BACKLOG_COLUMNS,
+        ...context.canOperate ? [{name: 'Action', cell: each => each.consumers === 0 && deleteSubscriptionButton(each, context)}] : [],
+    ],
+});
+
+export const subscriptions = {
+    title: () => 'Subscriptions',
+    load: list('subscriptions', SUBSCRIPTION_ORDER),
+    view: (data, context, {params, setParams, hosts} = context) => [
+        title('Subscriptions'),
+        filters(params, setParams, hosts, 'Name, client, user or topic', internalFilter(params, setParams)),
+        panel('All subscriptions', subscriptionTable(data.items, context, {
+            hosts, order: listOrder(params, setParams, SUBSCRIPTION_ORDER, ['name', 'client_id', 'topics', 'vhost']),
+        }), pager(data, setParams, 'subscriptions')),
+    ],
+};
+
+// ---- topics
+
+export const topics = {
+    title: () => 'Topics',
+    load: list('topics', TOPIC_ORDER),
+    view: (data, context, {params, setParams, hosts} = context) => [
+        title('Topics'),
+        h('p', {class: 'muted'}, 'Lists the topics that are declared or have a subscription or a connected producer.'
+            + ' Backlogs and rates are sums over the subscriptions that receive the topic.'),
+        context.canOperate && actionGroup(addAddressButton('Add topic…', 'multicast', context)),
+        filters(params, setParams, hosts, 'Name'),
+        panel('All topics', table({
+            caption: 'Topics', rows: data.items, key: each => each.vhost + ' ' + each.name, empty: 'No topics.',
+            order: listOrder(params, setParams, TOPIC_ORDER, ['name', 'vhost']),
+            columns: [
+                {name: 'Name', sort: 'name', cell: each => h('a', {href: link('topics', each.vhost, each.name)}, each.name)},
+                ...hostColumn(hosts),
+                {name: 'State', sort: 'waiting_producers', cell: health},
+                {name: 'Producers', sort: 'producers', number: true, cell: each => f.count(each.producers)},
+                {name: 'Subscriptions', sort: 'subscriptions', number: true, cell: each => f.count(each.subscriptions)},
+                ...BACKLOG_COLUMNS,
+            ],
+        }), pager(data, setParams, 'topics')),
+    ],
+};
+
+export const topic = {
+    title: ({rest}) => 'Topic ' + rest[1],
+
+    async load({route}, signal) {
+        const [vhost, name] = route.rest;
+        const [info, settings, named, why] = await Promise.all([
+            api.get(api.path('topics', vhost, name), signal), api.get(api.path('topics', vhost, name, 'settings'), signal),
+            api.get('/api/why' + api.query({subject: name}), signal), api.get('/api/why', signal),
+        ]);
+        const account = named.addresses.find(each => each.vhost === vhost && each.address === name && each.kind !== 'queue');
+        const full = why.addresses.filter(each => each.vhost === vhost && each.kind === 'queue'
+            && info.subscription_details.some(subscription => subscription.queue === each.address));
+        return {info, settings, account, blocking: [account, ...full].filter(each => each?.waiting.length > 0)};
+    },
+
+    view: ({info, settings, account, blocking}, context) => [
+        title(['Topic ', h('span', {class: 'name'}, info.name)], health(info)),
+        h('div', {class: 'actions'},
+            h('a', {class: 'button', href: link('flow', 'topic', info.vhost, info.name)}, 'Show in flow map'),
+            h('a', {class: 'button', href: link('why') + api.query({name: info.name})}, 'Blocking episodes'),
+            info.declared && h('a', {class: 'button', href: link('addresses', info.vhost, info.name)}, 'Show address')),
+        blocking.length > 0 && panel('Blocked producers', blocking.map(explainBlocking)),
+        h('ul', {class: 'tiles'},
+            tile('Subscriptions', f.short(info.subscriptions), f.short(info.offline_subscriptions) + ' offline'),
+            tile('Backlog', f.short(info.messages), f.bytes(info.message_bytes)),
+            tile('Oldest', f.duration(info.oldest_message_age_ms), 'ready message'),
+            tile('In', f.rate(info.message_stats.publish_details.rate), 'to all subscriptions'),
+            tile('Out', f.rate(info.message_stats.deliver_get_details.rate), 'from all subscriptions')),
+        panel('Subscriptions', subscriptionTable(info.subscription_details, context, {}),
+            info.subscriptions > info.subscription_details.length && h('p', {class: 'muted'}, 'Only those with the largest backlog are shown.')),
+        h('div', {class: 'two'},
+            panel('Limits', account ? detailList([
+                ['Usage', usageMeter(account)],
+                ['Limits', describeLimits(account.limits)],
+                ['Dropped', f.count(account.dropped_messages)],
+                ['Rejected', f.count(account.refused_messages)],
+            ]) : h('p', {class: 'muted'}, 'The topic has no limit, or has received no message since it got one.'),
+            limitsButton(info.name, settings, context)),
+            panel('Producers', info.producers === 0 ? h('p', {class: 'muted'}, 'None connected.') : h('ul', {class: 'plain-list'},
+                info.producer_details.map(each => h('li', {key: each.connection}, clientLink(each.connection, each.client)))))),
+        settingsPanel(info.name, settings, context),
+    ],
+};

@@ -1,0 +1,135 @@
+package io.sluicemq.server;
+
+import static io.sluicemq.broker.settings.AddressConfigKeys.ADDRESS_FULL_POLICY;
+import static io.sluicemq.broker.settings.AddressConfigKeys.ADDRESS_SETTINGS;
+import static io.sluicemq.broker.settings.AddressConfigKeys.CONSUMER_TIMEOUT;
+import static io.sluicemq.broker.settings.AddressConfigKeys.DEAD_LETTER_ADDRESS;
+import static io.sluicemq.broker.settings.AddressConfigKeys.DEFAULT_NON_DESTRUCTIVE;
+import static io.sluicemq.broker.settings.AddressConfigKeys.EXPIRY_ADDRESS;
+import static io.sluicemq.broker.settings.AddressConfigKeys.MATCH;
+import static io.sluicemq.broker.settings.AddressConfigKeys.MAX_DELIVERY_ATTEMPTS;
+import static io.sluicemq.broker.settings.AddressConfigKeys.MAX_SIZE_BYTES;
+import static io.sluicemq.broker.settings.AddressConfigKeys.NON_DURABLE_LIMIT;
+import static io.sluicemq.broker.settings.AddressConfigKeys.REDELIVERY_DELAY_MULTIPLIER;
+import static io.sluicemq.broker.settings.AddressConfigKeys.RESUME_THRESHOLD;
+import static io.sluicemq.broker.settings.AddressConfigKeys.SLOW_CONSUMER;
+import static io.sluicemq.broker.settings.AddressConfigKeys.UNCOOPERATIVE_PRODUCERS;
+
+import io.sluicemq.api.admin.EffectiveSetting;
+import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
+import io.sluicemq.base.option.ConfigEntry;
+import io.sluicemq.base.option.Option;
+import io.sluicemq.broker.queue.options.QueueOptions;
+import io.sluicemq.broker.settings.AddressLimits;
+import io.sluicemq.broker.settings.AddressRule;
+import io.sluicemq.broker.settings.AddressSettings;
+import io.sluicemq.broker.settings.QueueSettings;
+import io.sluicemq.broker.settings.QueueSettings.Origin;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import java.util.Objects;
+import java.util.TreeSet;
+import java.util.function.Predicate;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Lists the settings of a queue or a topic with their sources.
+ *
+ * @param overrides the run-time settings, by pattern and key
+ */
+record EffectiveSettingsReport(AddressSettings settings, Map<String, Map<String, String>> overrides) {
+
+    private static final String DEFAULT = "default";
+    private static final String DELIVERY_LIMIT = "x-delivery-limit";
+    private static final String DEAD_LETTER_EXCHANGE = "x-dead-letter-exchange";
+
+    /** The defaults other than {@code none}. */
+    private static final Map<ConfigEntry, String> DEFAULTS = Map.of(
+            ADDRESS_FULL_POLICY, "page",
+            RESUME_THRESHOLD, AddressLimits.DEFAULT_RESUME_THRESHOLD_PERCENT + "%",
+            UNCOOPERATIVE_PRODUCERS, "pause",
+            REDELIVERY_DELAY_MULTIPLIER, "1",
+            DEFAULT_NON_DESTRUCTIVE, "false");
+
+    /** The arguments that take precedence over an address setting. */
+    private static final Map<ConfigEntry, List<String>> ARGUMENTS = Map.of(
+            MAX_DELIVERY_ATTEMPTS, List.of(DELIVERY_LIMIT),
+            DEAD_LETTER_ADDRESS, List.of(DEAD_LETTER_EXCHANGE),
+            EXPIRY_ADDRESS, List.of("x-expiry-address", DEAD_LETTER_EXCHANGE),
+            CONSUMER_TIMEOUT, List.of("x-consumer-timeout"),
+            NON_DURABLE_LIMIT, List.of("x-max-length"));
+
+    List<EffectiveSetting> ofTopic(String topic) {
+        return of(settings.ruleOfTopic(topic), DEFAULTS, _ -> false);
+    }
+
+    List<EffectiveSetting> ofQueue(String virtualHost, QueueSpec queue) {
+        QueueSettings resolved;
+        try {
+            resolved = new QueueSettings(settings, virtualHost, queue, QueueOptions.parse(queue, virtualHost));
+        } catch (QueueOptions.InvalidQueueArgumentException e) {
+            throw new IllegalStateException("an existing queue has an invalid argument", e);
+        }
+        Map<ConfigEntry, String> defaults = new HashMap<>(DEFAULTS);
+        if (resolved.usesDefaultDeadLetterQueue()) {
+            defaults.put(DEAD_LETTER_ADDRESS, QueueOptions.DEFAULT_DEAD_LETTER_QUEUE);
+        }
+        Map<String, EffectiveSetting> arguments = new HashMap<>();
+        resolved.arguments().forEach((name, value) -> resolved.sourceOf(name).ifPresent(source -> {
+            if (source.origin() == Origin.QUEUE_TYPE && value instanceof Long limit) {
+                defaults.put(MAX_DELIVERY_ATTEMPTS, Long.toString(limit + 1));
+            } else if (source.origin() != Origin.ADDRESS_SETTINGS) {
+                boolean declared = source.origin() == Origin.ARGUMENT;
+                arguments.put(name, new EffectiveSetting(name, String.valueOf(value),
+                        declared ? "argument" : source.origin() == Origin.POLICY ? "policy" : "operator-policy",
+                        declared ? null : source.name(), null));
+            }
+        }));
+        List<EffectiveSetting> all = of(settings.ruleOf(queue), defaults, arguments::containsKey);
+        if (!settings.limitsOf(queue).equals(settings.ruleOf(queue).limits())
+                && arguments.containsKey(AddressLimits.CAPACITY)) {
+            all.replaceAll(each -> List.of(MAX_SIZE_BYTES.key(), ADDRESS_FULL_POLICY.key()).contains(each.name())
+                    ? new EffectiveSetting(
+                            each.name(), each.value(), each.source(), each.sourceName(), AddressLimits.CAPACITY)
+                    : each);
+        }
+        new TreeSet<>(arguments.keySet()).forEach(name -> all.add(Objects.requireNonNull(arguments.get(name))));
+        return all;
+    }
+
+    private List<EffectiveSetting> of(AddressRule rule, Map<ConfigEntry, String> defaults,
+            Predicate<String> hasArgument) {
+        List<EffectiveSetting> all = new ArrayList<>();
+        for (ConfigEntry key : ADDRESS_SETTINGS.item().entries()) {
+            if (key != MATCH) {
+                String pattern = rule.sourceOf(key).orElse(null);
+                all.add(new EffectiveSetting(key.key(),
+                        Objects.requireNonNullElse(valueOf(rule, key), defaults.getOrDefault(key, "none")),
+                        pattern == null ? DEFAULT : isOverride(pattern, key) ? "run-time" : "configuration", pattern,
+                        ARGUMENTS.getOrDefault(key, List.of()).stream().filter(hasArgument).findFirst().orElse(null)));
+            }
+        }
+        return all;
+    }
+
+    private static @Nullable String valueOf(AddressRule rule, ConfigEntry key) {
+        return key instanceof Option<?> option
+                ? format(rule, option)
+                : key == SLOW_CONSUMER && rule.slowConsumer() != null
+                        ? "policy " + rule.slowConsumer().policy().name().toLowerCase(Locale.ROOT)
+                        : null;
+    }
+
+    private static <T> @Nullable String format(AddressRule rule, Option<T> option) {
+        return rule.find(option).map(option.type()::format).orElse(null);
+    }
+
+    /** The keys of a section are stored in their dotted form. */
+    private boolean isOverride(String pattern, ConfigEntry key) {
+        return overrides.getOrDefault(pattern, Map.of()).keySet().stream()
+                .anyMatch(each -> each.equals(key.key()) || each.startsWith(key.key() + "."));
+    }
+}
