@@ -17,12 +17,15 @@ import io.sluicemq.cli.admin.MessageOperationCommand;
 import io.sluicemq.cli.admin.QueueActionCommand;
 import io.sluicemq.cli.admin.ReceiveCommand;
 import io.sluicemq.cli.admin.ReloadCommand;
+import io.sluicemq.cli.admin.RequestCommand;
 import io.sluicemq.cli.admin.SendCommand;
 import io.sluicemq.cli.admin.ShellCompletionCommand;
 import io.sluicemq.cli.admin.StatusCommand;
+import io.sluicemq.cli.admin.SubscribeCommand;
 import io.sluicemq.cli.admin.TopCommand;
 import io.sluicemq.cli.admin.WhyBlockedCommand;
 import io.sluicemq.cli.admin.XaCommand;
+import io.sluicemq.cli.http.ContextCommand;
 import io.sluicemq.server.StandaloneServer;
 import java.io.PrintWriter;
 import java.util.List;
@@ -60,10 +63,11 @@ public final class Main implements Runnable {
     private static final List<String> COMMANDS = List.of(
             "serve", "user", "group",
             "status", "get", "describe", "top", "why", "declare", "delete", "send",
-            "receive", "browse", "purge", "move", "copy", "retry", "deliver", "export-messages", "import-messages",
+            "receive", "subscribe", "request",
+            "browse", "purge", "move", "copy", "retry", "deliver", "export-messages", "import-messages",
             "pause", "resume", "close", "limit", "link", "xa", "cluster",
             "reload",
-            "bench", "config", "import", "backup", "journal", "aot-cache", "completion", "help", "version");
+            "context", "bench", "config", "import", "backup", "journal", "aot-cache", "completion", "help", "version");
 
     /** Commands that need all other commands loaded. */
     private static final Set<String> NEED_ALL_COMMANDS = Set.of("completion", "help");
@@ -119,6 +123,9 @@ public final class Main implements Runnable {
             case "delete" -> new DeleteCommand();
             case "send" -> new SendCommand();
             case "receive" -> new ReceiveCommand();
+            case "subscribe" -> new SubscribeCommand();
+            case "request" -> new RequestCommand();
+            case "context" -> new ContextCommand();
             case "browse" -> new BrowseCommand();
             case "purge" -> new QueueActionCommand.Purge();
             case "move" -> new MessageOperationCommand.Move();

@@ -1,8 +1,11 @@
 package io.sluicemq.cli.admin;
 
 import io.sluicemq.cli.http.HttpApiClient;
+import java.util.Map;
+import org.jspecify.annotations.Nullable;
+import tools.jackson.databind.JsonNode;
 
-/** Builds the HTTP API paths of exchanges and bindings. */
+/** Builds the HTTP API paths of exchanges, bindings and subscriptions. */
 final class ApiPaths {
 
     private ApiPaths() {}
@@ -10,6 +13,12 @@ final class ApiPaths {
     /** The default exchange's empty name cannot be a path segment. */
     static String exchangeName(String name) {
         return name.isEmpty() ? "amq.default" : name;
+    }
+
+    /** Finds a subscription by its name and, if that is ambiguous, its client ID. */
+    static JsonNode subscription(HttpApiClient api, String name, @Nullable String clientId) {
+        return api.get(api.pathInHost("subscriptions", name),
+                clientId == null ? Map.of() : Map.of("client_id", clientId));
     }
 
     /** Returns the path of the bindings between an exchange and a destination. */

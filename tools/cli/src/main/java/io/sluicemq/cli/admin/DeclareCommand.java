@@ -6,6 +6,7 @@ import io.sluicemq.cli.http.BrokerConnectionOptions;
 import io.sluicemq.cli.http.HttpApiClient;
 import io.sluicemq.cli.http.RequestFailedException;
 import io.sluicemq.cli.text.JsonYamlCodec;
+import java.util.List;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
@@ -17,7 +18,7 @@ import tools.jackson.databind.node.ObjectNode;
 /** {@code sluicemq declare}: creates queues, exchanges and bindings. */
 @Command(
         name = "declare",
-        description = "Create a queue, exchange, binding or virtual host.",
+        description = "Create a queue, address, exchange, binding or virtual host.",
         footer = {
             "",
             "Succeeds if an identical resource exists; fails if it exists with different properties.",
@@ -49,6 +50,21 @@ public final class DeclareCommand extends CommandGroup {
             body.set("arguments", ArgumentValueParser.object(arguments));
             boolean created = api.create(api.pathInHost("queues", name), body);
             return "queue " + name + (created ? " created" : " already exists");
+        });
+    }
+
+    @Command(name = "address", mixinStandardHelpOptions = true,
+            description = "Create an address, or add routing types to it.",
+            footer = {"", "  sluicemq declare address news --type multicast"})
+    int address(
+            @Parameters(paramLabel = "NAME", description = "Address name.") String name,
+            @Option(names = "--type", required = true, split = ",", paramLabel = "TYPE",
+                    description = "anycast, multicast (a topic), or both.") List<String> types,
+            @Mixin BrokerConnectionOptions broker) {
+        return broker.report(api -> {
+            ObjectNode body = JsonYamlCodec.object();
+            types.forEach(body.putArray("routing_types")::add);
+            return "address " + name + (api.create(api.pathInHost("addresses", name), body) ? " created" : " updated");
         });
     }
 

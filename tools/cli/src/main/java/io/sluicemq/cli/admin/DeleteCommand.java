@@ -4,6 +4,7 @@ import io.sluicemq.cli.CommandGroup;
 import io.sluicemq.cli.http.BrokerConnectionOptions;
 import io.sluicemq.cli.http.HttpApiClient;
 import io.sluicemq.cli.http.RequestFailedException;
+import io.sluicemq.cli.text.UnitFormat;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -14,14 +15,14 @@ import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 import tools.jackson.databind.JsonNode;
 
-/** {@code sluicemq delete}: deletes queues, exchanges and bindings. */
+/** {@code sluicemq delete}: deletes resources and run-time settings. */
 @Command(
         name = "delete",
         subcommands = MessageOperationCommand.Delete.class,
-        description = "Delete a queue, exchange, binding, virtual host or limit.",
+        description = "Delete a queue, subscription, address, exchange, binding, virtual host or limit.",
         footer = {
             "",
-            "Does not ask for confirmation. Deleting a queue also deletes its messages.",
+            "Asks for confirmation on a terminal. Deleting a queue also deletes its messages.",
             "",
             "  sluicemq delete queue orders --if-empty",
             "  sluicemq delete exchange events --if-unused",
@@ -36,6 +37,7 @@ public final class DeleteCommand extends CommandGroup {
             @Parameters(paramLabel = "NAME", description = "Queue name.") String name,
             @Option(names = "--if-empty", description = "Fail if the queue has messages.") boolean ifEmpty,
             @Option(names = "--if-unused", description = "Fail if the queue has consumers.") boolean ifUnused,
+            @Mixin Confirmation confirmation,
             @Mixin BrokerConnectionOptions broker) {
         return broker.report(api -> {
             Map<String, String> query = new LinkedHashMap<>();
@@ -45,8 +47,43 @@ public final class DeleteCommand extends CommandGroup {
             if (ifUnused) {
                 query.put("if-unused", "true");
             }
+            confirmation.require(api, "Delete queue " + name + " and its messages");
             api.delete(api.pathInHost("queues", name), query, Map.of());
             return "queue " + name + " deleted";
+        });
+    }
+
+    @Command(name = "subscription", mixinStandardHelpOptions = true,
+            description = "Delete a subscription that has no consumer, and its messages.",
+            footer = {"", "  sluicemq delete subscription audit --client-id billing"})
+    int subscription(
+            @Parameters(paramLabel = "NAME", description = "Subscription name, or its queue's name.") String name,
+            @Option(names = "--client-id", paramLabel = "ID",
+                    description = "Selects among subscriptions with the same name.") @Nullable String clientId,
+            @Mixin Confirmation confirmation,
+            @Mixin BrokerConnectionOptions broker) {
+        return broker.report(api -> {
+            JsonNode found = ApiPaths.subscription(api, name, clientId);
+            confirmation.require(api, "Delete subscription " + name + " to " + CellFormat.text(found.path("topics"))
+                    + " and its " + UnitFormat.count(found.path("messages").asLong(), "message"));
+            JsonNode deleted =
+                    api.delete(api.pathInHost("subscriptions", found.path("queue").asString()), Map.of(), Map.of());
+            return "subscription " + name + " deleted with "
+                    + UnitFormat.count(deleted.path("messages").asLong(), "message");
+        });
+    }
+
+    @Command(name = "address", mixinStandardHelpOptions = true,
+            description = "Delete a declared address that has no queues.",
+            footer = {"", "  sluicemq delete address news"})
+    int address(
+            @Parameters(paramLabel = "NAME", description = "Address name.") String name,
+            @Mixin Confirmation confirmation,
+            @Mixin BrokerConnectionOptions broker) {
+        return broker.report(api -> {
+            confirmation.require(api, "Delete address " + name);
+            api.delete(api.pathInHost("addresses", name), Map.of(), Map.of());
+            return "address " + name + " deleted";
         });
     }
 
@@ -56,8 +93,10 @@ public final class DeleteCommand extends CommandGroup {
     int exchange(
             @Parameters(paramLabel = "NAME", description = "Exchange name.") String name,
             @Option(names = "--if-unused", description = "Fail if it is the source of a binding.") boolean ifUnused,
+            @Mixin Confirmation confirmation,
             @Mixin BrokerConnectionOptions broker) {
         return broker.report(api -> {
+            confirmation.require(api, "Delete exchange " + name + " and its bindings");
             api.delete(
                     api.pathInHost("exchanges", name),
                     ifUnused ? Map.of("if-unused", "true") : Map.of(), Map.of());
@@ -77,6 +116,7 @@ public final class DeleteCommand extends CommandGroup {
             @Option(names = {"-a", "--argument"}, paramLabel = "NAME=VALUE",
                     description = "Selects among bindings with the same key. Repeatable.") @Nullable Map<String,
                             String> arguments,
+            @Mixin Confirmation confirmation,
             @Mixin BrokerConnectionOptions broker) {
         return broker.report(api -> {
             String path = ApiPaths.bindings(api, source, destination, toExchange);
@@ -92,6 +132,7 @@ public final class DeleteCommand extends CommandGroup {
                 throw new RequestFailedException(400, found.size() + " bindings have this key; select one with -a");
             }
             String id = found.getFirst().path("properties_key").asString();
+            confirmation.require(api, "Delete the binding from " + source + " to " + destination);
             api.delete(path + HttpApiClient.path(id).substring("/api".length()), Map.of(), Map.of());
             return "binding from " + source + " to " + destination + " deleted";
         });
@@ -102,8 +143,10 @@ public final class DeleteCommand extends CommandGroup {
             footer = {"", "  sluicemq delete vhost shop"})
     int vhost(
             @Parameters(paramLabel = "NAME", description = "Virtual host name.") String name,
+            @Mixin Confirmation confirmation,
             @Mixin BrokerConnectionOptions broker) {
         return broker.report(api -> {
+            confirmation.require(api, "Delete virtual host " + name + " and all its messages");
             api.delete(HttpApiClient.path("vhosts", name), Map.of(), Map.of());
             return "vhost " + name + " deleted";
         });
@@ -114,8 +157,10 @@ public final class DeleteCommand extends CommandGroup {
             footer = {"", "  sluicemq delete limit 'orders.#'"})
     int limit(
             @Parameters(paramLabel = "PATTERN", description = "Address name or pattern.") String name,
+            @Mixin Confirmation confirmation,
             @Mixin BrokerConnectionOptions broker) {
         return broker.report(api -> {
+            confirmation.require(api, "Remove the run-time settings of " + name);
             api.delete(HttpApiClient.path("address-settings", name), Map.of(), Map.of());
             return "limits removed for " + name;
         });

@@ -26,11 +26,12 @@ import tools.jackson.databind.node.ArrayNode;
 /** {@code sluicemq get}: lists resources. */
 @Command(
         name = "get",
-        description = "List queues, exchanges, bindings, connections and more.",
+        description = "List queues, topics, subscriptions, connections and more.",
         footer = {
             "",
             "  sluicemq get queues --sort depth --reverse --limit 10",
             "  sluicemq get queue orders -o yaml",
+            "  sluicemq get subscriptions --sort depth --reverse --watch",
             "  sluicemq get connections --filter 10.1.2. -o wide",
             "  sluicemq get bindings orders             the bindings of a queue",
             "  sluicemq get addresses --data data       all virtual hosts, without HTTP",
@@ -43,6 +44,8 @@ public final class ListResourcesCommand extends BrokerCommand {
             .filter(BrokerEvent.Kind::inHistory)
             .map(kind -> kind.name().toLowerCase(Locale.ROOT))
             .toList();
+    private static final List<ResourceKind> HAVE_INTERNAL =
+            List.of(ResourceKind.QUEUES, ResourceKind.SUBSCRIPTIONS, ResourceKind.ADDRESSES);
     private static final String EXPECTED = "expected one of ";
 
     /** The short names of the sort keys of queues, which {@code top} also accepts. */
@@ -90,8 +93,14 @@ public final class ListResourcesCommand extends BrokerCommand {
     @Option(names = {"-A", "--all-vhosts"}, description = "Include all virtual hosts.")
     private boolean allHosts;
 
+    @Option(names = "--internal", description = "Include the broker's own queues and arguments.")
+    private boolean internal;
+
     @Mixin
     private OutputFormatOption output;
+
+    @Mixin
+    private WatchOption watch;
 
     @Mixin
     private AdminSocketOptions socket;
@@ -105,14 +114,17 @@ public final class ListResourcesCommand extends BrokerCommand {
         if (reverse && sort == null && kind.isPaged()) {
             throw usageError("--reverse requires --sort");
         }
+        if (internal && (name != null || !HAVE_INTERNAL.contains(kind))) {
+            throw usageError("--internal applies to the lists of queues, subscriptions and addresses");
+        }
         if (!socket.isSelected(broker)) {
-            return broker.run(this::get);
+            return broker.run(watch.repeat(this::get));
         }
         if ((kind != ResourceKind.ADDRESSES && kind != ResourceKind.LINKS) || name != null) {
             throw usageError("--data is supported only for listing addresses and links");
         }
         allHosts = true;
-        return socket.run(this::get);
+        return socket.run(watch.repeat(this::get));
     }
 
     private int get(HttpApiClient api) {
@@ -154,6 +166,9 @@ public final class ListResourcesCommand extends BrokerCommand {
         }
         if (sort != null) {
             query.put("sort", SORT_ALIASES.getOrDefault(sort, sort));
+        }
+        if (internal) {
+            query.put("internal", "true");
         }
         if (reverse) {
             query.put("sort_reverse", "true");

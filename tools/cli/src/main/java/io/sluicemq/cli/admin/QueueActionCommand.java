@@ -5,6 +5,7 @@ import io.sluicemq.cli.text.JsonYamlCodec;
 import io.sluicemq.cli.text.UnitFormat;
 import java.util.Map;
 import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Parameters;
 
 /** The commands that perform one action on a queue and report it in one line. */
@@ -73,9 +74,13 @@ public abstract class QueueActionCommand extends BrokerCommand {
             })
     public static final class Purge extends QueueActionCommand {
 
+        @Mixin
+        private Confirmation confirmation;
+
         @Override
         String perform(HttpApiClient api, String path) {
             long ready = api.get(path).path("messages_ready").asLong();
+            confirmation.require(api, "Delete " + UnitFormat.count(ready, "ready message") + " of " + super.queue);
             api.delete(path + "/contents", Map.of(), Map.of());
             return "purged; it had " + UnitFormat.count(ready, "ready message");
         }

@@ -7,8 +7,12 @@ import io.sluicemq.cli.text.TerminalEscaper;
 import io.sluicemq.management.http.flow.AddressReport;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Locale;
 import java.util.Map;
+import java.util.Optional;
 import java.util.function.Function;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.node.ObjectNode;
 
@@ -16,11 +20,7 @@ import tools.jackson.databind.node.ObjectNode;
 final class ResourceDescription {
 
     private static final int KEY_WIDTH = 20;
-    private static final List<JsonColumn> LINK_COLUMNS = List.of(
-            JsonColumn.text("NAME", CellFormat.text("name")),
-            JsonColumn.text("ROLE", CellFormat.text("role")),
-            JsonColumn.text("ADDRESS", CellFormat.text("address")),
-            JsonColumn.number("CREDIT", CellFormat.text("credit")));
+    private static final List<JsonColumn> LINK_COLUMNS = columns("name", "role", "address", "credit");
 
     private final ObjectNode json = JsonYamlCodec.object();
     private final List<String> lines = new ArrayList<>();
@@ -37,13 +37,46 @@ final class ResourceDescription {
 
     // ---- kinds
 
-    static ResourceDescription queue(HttpApiClient api, String name) {
+    static ResourceDescription topic(HttpApiClient api, String name) {
         ResourceDescription out = new ResourceDescription();
+        JsonNode topic = out.include("topic", api.get(api.pathInHost("topics", name)));
+        out.field("Topic", CellFormat.text("name"), topic);
+        out.field("Virtual host", CellFormat.text("vhost"), topic);
+        out.field("State", ResourceKind::health, topic);
+        out.field("Declared", CellFormat.flag("declared"), topic);
+        out.field("Backlog", CellFormat.text("messages"), topic);
+        out.field("Oldest", CellFormat.millis("oldest_message_age_ms"), topic);
+        out.rates(topic);
+        out.table("Subscriptions", ResourceKind.SUBSCRIPTIONS.columns(), topic.path("subscription_details"));
+        out.table("Producers", List.of(JsonColumn.text("CLIENT", CellFormat.text("client"))),
+                topic.path("producer_details"));
+        out.settings(api.get(api.pathInHost("topics", name, "settings")));
+        out.address(api, name, "topic");
+        return out;
+    }
+
+    static ResourceDescription subscription(HttpApiClient api, String name, @Nullable String clientId) {
+        ResourceDescription out = new ResourceDescription();
+        JsonNode found = out.include("subscription", ApiPaths.subscription(api, name, clientId));
+        out.field("Subscription", CellFormat.text("name"), found);
+        out.field("Client ID", CellFormat.text("client_id"), found);
+        out.field("User", CellFormat.text("user"), found);
+        out.field("Topic", CellFormat.text("topics"), found);
+        out.field("Selector", CellFormat.text("selector"), found);
+        out.field("Shared", CellFormat.flag("shared"), found);
+        return queue(out, api, found.path("queue").asString());
+    }
+
+    static ResourceDescription queue(HttpApiClient api, String name) {
+        return queue(new ResourceDescription(), api, name);
+    }
+
+    private static ResourceDescription queue(ResourceDescription out, HttpApiClient api, String name) {
         JsonNode queue = out.include("queue", api.get(api.pathInHost("queues", name)));
         JsonNode bindings = out.include("bindings", api.get(api.pathInHost("queues", name, "bindings")));
         out.field("Queue", CellFormat.text("name"), queue);
         out.field("Virtual host", CellFormat.text("vhost"), queue);
-        out.field("State", CellFormat.text("state"), queue);
+        out.field("State", ResourceKind::health, queue);
         out.field("Durable", CellFormat.flag("durable"), queue);
         out.field("Auto-delete", CellFormat.flag("auto_delete"), queue);
         out.field("Exclusive", json -> json.path("exclusive").asBoolean()
@@ -72,6 +105,7 @@ final class ResourceDescription {
         out.rates(queue);
         out.table("Consumers", ResourceKind.CONSUMERS.columns(), queue.path("consumer_details"));
         out.table("Incoming bindings", ResourceKind.BINDINGS.columns(), bindings);
+        out.settings(api.get(api.pathInHost("queues", name, "settings")));
         out.address(api, name, "queue");
         return out;
     }
@@ -137,7 +171,15 @@ final class ResourceDescription {
     static ResourceDescription address(HttpApiClient api, String name) {
         ResourceDescription out = new ResourceDescription();
         JsonNode found = out.include("addresses", api.get(api.pathInHost("addresses", name)));
-        out.lines.addAll(BlockedProducerReport.lines(AddressReport.fromJson(found.valueStream().toList()), name));
+        if (!found.isEmpty()) {
+            out.lines.addAll(BlockedProducerReport.lines(AddressReport.fromJson(found.valueStream().toList()), name));
+        }
+        ifFound(api, api.pathInHost("addresses", name, "routing")).ifPresent(routing -> {
+            out.section("Routing");
+            out.field("Routing types", CellFormat.text("routing_types"), out.include("routing", routing));
+            out.field("Declared", CellFormat.flag("declared"), routing);
+            out.table("Queues", columns("name", "routing_type", "filter"), routing.path("queues"));
+        });
         return out;
     }
 
@@ -176,6 +218,29 @@ final class ResourceDescription {
         indent(items.iterator().hasNext() ? JsonColumn.table(items, true, columns).lines() : List.of("none"));
     }
 
+    /** The text omits the defaults. */
+    private void settings(JsonNode all) {
+        table("Settings", columns("name", "value", "source", "source_name", "overridden_by"), include("settings", all)
+                .valueStream().filter(each -> !each.path("source").asString().equals("default")).toList());
+    }
+
+    private static List<JsonColumn> columns(String... fields) {
+        return Stream.of(fields)
+                .map(field -> JsonColumn.text(field.toUpperCase(Locale.ROOT).replace('_', ' '), CellFormat.text(field)))
+                .toList();
+    }
+
+    private static Optional<JsonNode> ifFound(HttpApiClient api, String path) {
+        try {
+            return Optional.of(api.get(path));
+        } catch (RequestFailedException e) {
+            if (e.status() != 404) {
+                throw e;
+            }
+            return Optional.empty();
+        }
+    }
+
     private void indent(List<String> text) {
         text.forEach(line -> lines.add("  " + line));
     }
@@ -189,17 +254,10 @@ final class ResourceDescription {
 
     /** Adds the limits, blocked producers and slow-consumer thresholds of the resource's address. */
     private void address(HttpApiClient api, String name, String kind) {
-        List<JsonNode> found;
-        try {
-            found = api.get(api.pathInHost("addresses", name)).valueStream()
-                    .filter(each -> each.path("kind").asString().equals(kind))
-                    .toList();
-        } catch (RequestFailedException e) {
-            if (e.status() != 404) {
-                throw e;
-            }
-            found = List.of(); // the resource has no account
-        }
+        List<JsonNode> found = ifFound(api, api.pathInHost("addresses", name)).stream()
+                .flatMap(JsonNode::valueStream)
+                .filter(each -> each.path("kind").asString().equals(kind))
+                .toList();
         found.forEach(json.putArray("address")::add);
         if (!found.isEmpty()) {
             section("Flow control");

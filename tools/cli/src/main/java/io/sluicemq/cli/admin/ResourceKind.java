@@ -17,7 +17,7 @@ enum ResourceKind {
 
     QUEUES("queue", "q",
             text("NAME", CellFormat.text("name")),
-            text("STATE", CellFormat.text("state")),
+            text("STATE", ResourceKind::health),
             number("READY", CellFormat.text("messages_ready")),
             number("UNACKED", CellFormat.text("messages_unacknowledged")),
             number("BYTES", CellFormat.bytes("message_bytes")),
@@ -38,6 +38,36 @@ enum ResourceKind {
             text("DURABLE", CellFormat.flag("durable")).onlyWide(),
             text("ARGUMENTS", CellFormat.text("arguments")).onlyWide()),
 
+    TOPICS("topic", "t",
+            text("NAME", CellFormat.text("name")),
+            text("STATE", ResourceKind::health),
+            number("PRODUCERS", CellFormat.text("producers")),
+            number("SUBSCRIPTIONS", CellFormat.text("subscriptions")),
+            number("OFFLINE", CellFormat.text("offline_subscriptions")),
+            number("BACKLOG", CellFormat.text("messages")),
+            number("OLDEST", CellFormat.millis("oldest_message_age_ms")),
+            number("BLOCKED", CellFormat.text("waiting_producers")),
+            number("IN/S", CellFormat.rate("message_stats.publish_details.rate")),
+            number("OUT/S", CellFormat.rate("message_stats.deliver_get_details.rate")),
+            number("BYTES", CellFormat.bytes("message_bytes")).onlyWide(),
+            text("DECLARED", CellFormat.flag("declared")).onlyWide()),
+
+    SUBSCRIPTIONS("subscription", "sub",
+            text("NAME", CellFormat.text("name")),
+            text("CLIENT ID", CellFormat.text("client_id")),
+            text("USER", CellFormat.text("user")),
+            text("TOPIC", CellFormat.text("topics")),
+            text("STATE", ResourceKind::health),
+            text("DURABLE", CellFormat.flag("durable")),
+            number("CONSUMERS", CellFormat.text("consumers")),
+            number("BACKLOG", CellFormat.text("messages")),
+            number("OLDEST", CellFormat.millis("oldest_message_age_ms")),
+            number("IN/S", CellFormat.rate("message_stats.publish_details.rate")),
+            number("OUT/S", CellFormat.rate("message_stats.deliver_get_details.rate")),
+            text("SELECTOR", CellFormat.text("selector")),
+            text("SHARED", CellFormat.flag("shared")).onlyWide(),
+            text("QUEUE", CellFormat.text("queue")).onlyWide()),
+
     EXCHANGES("exchange", "x",
             text("NAME", exchangeName("name")),
             text("TYPE", CellFormat.text("type")),
@@ -56,6 +86,7 @@ enum ResourceKind {
 
     CONNECTIONS("connection", "conn",
             text("NAME", CellFormat.text("name")),
+            text("CLIENT ID", CellFormat.text("client_id")),
             text("USER", CellFormat.text("user")),
             text("PROTOCOL", CellFormat.text("protocol")),
             text("STATE", CellFormat.text("state")),
@@ -63,7 +94,6 @@ enum ResourceKind {
             number("CONSUMERS", CellFormat.text("consumers")),
             text("BLOCKED BY", CellFormat.text("blocked_by")),
             text("PRODUCT", CellFormat.text("product")).onlyWide(),
-            text("ID", CellFormat.text("container_id")).onlyWide(),
             number("RECEIVED", CellFormat.bytes("recv_oct")).onlyWide(),
             number("SENT", CellFormat.bytes("send_oct")).onlyWide(),
             text("SINCE", CellFormat.time("connected_at")).onlyWide()),
@@ -85,12 +115,11 @@ enum ResourceKind {
     CONSUMERS("consumer", "c",
             text("QUEUE", CellFormat.text("queue.name")),
             text("TAG", CellFormat.text("consumer_tag")),
-            text("CONNECTION", CellFormat.text("channel_details.connection_name")),
+            text("CLIENT", CellFormat.text("channel_details.client")),
             number("PREFETCH", CellFormat.text("prefetch_count")),
             number("UNACKED", CellFormat.text("messages_unacknowledged")),
             number("ACKED", CellFormat.text("acknowledged")),
             number("SLOW FOR", CellFormat.millis("slow_ms")),
-            text("USER", CellFormat.text("channel_details.user")).onlyWide(),
             text("ACKS", CellFormat.flag("ack_required")).onlyWide(),
             text("BROWSES", CellFormat.flag("browses")).onlyWide(),
             text("EXCLUSIVE", CellFormat.flag("exclusive")).onlyWide(),
@@ -169,6 +198,14 @@ enum ResourceKind {
         return json -> ApiPaths.exchangeName(json.path(field).asString());
     }
 
+    /** A resource with a problem is not reported as running. */
+    static String health(JsonNode json) {
+        String state = CellFormat.text(json.path("state"));
+        return json.path("problems").isEmpty()
+                ? state
+                : (state.equals("running") ? "" : state + ",") + CellFormat.text(json.path("problems"));
+    }
+
     /** With policy page, the size limits apply to memory only. */
     private static boolean isPaging(JsonNode json) {
         return json.path("limits").path("policy").asString("").equals("page");
@@ -197,8 +234,8 @@ enum ResourceKind {
     /** Returns whether the API sorts, filters and paginates this kind. */
     boolean isPaged() {
         return switch (this) {
-            case QUEUES, EXCHANGES, BINDINGS, CONNECTIONS, CHANNELS, CONSUMERS, ADDRESSES, LINKS -> true;
             case VHOSTS, USERS, EVENTS -> false;
+            default -> true;
         };
     }
 
@@ -217,7 +254,7 @@ enum ResourceKind {
     /** For bindings and consumers, {@code name} is a queue name. */
     List<JsonNode> getByName(HttpApiClient api, String name) {
         return list(switch (this) {
-            case QUEUES, ADDRESSES, LINKS -> api.get(api.pathInHost(plural(), name));
+            case QUEUES, TOPICS, SUBSCRIPTIONS, ADDRESSES, LINKS -> api.get(api.pathInHost(plural(), name));
             case EXCHANGES -> api.get(api.pathInHost(plural(), ApiPaths.exchangeName(name)));
             case BINDINGS -> api.get(api.pathInHost("queues", name, "bindings"));
             case CONSUMERS -> api.get(api.pathInHost("queues", name)).path("consumer_details");

@@ -26,7 +26,7 @@ import tools.jackson.databind.node.ObjectNode;
 /** {@code sluicemq send}: publishes messages over HTTP, waiting for each to be stored. */
 @Command(
         name = "send",
-        description = "Send messages to a queue or an exchange.",
+        description = "Send messages to a queue, a topic or an exchange.",
         footer = {
             "",
             "Exits with 0 when all messages are stored, or with 1 if any was unroutable.",
@@ -55,6 +55,9 @@ public final class SendCommand extends BrokerCommand {
     @Option(names = "--exchange", paramLabel = "EXCHANGE", defaultValue = "amq.default",
             description = "Exchange (default: the default exchange, which routes by queue name).")
     private String exchange;
+
+    @Option(names = "--topic", description = "KEY is a topic; the same as --exchange amq.topic.")
+    private boolean topic;
 
     @Option(names = "--file", paramLabel = "FILE", description = "Read the body from a file.")
     private @Nullable Path file;
@@ -96,6 +99,10 @@ public final class SendCommand extends BrokerCommand {
         if (text != null && (file != null || lines)) {
             throw usageError("BODY cannot be combined with --file or --lines");
         }
+        if (topic && !usesDefaultExchange()) {
+            throw usageError("--topic cannot be combined with --exchange");
+        }
+        exchange = topic ? "amq.topic" : exchange;
         requirePositive("--count", count);
         for (String name : properties.keySet()) {
             if (!PROPERTIES.contains(name)) {

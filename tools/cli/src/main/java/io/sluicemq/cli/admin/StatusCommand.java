@@ -38,9 +38,12 @@ public final class StatusCommand extends BrokerCommand {
     @Mixin
     private OutputFormatOption output;
 
+    @Mixin
+    private WatchOption watch;
+
     @Override
     public Integer call() {
-        return broker.run(api -> {
+        return broker.run(watch.repeat(api -> {
             List<String> problems = new ArrayList<>();
             JsonNode ready = api.health("/health/ready").orElseGet(JsonYamlCodec::object);
             ready.path("reasons").forEach(reason -> problems.add(reason.path("text").asString()));
@@ -57,7 +60,7 @@ public final class StatusCommand extends BrokerCommand {
                 output.print(json(api, overview, problems), () -> lines(api, overview, problems));
             }
             return problems.isEmpty() ? 0 : EXIT_UNHEALTHY;
-        });
+        }));
     }
 
     private static void addProblems(JsonNode overview, List<String> problems) {

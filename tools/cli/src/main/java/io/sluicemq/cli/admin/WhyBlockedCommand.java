@@ -41,7 +41,7 @@ import tools.jackson.databind.JsonNode;
 public final class WhyBlockedCommand extends BrokerCommand {
 
     @Parameters(arity = "0..1", paramLabel = "ADDRESS|CONNECTION",
-            description = "An address, a bridge or federation, or part of a connection name.")
+            description = "An address, a bridge or federation, or part of a client ID, user or connection name.")
     private @Nullable String subject;
 
     @Option(names = "--since", paramLabel = "DURATION",
@@ -54,6 +54,9 @@ public final class WhyBlockedCommand extends BrokerCommand {
     @Mixin
     private OutputFormatOption output;
 
+    @Mixin
+    private WatchOption watch;
+
     @Override
     public Integer call() {
         Map<String, String> query = new HashMap<>();
@@ -64,7 +67,7 @@ public final class WhyBlockedCommand extends BrokerCommand {
             query.put("since", validDuration(since));
         }
         String path = since == null ? HttpApiClient.path("why") : HttpApiClient.path("why", "history");
-        return socket.runIfAvailable(broker, api -> print(api.get(path, query)));
+        return socket.runIfAvailable(broker, watch.repeat(api -> print(api.get(path, query))));
     }
 
     private String validDuration(String since) {

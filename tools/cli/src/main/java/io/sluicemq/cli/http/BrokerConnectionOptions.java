@@ -4,6 +4,8 @@ import io.sluicemq.cli.text.TerminalEscaper;
 import java.io.Console;
 import java.io.PrintWriter;
 import java.nio.file.Path;
+import java.util.LinkedHashMap;
+import java.util.Map;
 import java.util.function.Function;
 import java.util.function.ToIntFunction;
 import org.jspecify.annotations.Nullable;
@@ -49,8 +51,8 @@ public final class BrokerConnectionOptions {
             description = "PEM file of trusted CA certificates (default: SLUICEMQ_CA, or the JVM trust store).")
     private @Nullable Path ca;
 
-    @Option(names = "--context", paramLabel = "FILE", order = FIRST_ORDER + 5,
-            description = {"File with connection settings (default:", "~/.config/sluicemq/cli.yaml)."})
+    @Option(names = "--context", paramLabel = "NAME", order = FIRST_ORDER + 5,
+            description = "Context name or file (default: SLUICEMQ_CONTEXT, or the current context).")
     private @Nullable Path context;
 
     /** Returns whether the option belongs to this mixin. */
@@ -61,6 +63,21 @@ public final class BrokerConnectionOptions {
     /** Returns whether the command line selects a broker. */
     public boolean isSpecified() {
         return url != null || context != null;
+    }
+
+    /** Returns the options that were given, by their keys in a context file. */
+    Map<String, String> toContext() throws InvalidClientConfigException {
+        if (context != null) {
+            throw new InvalidClientConfigException("--context cannot be saved in a context");
+        }
+        Map<String, String> values = new LinkedHashMap<>();
+        for (OptionSpec option : spec.options()) {
+            if (includes(option) && option.getValue() instanceof Object value) {
+                values.put(option.longestName().substring(2),
+                        (value instanceof Path file ? file.toAbsolutePath() : value).toString());
+            }
+        }
+        return values;
     }
 
     /** Runs {@code work} with a client, reports any failure, and returns the exit code. */

@@ -7,6 +7,7 @@ import java.net.URISyntaxException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Map;
+import java.util.Objects;
 import java.util.function.Function;
 import javax.net.ssl.SSLContext;
 import org.jspecify.annotations.Nullable;
@@ -63,25 +64,20 @@ record HttpClientConfigResolver(
         throw new IllegalArgumentException("connection setting has no default value");
     }
 
+    /** A context's name takes precedence over a file with that name. */
     private Map<String, String> context(Arguments args) throws InvalidClientConfigException {
-        if (args.context() != null) {
-            return CliConfigFile.read(args.context());
+        NamedContexts contexts = NamedContexts.of(environment);
+        String chosen = Objects.toString(args.context(), environment.apply("SLUICEMQ_CONTEXT"));
+        if (chosen == null || chosen.isEmpty()) {
+            return contexts == null ? Map.of() : contexts.read(contexts.current());
         }
-        Path file = defaultContextFile();
-        return file != null && Files.exists(file) ? CliConfigFile.read(file) : Map.of();
+        return contexts != null && NamedContexts.isName(chosen)
+                && (contexts.exists(chosen) || Files.notExists(Path.of(chosen)))
+                        ? contexts.read(chosen)
+                        : CliConfigFile.read(Path.of(chosen));
     }
 
-    /** Returns null if no home directory is set. */
-    private @Nullable Path defaultContextFile() {
-        String configured = environment.apply("XDG_CONFIG_HOME");
-        String home = environment.apply("HOME");
-        if (configured != null && configured.startsWith("/")) {
-            return Path.of(configured, "sluicemq", "cli.yaml");
-        }
-        return home == null || home.isEmpty() ? null : Path.of(home, ".config", "sluicemq", "cli.yaml");
-    }
-
-    private static URI url(String text) throws InvalidClientConfigException {
+    static URI url(String text) throws InvalidClientConfigException {
         String error = "invalid broker URL '" + text + "': expected a URL such as " + DEFAULT_URL;
         try {
             URI url = new URI(text.endsWith("/") ? text.substring(0, text.length() - 1) : text);

@@ -1,0 +1,27 @@
+package io.sluicemq.cli.admin;
+
+import io.sluicemq.cli.http.HttpApiClient;
+import io.sluicemq.cli.http.RequestFailedException;
+import io.sluicemq.cli.text.TerminalEscaper;
+import picocli.CommandLine.Option;
+
+/** A picocli mixin that asks before a destructive action, but only on a terminal, so that scripts never wait. */
+final class Confirmation {
+
+    @Option(names = {"-y", "--yes"}, description = "Do not ask for confirmation on a terminal.")
+    private boolean confirmed;
+
+    /**
+     * @param action a sentence without its final punctuation, such as {@code Delete queue orders}
+     * @throws RequestFailedException unless the user agrees
+     */
+    void require(HttpApiClient api, String action) {
+        if (!confirmed && InteractiveTerminal.isAttached()) {
+            String answer = System.console().readLine("%s (%s, virtual host %s)? [y/N] ",
+                    TerminalEscaper.escape(action), api.config().url(), TerminalEscaper.escape(api.virtualHost()));
+            if (answer == null || !answer.strip().matches("(?i)y|yes")) {
+                throw new RequestFailedException(400, "cancelled; nothing was changed");
+            }
+        }
+    }
+}
