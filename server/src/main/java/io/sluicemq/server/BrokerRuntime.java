@@ -5,6 +5,7 @@ import io.sluicemq.api.admin.ClusterAdmin;
 import io.sluicemq.api.admin.ClusterUnavailableException;
 import io.sluicemq.api.admin.ServerAdmin.ListenerView;
 import io.sluicemq.api.admin.StorageWarning;
+import io.sluicemq.api.blocking.BlockingHistory;
 import io.sluicemq.api.bridge.BridgeAdmin;
 import io.sluicemq.base.LogEvent;
 import io.sluicemq.base.TaskFailureHandler;
@@ -71,6 +72,9 @@ final class BrokerRuntime {
     /** Null on a cluster node that does not lead. */
     private volatile @Nullable EngineRuntime serving;
 
+    /** Null without a data directory, and until an engine is attached. */
+    private volatile @Nullable HistorySaver history;
+
     private volatile boolean stopped;
 
     private BrokerRuntime(ReloadableConfig.LoadedConfig started) {
@@ -136,14 +140,29 @@ final class BrokerRuntime {
     void attach(EngineRuntime next, @Nullable Epoch epoch) {
         serving = next;
         settings().setEpoch(epoch);
+        if (data != null) {
+            HistorySaver saver = new HistorySaver(this, next);
+            saver.start();
+            history = saver;
+        }
         next.declare(effectiveConfig());
         reloader().startLinks(next); // the queues of static bridges must exist before clients publish
     }
 
     /** Called after an epoch has ended and before its event loops stop, even if its engine was never attached. */
     void detach() {
+        saveHistory();
         settings().setEpoch(null);
         serving = null;
+    }
+
+    /** Saves the history of the attached engine for the last time. */
+    void saveHistory() {
+        Optional.ofNullable(history).ifPresent(HistorySaver::stop);
+    }
+
+    CompletableFuture<BlockingHistory> clusterBlockingHistory() {
+        return node == null ? CompletableFuture.completedFuture(BlockingHistory.NONE) : node.blocks().history();
     }
 
     private void openClusterNode(ClusterConfig cluster) {
@@ -368,6 +387,7 @@ final class BrokerRuntime {
             node.stop();
         } else if (serving != null) {
             closeConnections(serving);
+            saveHistory();
         }
         if (users != null) {
             users.close();

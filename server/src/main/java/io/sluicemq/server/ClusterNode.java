@@ -113,7 +113,7 @@ final class ClusterNode implements ClusterListener {
         return forwarder;
     }
 
-    private Cluster cluster() {
+    Cluster cluster() {
         return Objects.requireNonNull(cluster);
     }
 

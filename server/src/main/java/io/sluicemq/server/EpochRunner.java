@@ -123,6 +123,7 @@ final class EpochRunner {
         if (finished.isDone() && !epoch.ended().isDone()) {
             engine.drainLinks();
             closeConnections(finished.join(), EngineRuntime.FORCE_CLOSE_TIMEOUT);
+            runtime.saveHistory();
             engine.checkpoint();
         } else {
             if (cluster.status().leader() == null) {

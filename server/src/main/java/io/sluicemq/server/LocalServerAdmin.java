@@ -108,9 +108,7 @@ final class LocalServerAdmin implements ServerAdmin {
 
     @Override
     public CompletableFuture<BlockingHistory> clusterBlockingHistory() {
-        return broker.node()
-                .map(node -> node.blocks().history())
-                .orElse(CompletableFuture.completedFuture(BlockingHistory.NONE));
+        return broker.clusterBlockingHistory();
     }
 
     @Override

@@ -22,8 +22,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Stores the settings and a cluster's users. A single broker writes files in its data directory. A cluster replicates
- * the same text, and each node copies it to those files for backups. Thread-safe; a document has one writer at a time.
+ * Stores the settings, the history and a cluster's users. A single broker writes files in its data directory. A cluster
+ * replicates the same text, and each node copies the settings and users to those files for backups. Thread-safe; a
+ * document has one writer at a time.
  */
 final class SettingsDocuments {
     static final String SETTINGS = StoredSettings.FILE;
@@ -66,7 +67,9 @@ final class SettingsDocuments {
         try {
             if (runtime.node().isPresent()) {
                 Optional.ofNullable(epoch).orElseThrow(runtime.node().get()::unavailable).putDocument(name, content);
-                mirror(name, content);
+                if (!name.equals(HistorySaver.DOCUMENT)) {
+                    mirror(name, content);
+                }
             } else if (data != null) {
                 UsersFile.replace(data.resolve(name).toAbsolutePath(), text);
             }

@@ -112,6 +112,10 @@ final class SharedSettings {
         return state.stored();
     }
 
+    SettingsDocuments documents() {
+        return documents;
+    }
+
     // ---- cluster
 
     /** @param epoch null while this node does not lead */

@@ -102,6 +102,9 @@ public interface BrokerAdmin extends MessageAdmin {
 
     CompletableFuture<BlockingHistory> blockingHistory();
 
+    /** Adds the history of an earlier broker, except that of deleted virtual hosts. Events are given oldest first. */
+    CompletableFuture<?> restoreHistory(BlockingHistory blocking, List<BrokerEvent> events);
+
     /** Returns the last hour of the whole broker, oldest first. */
     CompletableFuture<List<TrafficSample>> trafficHistory();
 

@@ -2,6 +2,7 @@ package io.sluicemq.api.admin;
 
 import io.sluicemq.api.topology.Ownership;
 import io.sluicemq.api.topology.RoutingType;
+import io.sluicemq.api.topology.ServiceNames;
 import io.sluicemq.api.topology.SubscriptionQueueName;
 import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
 import java.util.List;
@@ -22,8 +23,9 @@ public record QueueDescriptor(
         return spec.name();
     }
 
+    /** Includes the subscriptions to advisories, which client libraries open by themselves. */
     public boolean isInternal() {
-        return kind == Ownership.Kind.INTERNAL;
+        return kind == Ownership.Kind.INTERNAL || (spec.exclusive() && ServiceNames.isEventTopic(spec.address()));
     }
 
     /** Returns the client ID of a subscription or of a queue's owner, or null. */

@@ -48,7 +48,7 @@ public final class BlockingEpisodeBuffer {
 
     private final Loop loop;
     private final long limitBytes;
-    private final long sinceMillis;
+    private long sinceMillis;
     private final Set<Episode> episodes = new LinkedHashSet<>();
     private final Map<Subject, Episode> latest = new HashMap<>();
     private final Map<String, Eviction> evictions = new HashMap<>();
@@ -204,9 +204,7 @@ public final class BlockingEpisodeBuffer {
             Episode victim = largest.episodes.remove();
             largest.bytes -= victim.bytes;
             hosts.add(largest);
-            String host = victim.subject.virtualHost();
-            evictions.merge(host, new Eviction(host, victim.view(now).endMillis()),
-                    (a, b) -> a.untilMillis() > b.untilMillis() ? a : b);
+            addEviction(new Eviction(victim.subject.virtualHost(), victim.view(now).endMillis()));
             evicted++;
             remove(victim);
         }
@@ -217,6 +215,34 @@ public final class BlockingEpisodeBuffer {
         latest.remove(episode.subject, episode);
         episode.cancelTimer();
         bytes -= episode.bytes;
+    }
+
+    /** Adds the episodes of an earlier broker. One that was ongoing ends when it was last recorded. */
+    public void restore(BlockingHistory past) {
+        sinceMillis = Math.min(sinceMillis, past.sinceMillis());
+        past.evictions().forEach(this::addEviction);
+        long epochNanos = loop.nanoTime() - nanos(loop.currentTimeMillis());
+        for (BlockingEpisode each : past.episodes()) {
+            Episode episode = new Episode(each.subject(), epochNanos + nanos(each.startMillis()), each.startMillis());
+            episode.endNanos = Math.min(loop.nanoTime(), epochNanos + nanos(each.endMillis()));
+            episode.blocks = each.blocks();
+            episode.totalNanos = nanos(each.blockedMillis());
+            episode.longestNanos = nanos(each.longestMillis());
+            episode.longestStartNanos = epochNanos + nanos(each.longestStartMillis());
+            episode.reason = each.reason();
+            episode.causes = each.causes();
+            episode.producers.addAll(each.producers());
+            episodes.add(episode);
+            resize(episode);
+        }
+    }
+
+    private void addEviction(Eviction eviction) {
+        evictions.merge(eviction.virtualHost(), eviction, (a, b) -> a.untilMillis() > b.untilMillis() ? a : b);
+    }
+
+    private static long nanos(long millis) {
+        return TimeUnit.MILLISECONDS.toNanos(millis);
     }
 
     /** Forgets a deleted virtual host, whose name another tenant may reuse. */

@@ -1,6 +1,8 @@
 package io.sluicemq.api.blocking;
 
 import java.util.List;
+import java.util.Set;
+import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /**
@@ -19,11 +21,21 @@ public record BlockingHistory(long sinceMillis, List<BlockingEpisode> episodes, 
      */
     public record Eviction(String virtualHost, long untilMillis) {}
 
-    /** Combines two histories. The result is complete only from the later of their beginnings. */
+    /**
+     * Combines two histories, from the earlier of their beginnings. A cluster node and the engine that has restored the
+     * node's episodes both have them, and this history's version is kept.
+     */
     public BlockingHistory plus(BlockingHistory other) {
+        Set<List<Object>> known = episodes.stream().map(BlockingHistory::identity).collect(Collectors.toSet());
         return new BlockingHistory(
-                Math.max(sinceMillis, other.sinceMillis),
-                Stream.concat(episodes.stream(), other.episodes.stream()).toList(),
+                sinceMillis == 0 ? other.sinceMillis : Math.min(sinceMillis, other.sinceMillis),
+                Stream.concat(
+                        episodes.stream(), other.episodes.stream().filter(each -> !known.contains(identity(each))))
+                        .toList(),
                 Stream.concat(evictions.stream(), other.evictions.stream()).toList());
+    }
+
+    private static List<Object> identity(BlockingEpisode episode) {
+        return List.of(episode.subject(), episode.startMillis());
     }
 }

@@ -76,7 +76,9 @@ import java.util.concurrent.CompletableFuture;
 import java.util.function.BiFunction;
 import java.util.function.Consumer;
 import java.util.function.Function;
+import java.util.function.Predicate;
 import java.util.stream.Collectors;
+import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -360,6 +362,24 @@ public final class EngineAdmin implements BrokerAdmin {
     public CompletableFuture<BlockingHistory> blockingHistory() {
         return BatchedLoopQuery.onLoops(contexts, context -> context.metrics.episodes.snapshot())
                 .thenApply(all -> all.stream().reduce(BlockingHistory.NONE, BlockingHistory::plus));
+    }
+
+    @Override
+    public CompletableFuture<?> restoreHistory(BlockingHistory blocking, List<BrokerEvent> events) {
+        Predicate<String> exists = host -> host.isEmpty() || hosts.containsKey(host);
+        return BatchedLoopQuery.onLoops(contexts, context -> {
+            // Each loop takes a share of the episodes, because each has only a share of the memory.
+            context.metrics.episodes.restore(new BlockingHistory(blocking.sinceMillis(),
+                    IntStream.range(0, blocking.episodes().size())
+                            .filter(index -> index % contexts.length == context.loop.index())
+                            .mapToObj(blocking.episodes()::get)
+                            .filter(each -> exists.test(each.subject().virtualHost()))
+                            .toList(),
+                    blocking.evictions().stream().filter(each -> exists.test(each.virtualHost())).toList()));
+            events.stream().filter(each -> context == contexts[0] && exists.test(each.virtualHost()))
+                    .forEach(context.metrics.recentEvents::add);
+            return true;
+        });
     }
 
     @Override

@@ -22,7 +22,7 @@ public final class RecentEventBuffer {
         this.loop = loop;
     }
 
-    void add(BrokerEvent event) {
+    public void add(BrokerEvent event) {
         loop.assertCurrent();
         ArrayDeque<BrokerEvent> ofKind = events.computeIfAbsent(event.kind(), each -> new ArrayDeque<>());
         if (ofKind.size() == MAX_PER_KIND) {

@@ -35,6 +35,7 @@ import org.jspecify.annotations.Nullable;
  * repair-N/         the report and the original files of a journal repair
  * admin.sock        the admin socket, while a broker runs
  * settings.json     virtual hosts, address settings and limits that were set at run time
+ * history.json      recent events and blocking episodes of a single broker
  * users.yaml        users and password hashes; users.yaml.lock guards updates
  * sluicemq.lock     the owner's process id in decimal; the locked byte is at offset 2^62
  * </pre>

@@ -9,6 +9,7 @@ import io.sluicemq.api.admin.QueueView;
 import io.sluicemq.api.admin.ServerAdmin;
 import io.sluicemq.api.topology.AddressOperations;
 import io.sluicemq.api.topology.RoutingType;
+import io.sluicemq.api.topology.ServiceNames;
 import io.sluicemq.api.topology.SubscriptionInfo;
 import io.sluicemq.api.users.AdminRole;
 import io.sluicemq.base.WildcardPattern;
@@ -186,7 +187,8 @@ public record TopicHttpRoutes(BrokerAdmin broker, BrokerSnapshotCache snapshots,
                 named.apply(each.virtualHost(), each.address()).blockedAtAccount = each.blockedProducers().size();
             }
         }
-        return List.copyOf(topics.values());
+        return topics.values().stream()
+                .filter(each -> each.name.equals(wanted) || !ServiceNames.isEventTopic(each.name)).toList();
     }
 
     private ApiResponse topic(ApiRequest call) {

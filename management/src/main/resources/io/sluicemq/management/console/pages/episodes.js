@@ -28,7 +28,7 @@ export const episodes = {
 
     view: ({now, past}, {params, setParams}) => [
         title('Why blocked'),
-        filters(params, setParams, null, 'Address, link or connection',
+        filters(params, setParams, null, 'Address, link or client',
             h('label', null, h('span', null, 'Period'),
                 h('select', {name: 'since', value: period(params), onchange: event => setParams({since: event.target.value})},
                     Object.entries(PERIODS).map(([value, text]) => h('option', {value, key: value}, text))))),
@@ -41,9 +41,9 @@ export const episodes = {
 };
 
 const gaps = past => [
-    past.recorded_since > past.from && 'The broker started or became the leader at ' + f.dateTime(past.recorded_since)
+    past.recorded_since > past.from && 'The history begins at ' + f.dateTime(past.recorded_since)
         + '; earlier episodes are only in the log.',
-    past.evicted_until && 'The history reached its memory limit; some episodes up to ' + f.dateTime(past.evicted_until) + ' were evicted.',
+    past.evicted_until && 'The history reached its size limit; some episodes up to ' + f.dateTime(past.evicted_until) + ' were evicted.',
     past.omitted > 0 && 'Omitted ' + f.plural(past.omitted, 'shorter episode') + '; name an address or shorten the period.',
     past.cluster && 'Only this node’s cluster episodes are available: ' + past.cluster + '.',
 ].filter(Boolean);

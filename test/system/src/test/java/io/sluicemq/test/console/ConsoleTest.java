@@ -653,7 +653,7 @@ class ConsoleTest {
         click("Blocking episodes");
         awaitText("queue orders: 14 ready, 2 unacknowledged, 1 consumer");
         assertThat(browser.eval("document.querySelector('[aria-label=\"Blocking episodes\"]').innerText").asString())
-                .contains("ongoing", "Reason: max-size-bytes 20000", "the shop", "The broker started");
+                .contains("ongoing", "Reason: max-size-bytes 20000", "the shop", "The history begins");
 
         click("Log out");
         browser.eval("location.hash = '#/'");

@@ -71,7 +71,7 @@ final class BlockingHistoryReport {
         lines.add((count == 0 ? "No blocking episodes" : UnitFormat.count(count, "blocking episode")) + " since "
                 + time(history.path(restarted ? "recorded_since" : "from")) + " (" + zone + ").");
         if (restarted) {
-            lines.add("The broker started or became the leader at that time; earlier episodes are only in the log.");
+            lines.add("The history begins at that time; earlier episodes are only in the log.");
         }
         if (history.path("omitted").asInt() > 0) {
             lines.add("Omitted " + UnitFormat.count(history.path("omitted").asInt(), "shorter episode")

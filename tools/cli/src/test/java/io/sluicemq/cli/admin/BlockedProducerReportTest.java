@@ -54,7 +54,7 @@ class BlockedProducerReportTest {
                 "  reason: full",
                 "",
                 "2 blocking episodes since 1970-01-01 00:01:00 (UTC).",
-                "The broker started or became the leader at that time; earlier episodes are only in the log.",
+                "The history begins at that time; earlier episodes are only in the log.",
                 "Omitted 2 shorter episodes; name an address or shorten the period.",
                 "The history reached its memory limit; some episodes up to 1970-01-01 00:02:00 were evicted.");
     }

@@ -1,0 +1,121 @@
+package io.sluicemq.server;
+
+import io.sluicemq.api.admin.BrokerEvent;
+import io.sluicemq.api.admin.ClusterUnavailableException;
+import io.sluicemq.api.blocking.BlockingHistory;
+import io.sluicemq.base.LogEvent;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+import tools.jackson.databind.json.JsonMapper;
+
+/**
+ * Restores the events and blocking episodes of an engine, and saves them as a document while they change. It has its
+ * own thread, so a slow or full disk delays only the history. Thread-safe.
+ */
+final class HistorySaver {
+
+    static final String DOCUMENT = "history.json";
+
+    private static final Logger LOG = LoggerFactory.getLogger(HistorySaver.class);
+    private static final long MIN_INTERVAL_MILLIS = 2000;
+    /** A larger document is saved less often. */
+    private static final long BYTES_PER_MILLI = 32;
+    private static final Duration STOP_TIMEOUT = Duration.ofSeconds(2);
+
+    private final BrokerRuntime runtime;
+    private final EngineRuntime engine;
+    private final CountDownLatch stopped = new CountDownLatch(1);
+    private final Thread thread = Thread.ofPlatform().daemon().name("sluicemq-history").unstarted(this::run);
+
+    // Only the thread uses the following fields.
+    private int savedHash;
+    private long intervalMillis = MIN_INTERVAL_MILLIS;
+    private boolean failing;
+
+    HistorySaver(BrokerRuntime runtime, EngineRuntime engine) {
+        this.runtime = runtime;
+        this.engine = engine;
+    }
+
+    /** A history that cannot be read must not prevent a start. */
+    void start() {
+        try {
+            if (read() instanceof byte[] content) {
+                HistoryDocument past = JsonMapper.shared().readValue(content, HistoryDocument.class);
+                List<BrokerEvent> events = past.events().stream().map(HistoryDocument.Event::toEvent).toList();
+                engine.await(_ -> engine.operations().restoreHistory(past.blocking(), events), "restoring the history");
+            }
+        } catch (IOException | RuntimeException e) {
+            LogEvent.HISTORY_NOT_STORED.log(LOG, "Cannot restore {}: {}", DOCUMENT, e.toString());
+        }
+        thread.start();
+    }
+
+    private byte @Nullable [] read() throws IOException {
+        Path file = runtime.data().path().resolve(DOCUMENT);
+        return runtime.node().isPresent()
+                ? runtime.node().get().cluster().documents().get(DOCUMENT)
+                : Files.exists(file) ? Files.readAllBytes(file) : null;
+    }
+
+    private void run() {
+        try {
+            while (!stopped.await(intervalMillis, TimeUnit.MILLISECONDS)) {
+                save();
+            }
+            save();
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+        }
+    }
+
+    private void save() {
+        try {
+            BlockingHistory blocking = BrokerRuntime.await(runtime.clusterBlockingHistory(), "reading the history")
+                    .plus(engine.await(_ -> engine.operations().blockingHistory(), "reading the history"));
+            List<BrokerEvent> events = engine.await(_ -> engine.operations().events(), "reading the history");
+            // Connections come and go all the time, so their events wait for another change or for the shutdown.
+            int hash = events.stream()
+                    .filter(each -> stopped.getCount() == 0 || (each.kind() != BrokerEvent.Kind.CONNECTION_OPENED
+                            && each.kind() != BrokerEvent.Kind.CONNECTION_CLOSED))
+                    .mapToInt(BrokerEvent::hashCode).sum()
+                    + blocking.episodes().stream().mapToInt(Object::hashCode).sum();
+            if (hash != savedHash) {
+                String text = JsonMapper.shared()
+                        .writeValueAsString(HistoryDocument.of(blocking, events, System.currentTimeMillis()));
+                intervalMillis = Math.max(MIN_INTERVAL_MILLIS, text.length() / BYTES_PER_MILLI);
+                runtime.settings().documents().put(DOCUMENT, text);
+                savedHash = hash;
+                failing = false;
+            }
+        } catch (ClusterUnavailableException e) {
+            LOG.debug("The history was not saved because the leader is changing", e);
+        } catch (RuntimeException e) {
+            if (!failing) {
+                LogEvent.HISTORY_NOT_STORED.log(LOG, "Cannot save {}: {}", DOCUMENT, e.toString());
+            }
+            failing = true;
+        }
+    }
+
+    /** Saves once more, unless that takes too long. May be called repeatedly. */
+    void stop() {
+        boolean first = stopped.getCount() > 0;
+        stopped.countDown();
+        try {
+            if (first && !thread.join(STOP_TIMEOUT)) {
+                LogEvent.HISTORY_NOT_STORED.log(LOG, "Timeout while saving {}", DOCUMENT);
+            }
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+        }
+    }
+}
