@@ -159,7 +159,7 @@ class BrokerCommandsIT {
         }
         assertThat(shell.run("get", "queues", "--reverse").code()).isEqualTo(2);
         assertThat(shell.run("get", "queues", "--limit", "0").code()).isEqualTo(2);
-        assertThat(shell.run("get", "teapots").err()).contains("expected one of queues, exchanges,");
+        assertThat(shell.run("get", "teapots").err()).contains("expected one of queues, topics,");
     }
 
     private static List<String> names(InProcessCli.Result result) {

@@ -35,7 +35,7 @@ class CliDocsIT {
     /** Local commands, which are documented on other pages. */
     private static final Set<String> ELSEWHERE =
             Set.of("serve", "reload", "cluster", "backup", "journal", "config", "aot-cache", "bench", "user", "help",
-                    "version", "import");
+                    "version", "context", "import");
 
     private static final String FUNCTION = """
             sluicemq() {
@@ -98,6 +98,8 @@ class CliDocsIT {
                 "-a", "x-dead-letter-exchange=", "-a", "x-dead-letter-routing-key=orders.dead");
         shell.runOk("declare", "exchange", "events", "--type", "topic");
         shell.runOk("send", "orders", "first");
+        shell.runOk("declare", "queue", "audit");
+        shell.runOk("declare", "binding", "amq.topic", "audit", "--key", "prices.eur");
     }
 
     private static Connection connection(SluiceMQ broker) throws Exception {
@@ -129,9 +131,12 @@ class CliDocsIT {
                 case "top" -> arguments.contains("--once")
                         ? shell.run(arguments.toArray(String[]::new))
                         : shell.untilItPrints(arguments.toArray(String[]::new));
+                case "subscribe" -> shell.untilItPrints(arguments.toArray(String[]::new));
                 default -> arguments.contains("--url")
                         ? InProcessCli.plain(arguments.toArray(String[]::new))
-                        : shell.run(arguments.toArray(String[]::new));
+                        : arguments.contains("--watch")
+                                ? shell.untilItPrints(arguments.toArray(String[]::new))
+                                : shell.run(arguments.toArray(String[]::new));
             };
             System.setIn(before);
             assertThat(result.code()).as(line + ": " + result.err()).isIn(0, line.contains("||") ? 1 : 0);

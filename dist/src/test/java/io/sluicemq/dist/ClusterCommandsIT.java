@@ -12,6 +12,7 @@ import java.net.URI;
 import java.net.http.HttpClient;
 import java.net.http.HttpRequest;
 import java.net.http.HttpResponse;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -96,6 +97,20 @@ class ClusterCommandsIT {
         await().atMost(Duration.ofSeconds(40)).untilAsserted(() -> assertThat(get(node, path)).contains(text));
     }
 
+    /** Waits until a file of a node's cluster state contains the text. */
+    private void awaitReplicated(String node, String text) {
+        await().atMost(Duration.ofSeconds(40)).ignoreExceptions().until(() -> {
+            try (Stream<Path> files = Files.walk(dir.resolve(node).resolve("cluster"))) {
+                for (Path file : files.filter(Files::isRegularFile).toList()) {
+                    if (Files.readString(file, StandardCharsets.ISO_8859_1).contains(text)) {
+                        return true;
+                    }
+                }
+                return false;
+            }
+        });
+    }
+
     private void awaitLeader(String leader) {
         awaitText(leader, "/health/leader", "200 ");
         nodes.keySet().forEach(node -> awaitText(node, "/api/vhosts", "200 "));
@@ -127,6 +142,7 @@ class ClusterCommandsIT {
         remote("c", "declare queue q --vhost old");
         remote("c", "delete vhost old");
         remote("c", "pause q --vhost shop");
+        remote("c", "declare address news --type multicast --vhost shop");
         remote("c", "limit q max-size-messages=7");
         assertThat(local("c", 0, "user add ann --no-password")).contains("in the cluster");
         local("b", 0, "user grant ann --vhost shop --read q");
@@ -134,11 +150,15 @@ class ClusterCommandsIT {
         configure("c", GUEST + "address-settings: [{match: q, max-size-bytes: 5000}]");
         assertThat(local("c", 0, "reload")).contains("changed users, address-settings");
 
+        awaitReplicated("b", "paused the queue"); // the history is saved in the background
         remote("c", "cluster transfer b");
         awaitLeader("b");
         assertReplicatedState();
         awaitText("b", "/api/cluster/can-stop?node=a", "true");
         assertThat(remote("b", "cluster status")).contains("Node b: leader");
+        assertThat(get("c", "/api/events")).as("events of the previous leader").contains("paused the queue");
+        assertThat(remote("c", "describe queue q --vhost shop")).containsPattern("max-size-messages +7 +run-time");
+        assertThat(remote("c", "get topics --vhost shop")).contains("news");
 
         remote("b", "send q confirmed --persistent --vhost shop");
         local("c", 0, "backup " + dir.resolve("current"));

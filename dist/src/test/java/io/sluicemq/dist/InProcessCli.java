@@ -68,7 +68,7 @@ final class InProcessCli {
         Thread thread = Thread.ofVirtual().start(() -> code.set(Main.run(
                 new PrintWriter(out, true), new PrintWriter(err, true), all.toArray(String[]::new))));
         try {
-            Awaitility.await().until(() -> out.toString().contains("\n") || !thread.isAlive());
+            Awaitility.await().until(() -> (out.toString() + err).contains("\n") || !thread.isAlive());
         } finally {
             thread.interrupt();
         }

@@ -45,7 +45,7 @@ class UsageErrorHandlerTest {
         "send q x -H cups                | --header is 'cups': expected NAME=VALUE",
         "send q x -p contenttype=a       | unknown message property contenttype, did you mean content_type?",
         "declare qeue a                  | unknown command 'qeue', did you mean queue?",
-        "declare teapot a                | unknown command 'teapot': expected binding, exchange, queue or vhost",
+        "declare teapot a                | unknown command 'teapot': expected address, binding, exchange, queue or vhost",
         "status --user                   | --user requires a value: expected NAME"
     })
     void shouldExplainUsageErrors(String line, String expected) {

@@ -55,7 +55,7 @@ class ConsoleTest {
             "", "flow", "queues", "queues/%2F/orders", "addresses", "exchanges", "exchanges/%2F/stocks", "connections",
             "queues/%2F/reports", "events", "settings", "flow/queue/%2F/orders", "flow/exchange/%2F/stocks",
             "flow/vhost/%2F/-", "cluster", "why", "users", "permissions", "vhosts", "vhosts/other",
-            "nothing/of/that");
+            "topics", "subscriptions", "links", "addresses/%2F/orders", "nothing/of/that");
 
     private static final String ALL =
             "['wcag2a', 'wcag2aa', 'wcag21a', 'wcag21aa', 'wcag22aa', 'best-practice']";
@@ -380,7 +380,7 @@ class ConsoleTest {
         assertThat(browser.eval("document.querySelector('.reason').innerText").asString())
                 .contains("queue orders")
                 .contains("% of 19.5 KiB")
-                .containsPattern("the shop, channel 1, blocked for .* by max-size-bytes 20000")
+                .containsPattern("the shop \\(user guest\\) at .*, channel 1, blocked for .* by max-size-bytes 20000")
                 .contains("consumer the stuck one of")
                 .contains("is stalled. It holds 2 messages and is not acknowledging")
                 .contains("sluicemq limit orders max-size-bytes=…");

@@ -80,7 +80,7 @@ class UnexpectedResponseIT {
         responses.add(
                 "{\"status\": \"not ready\", \"reasons\": [{\"reason\": \"journal-full\", \"text\": \"no room\"}]}");
         responses.add("""
-                {"product_version": "1", "resource_alarm": {"reason": "the disk is full", "sinceMillis": 4200},
+                {"product_version": "1", "resource_alarm": {"reason": "the disk is full", "since_ms": 4200},
                  "loops": [{"index": 1, "lagNanos": 3000000000}],
                  "counters": {"parkedMessages": 3, "slowConsumers": 1, "failedChecks": 1}}
                 """);

@@ -5,16 +5,20 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.sluicemq.cli.http.HttpClientConfigResolver.Arguments;
 import java.io.IOException;
+import java.io.PrintWriter;
+import java.io.Writer;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.util.HashMap;
+import java.util.List;
 import java.util.Map;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
+import picocli.CommandLine;
 
 class HttpClientConfigResolverTest {
 
@@ -37,6 +41,33 @@ class HttpClientConfigResolverTest {
         Files.createDirectories(file.getParent());
         Files.writeString(file, text);
         return Files.setPosixFilePermissions(file, PosixFilePermissions.fromString("rw-------"));
+    }
+
+    private int context(String arguments) {
+        return new CommandLine(new ContextCommand(environment::get)).setErr(new PrintWriter(Writer.nullWriter()))
+                .execute(arguments.split(" ", -1));
+    }
+
+    @Test
+    void shouldSelectANamedContextByOptionThenEnvironmentThenUse() throws Exception {
+        for (String name : List.of("one", "two", "three")) {
+            assertThat(context("set " + name + " --vhost " + name)).isZero();
+        }
+        assertThat(context("set one --url http://localhost:1")).isZero();
+        assertThat(source.resolve(NOTHING).virtualHost()).isEqualTo("/");
+
+        assertThat(context("use one")).isZero();
+        assertThat(source.resolve(NOTHING).virtualHost()).isEqualTo("one");
+        assertThat(source.resolve(NOTHING).url()).hasPort(1);
+        environment.put("SLUICEMQ_CONTEXT", "two");
+        assertThat(source.resolve(NOTHING).virtualHost()).isEqualTo("two");
+        Arguments three = new Arguments(null, null, null, null, Path.of("three"), null);
+        assertThat(source.resolve(three).virtualHost()).isEqualTo("three");
+
+        assertThat(context("delete three")).isZero();
+        assertThatThrownBy(() -> source.resolve(three)).hasMessageContaining("no context 'three'");
+        assertThat(List.of("delete one", "use three", "set ../x", "set x --url ftp://x")).map(this::context)
+                .containsOnly(2);
     }
 
     @Test

@@ -1,0 +1,137 @@
+package io.sluicemq.dist;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+
+import com.rabbitmq.client.AMQP;
+import com.rabbitmq.client.Channel;
+import com.rabbitmq.client.ConnectionFactory;
+import io.sluicemq.server.SluiceMQ;
+import java.io.IOException;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.FutureTask;
+import java.util.concurrent.TimeUnit;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/** Tests the commands for topics, subscriptions and requests, and the history that a restart keeps. */
+class TopicCommandsIT {
+
+    @TempDir
+    Path dir;
+
+    private SluiceMQ broker;
+    private InProcessCli shell;
+
+    @BeforeEach
+    void start() throws IOException {
+        broker = SluiceMQ.builder().config(Files.writeString(dir.resolve("broker.yaml"), "io-threads: 2\n"))
+                .port(0).httpPort(0).data(dir.resolve("data")).start();
+        shell = InProcessCli.of(broker);
+    }
+
+    @AfterEach
+    void stop() {
+        broker.close();
+    }
+
+    private String run(String command) {
+        return shell.runOk(command.split(" ", -1)).out();
+    }
+
+    private Channel channel() throws Exception {
+        ConnectionFactory factory = new ConnectionFactory();
+        factory.setUri(broker.amqpUri());
+        factory.setAutomaticRecoveryEnabled(false);
+        return factory.newConnection("tester").createChannel();
+    }
+
+    @Test
+    void shouldListDescribeAndDeleteASubscription() {
+        run("declare address prices.eur --type multicast");
+        run("declare queue audit");
+        run("declare binding amq.topic audit --key prices.#");
+        run("send prices.eur 42 --topic");
+        run("limit audit max-size-messages=9");
+
+        assertThat(run("get topics")).containsPattern("prices.eur +running +0 +1 +1 +1 ");
+        assertThat(run("get subscriptions")).containsPattern("audit +- +- +prices.# +running +yes +0 +1 ");
+        assertThat(run("describe topic prices.eur")).contains("Subscriptions:", "audit");
+        assertThat(run("describe subscription audit")).containsPattern("max-size-messages +9 +run-time +audit");
+        assertThat(run("describe address prices.eur")).containsPattern("Routing types: +multicast");
+        assertThat(shell.runOk("delete", "subscription", "audit").err()).contains("deleted with 1 message");
+        run("delete address prices.eur");
+        assertThat(shell.runOk("get", "topics").err()).contains("No topics found");
+    }
+
+    @Test
+    void shouldPrintTheSelectedMessagesOfATopic() throws Exception {
+        var printed = new FutureTask<>(() -> run("subscribe prices.# --selector amount>5 --count 1"));
+        Channel channel = channel();
+        Thread.startVirtualThread(printed);
+        await().atMost(Duration.ofSeconds(60)).until(() -> broker.counters().consumers() == 1);
+        for (int amount : List.of(1, 9)) {
+            channel.basicPublish("amq.topic", "prices.eur",
+                    new AMQP.BasicProperties.Builder().headers(Map.of("amount", amount)).build(),
+                    ("price " + amount).getBytes(StandardCharsets.UTF_8));
+        }
+
+        assertThat(printed.get(60, TimeUnit.SECONDS)).isEqualTo("price 9\n");
+        channel.getConnection().close();
+    }
+
+    @Test
+    void shouldPrintTheReplyToARequest() throws Exception {
+        assertThat(shell.run("request", "quotes", "EUR").err()).contains("reached no queue");
+        run("declare queue quotes");
+        run("declare queue nobody");
+        assertThat(shell.run("request", "nobody", "EUR", "--timeout", "1").err()).contains("no reply within 1 s");
+        Channel channel = channel();
+        channel.basicConsume("quotes", true, (_, request) -> channel.basicPublish(
+                "", request.getProperties().getReplyTo(), null, request.getBody()), _ -> {});
+
+        assertThat(run("request quotes EUR")).isEqualTo("EUR\n");
+        channel.getConnection().close();
+    }
+
+    @Test
+    @Tag("full")
+    void shouldKeepTheHistoryAcrossACrashAndARestart() throws Exception {
+        run("declare queue full");
+        run("limit full max-size-messages=1 address-full-policy=block");
+        run("declare vhost old");
+        run("declare queue secret --vhost old");
+        Channel channel = channel();
+        channel.basicPublish("", "full", null, new byte[1]);
+        channel.basicPublish("", "full", null, new byte[1]);
+        Path saved = dir.resolve("data/history.json");
+        await().atMost(Duration.ofSeconds(60))
+                .until(() -> Files.exists(saved) && Files.readString(saved).contains("no consumers"));
+        byte[] atCrash = Files.readAllBytes(saved);
+        run("delete vhost old");
+        channel.getConnection().abort(100);
+        broker.close();
+        Files.write(saved, atCrash);
+
+        for (int restarts = 0; restarts < 2; restarts++) {
+            start();
+            assertThat(run("why --since 1h")).containsOnlyOnce("queue full in virtual host /: blocked for")
+                    .contains("tester (user guest)", "no consumers");
+            assertThat(run("why --since 1h -o json")).doesNotContainPattern("\"end\" ?: null");
+            run("declare vhost old");
+            assertThat(run("get events admin_action")).containsOnlyOnce("declared the queue").doesNotContain("secret");
+            broker.close();
+        }
+        Files.writeString(saved, "{\"blocking\": 1");
+        start();
+        assertThat(run("why --since 1h")).doesNotContain("queue full");
+    }
+}

@@ -1,0 +1,140 @@
+package io.sluicemq.test.console;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+
+import io.sluicemq.campaign.StagedIncidents;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.time.Duration;
+import org.awaitility.core.ConditionFactory;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import org.openqa.selenium.JavascriptException;
+
+/** Resolves the {@link StagedIncidents} in a browser, following only what the pages say. */
+@Tag("full")
+class IncidentsConsoleTest {
+
+    private ConsoleDriver browser;
+
+    private static ConditionFactory eventually() {
+        return await().atMost(Duration.ofSeconds(60)).pollDelay(Duration.ZERO)
+                .ignoreException(JavascriptException.class);
+    }
+
+    private void run(String expression) {
+        eventually().until(() -> browser.eval("(" + expression + ", true)").asBoolean());
+    }
+
+    private void see(String... texts) {
+        eventually().untilAsserted(() -> assertThat(browser.text()).contains(texts));
+    }
+
+    private void click(String text) {
+        run("[...document.querySelectorAll('button, a')].find(each => each.textContent.trim() === '" + text
+                + "' && each.checkVisibility()).click()");
+    }
+
+    /** Fills in pairs of field name and value, and submits the form. */
+    private void submit(String form, String... fields) {
+        for (int i = 0; i < fields.length; i += 2) {
+            run("document.querySelector('" + form + " [name=" + fields[i] + "]').value = '" + fields[i + 1] + "'");
+        }
+        run("document.querySelector('" + form + " [type=submit]').click()");
+    }
+
+    private void logIn(String url) {
+        browser.open(url + "/");
+        submit(".login", "name", "guest", "password", "guest");
+        see("Listeners");
+    }
+
+    /** Saves a screenshot if {@code console.shots} names a directory. */
+    private void screenshot(String name) throws IOException {
+        if (System.getProperty("console.shots") instanceof String directory) {
+            browser.screenshot(Path.of(directory, name + ".png"));
+        }
+    }
+
+    @Test
+    void shouldResolveThreeIncidentsAndCreateResources(@TempDir Path dir) throws Exception {
+        try (ConsoleDriver driver = new ConsoleDriver(); StagedIncidents stage = new StagedIncidents(dir, 0)) {
+            browser = driver;
+            browser.size(1280, 900);
+            logIn(stage.shopUrl());
+            see("price-feed (user guest) at", "Subscription daily of legacy-reports (user guest) to prices.eur",
+                    "delete the subscription", "repeated redeliveries", "bridge to-warehouse blocked");
+            screenshot("overview");
+            assertThat(stage.symptoms()).hasSize(3);
+            click("Flow map");
+            see("Topics and exchanges", "prices.eur");
+            assertThat(browser.text()).doesNotContain("amq.topic");
+            run("document.querySelector('.map').scrollIntoView()");
+            screenshot("flow");
+
+            deleteTheAbandonedSubscription();
+            deadLetterThePoisonMessage();
+            createResources();
+            click("Bridges");
+            see("no room", "On the receiving broker");
+            screenshot("bridges");
+            assertThat(browser.drainErrors()).isEmpty();
+            logIn(stage.warehouseUrl());
+            see("is paused by an operator");
+            click("shipments");
+            click("Resume…");
+            submit("dialog");
+
+            eventually().untilAsserted(() -> assertThat(stage.symptoms()).isEmpty());
+        }
+    }
+
+    private void deleteTheAbandonedSubscription() throws IOException {
+        click("Subscriptions");
+        see("All subscriptions", "legacy-reports", "currency = 'EUR'", "no consumer");
+        screenshot("subscriptions");
+        click("prices.eur");
+        see("Topic prices.eur", "1 offline", "configuration, for prices.#");
+        screenshot("topic");
+        click("Delete subscription…");
+        submit("dialog");
+        see("Deleted subscription daily of legacy-reports with");
+    }
+
+    private void deadLetterThePoisonMessage() throws IOException {
+        click("Queues");
+        see("All queues");
+        click("invoices");
+        see("typical of a poison message");
+        screenshot("poison");
+        click("Edit dead-lettering…");
+        submit("dialog", "max-delivery-attempts", "3", "dead-letter-address", "invoices.dead");
+        see("set at run time, for invoices");
+        run("document.querySelector('[aria-label=Settings]').scrollIntoView()");
+        screenshot("settings");
+    }
+
+    private void createResources() {
+        click("Queues");
+        click("Add queue…");
+        submit("dialog", "name", "returns", "arguments", "x-message-ttl=60000");
+        see("Queue returns", "queue argument");
+        click("Edit limits…");
+        submit("dialog", "max-size-messages", "7", "address-full-policy", "fail");
+        see("7 messages; then new messages are rejected");
+        click("Reset…");
+        submit("dialog");
+        see("Removed the run-time settings for returns.");
+        click("Addresses");
+        click("Add address…");
+        submit("dialog", "name", "sales", "types", "anycast,multicast");
+        see("Address sales", "No queues.");
+        click("Add queue…");
+        submit("dialog", "name", "sales.audit", "type", "multicast", "filter", "amount > 5");
+        see("Added queue sales.audit.", "amount > 5");
+        click("sales");
+        see("Topic sales", "sales.audit");
+    }
+}
