@@ -166,7 +166,7 @@ function graphOf(data) {
     const exchanges = [...data.topics.map(each => source('topic', each)), ...data.exchanges.map(each => source('exchange', each))];
     const queues = data.queues.map(each => ({
         id: nodeId('queue', each.vhost, each.name), column: 2, noun: each.subscription ? 'Subscription' : 'Queue', info: each,
-        name: each.subscription?.replace(/^subscription (of )?/, '') ?? each.name,
+        name: each.subscription?.replace(/^subscription (of )?| \(user .*$/gs, '') ?? each.name,
         href: link('flow', 'queue', each.vhost, each.name), blocked: each.waiting_producers > 0, usage: usageOf(each),
         problem: problemsOf(each)[0], stuck: each.paused || problemsOf(each).length > 0,
         flows: each.message_stats.publish_details.rate + each.message_stats.deliver_get_details.rate > 0,

@@ -38,8 +38,8 @@ export function linksPanel({links, links_omitted: omitted}) {
         caption: 'Links by queue', rows: links, key: each => linkId(each) + each.queue, empty: 'No links.',
         columns: [
             {name: 'Link', cell: each => each.kind + ' ' + each.name},
-            {name: 'Queue', cell: each => each.queue && (each.direction === 'out' || each.messages_ready >= 0 && each.messages_ready !== null
-                ? h('a', {href: link('queues', each.vhost, each.queue)}, each.queue) : each.queue)},
+            {name: 'Queue', cell: each => each.queue && (each.direction === 'out' || typeof each.messages_ready === 'number'
+                ? h('a', {class: each.queue.length <= 30 ? 'nowrap' : null, href: link('queues', each.vhost, each.queue)}, each.queue) : each.queue)},
             {name: 'Peer', cell: each => (each.direction === 'out' ? 'to ' : 'from ') + each.peer},
             {name: 'State', cell: each => chip(each.blocked ? 'bad' : each.state === 'flowing' ? 'good' : 'neutral', stateText(each))},
             {name: 'For', number: true, cell: each => f.duration(each.since_ms)},

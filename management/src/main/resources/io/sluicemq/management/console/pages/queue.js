@@ -95,7 +95,7 @@ export const queue = {
                     {name: 'Client', cell: each => clientLink(each.channel_details.connection_name, each.channel_details.client)},
                     {name: 'Unacked', number: true, cell: each => f.count(each.messages_unacknowledged)
                         + (each.prefetch_count ? ' of ' + f.count(each.prefetch_count) : '')},
-                    {name: 'Acked', number: true, cell: each => f.count(each.acknowledged)},
+                    {name: 'Acked or returned', number: true, cell: each => f.count(each.acknowledged)},
                 ],
             })),
             settingsPanel(info.name, settings, context),

@@ -59,7 +59,7 @@ const subscriptionTable = (rows, context, more) => table({
             h('a', {href: link('queues', each.vhost, each.queue)}, each.name ?? '(unnamed)'), h('br'),
             h('span', {class: 'muted'}, (each.shared ? 'shared, ' : '') + (each.durable ? 'durable' : 'non-durable'))]},
         {name: 'Client', sort: 'client_id', cell: each => [each.client_id, each.client_id && h('br'),
-            each.user && h('span', {class: 'muted'}, 'user ' + each.user)]},
+            each.user && h('span', {class: 'muted nowrap'}, 'user ' + each.user)]},
         {name: 'Topic and selector', sort: 'topics', cell: each => [
             each.topics.slice(0, 5).map(name => [h('a', {href: link('topics', each.vhost, name)}, name), ' ']),
             each.topics.length > 5 && '…', each.selector && [h('br'), h('code', null, each.selector)]]},
