@@ -173,7 +173,9 @@ public record TopicHttpRoutes(BrokerAdmin broker, BrokerSnapshotCache snapshots,
             broker.declaredAddresses(host).stream()
                     .filter(address -> address.routingTypes().contains(RoutingType.MULTICAST))
                     .forEach(address -> named.apply(host, address.name()).declared = true);
-            Stream.ofNullable(wanted).forEach(name -> named.apply(host, name));
+            if (wanted != null) {
+                var _ = named.apply(host, wanted);
+            }
         }
         for (ConnectionView each : snapshots.connections(call)) {
             each.details().channels().stream()

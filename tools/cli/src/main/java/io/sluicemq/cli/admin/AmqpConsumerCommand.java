@@ -98,7 +98,7 @@ abstract class AmqpConsumerCommand extends BrokerCommand {
         };
     }
 
-    final void write(Envelope envelope, com.rabbitmq.client.AMQP.BasicProperties properties, byte[] body)
+    final void write(Envelope envelope, AMQP.BasicProperties properties, byte[] body)
             throws IOException {
         byte[] bytes = switch (format) {
             case BODY -> InteractiveTerminal.isAttached()

@@ -3,6 +3,7 @@ package io.sluicemq.cli.admin;
 import io.sluicemq.cli.http.HttpApiClient;
 import io.sluicemq.cli.http.RequestFailedException;
 import io.sluicemq.cli.text.TerminalEscaper;
+import java.io.Console;
 import picocli.CommandLine.Option;
 
 /** A picocli mixin that asks before a destructive action, but only on a terminal, so that scripts never wait. */
@@ -16,8 +17,8 @@ final class Confirmation {
      * @throws RequestFailedException unless the user agrees
      */
     void require(HttpApiClient api, String action) {
-        if (!confirmed && InteractiveTerminal.isAttached()) {
-            String answer = System.console().readLine("%s (%s, virtual host %s)? [y/N] ",
+        if (!confirmed && System.console() instanceof Console console && console.isTerminal()) {
+            String answer = console.readLine("%s (%s, virtual host %s)? [y/N] ",
                     TerminalEscaper.escape(action), api.config().url(), TerminalEscaper.escape(api.virtualHost()));
             if (answer == null || !answer.strip().matches("(?i)y|yes")) {
                 throw new RequestFailedException(400, "cancelled; nothing was changed");

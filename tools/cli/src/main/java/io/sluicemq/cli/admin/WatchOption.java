@@ -35,7 +35,7 @@ final class WatchOption {
             out.print(InteractiveTerminal.isAttached() ? CLEAR_SCREEN : first ? "" : System.lineSeparator());
             out.flush();
             try {
-                print.applyAsInt(api);
+                var _ = print.applyAsInt(api);
             } catch (BrokerUnreachableException | RequestFailedException e) {
                 if (first && !Thread.currentThread().isInterrupted()) {
                     throw e;

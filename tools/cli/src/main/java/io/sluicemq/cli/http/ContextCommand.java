@@ -5,7 +5,6 @@ import io.sluicemq.cli.text.FileErrorFormatter;
 import io.sluicemq.cli.text.JsonYamlCodec;
 import java.io.IOException;
 import java.nio.file.Files;
-import java.util.List;
 import java.util.Map;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
