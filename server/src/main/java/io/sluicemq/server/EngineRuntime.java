@@ -12,10 +12,12 @@ import io.sluicemq.bridge.BridgeEnvironment;
 import io.sluicemq.broker.config.BrokerConfig;
 import io.sluicemq.broker.engine.BrokerEngine;
 import io.sluicemq.broker.recovery.RecoveredBrokerState;
+import io.sluicemq.management.peer.PeerManagement;
 import io.sluicemq.protocol.amqp091.Amqp091MessageFormat;
 import io.sluicemq.protocol.amqp10.Amqp10Provider;
 import io.sluicemq.protocol.amqp10.message.Amqp10MessageFormat;
 import io.sluicemq.protocol.artemis.CoreClusterView;
+import io.sluicemq.protocol.artemis.CoreProvider;
 import io.sluicemq.security.SaslClients;
 import io.sluicemq.server.config.ServerConfig;
 import io.sluicemq.server.config.StorageConfigKeys;
@@ -76,6 +78,7 @@ final class EngineRuntime {
     private @Nullable NettyLoopGroup loops;
     private @Nullable BrokerEngine engine;
     private @Nullable BrokerAdmin operations;
+    private @Nullable PeerManagement management;
     private final SaslClients linkLogins = new SaslClients();
     private @Nullable TcpConnector linkConnector;
     private @Nullable BridgeEngine links;
@@ -115,7 +118,8 @@ final class EngineRuntime {
         engine.connectionMemory().limit(config.limits().connectionMemory());
         engine.blockedPublishDisk().limit(withinStorage(config, config.limits().blockedPublishDisk(), 8));
         operations = engine.operations(Amqp091MessageFormat::message);
-        engine.startServices(Amqp10MessageFormat::message);
+        management = new PeerManagement(operations, engine.brokerId(), ProductVersion.get(), CoreProvider::toSelector);
+        engine.startServices(Amqp10MessageFormat::message, management);
         linkConnector = new TcpConnector(loops, factory.settings().handshakeTimeout());
         links = new BridgeEngine(new BridgeEnvironment(
                 engine, operations, authenticator, Amqp10Provider.options(factory.settings()), loops.all(),
@@ -259,6 +263,9 @@ final class EngineRuntime {
 
     /** Stops the journal and the event loops, and returns whether the journal has closed. */
     boolean close() {
+        if (management != null) {
+            management.close();
+        }
         // Close the journal before the event loops, because its threads post tasks to them.
         boolean stored =
                 store == null || awaitOrLog(JOURNAL_CLOSE_TIMEOUT, closeAsync(store), LogEvent.JOURNAL_NOT_CLOSED,

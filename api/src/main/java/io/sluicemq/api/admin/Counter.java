@@ -69,10 +69,13 @@ public enum Counter {
     /** Parked messages dropped because their connection closed. */
     DROPPED_UNCONFIRMED,
 
-    // ---- events
+    // ---- events and management requests
 
     EVENTS_PUBLISHED("sluicemq_events_published_total", "Event messages added to the queues of their subscribers."),
     EVENTS_DROPPED("sluicemq_events_dropped_total", "Event messages dropped because a subscriber was too far behind."),
+    MANAGEMENT_REQUESTS("sluicemq_management_requests_total", "Messages received at the peers' management addresses."),
+    MANAGEMENT_ERRORS_UNREPORTED("sluicemq_management_errors_unreported_total",
+            "Failed management requests whose error could not be sent to the client."),
 
     // ---- flow control
 

@@ -11,6 +11,9 @@ public interface PublishResult {
     /** The result for a direct reply, whose address counts as one queue. */
     PublishResult DIRECT_REPLY = () -> 1;
 
+    /** The result for a management request, which the broker serves instead of storing it. */
+    PublishResult REQUEST = () -> 1;
+
     /** Returns the number of matching queues, which is 0 for a refusal. */
     int queueCount();
 

@@ -90,6 +90,9 @@ final class AddressResolver {
         RoutingTable<QueueProxy> table = host.table();
         if (isInvalid(name) || unsupported(name) != null || ServiceNames.isEventTopic(name)) {
             return null;
+        } else if (ServiceNames.acceptsRequests(name)) {
+            String exchange = type == RoutingType.MULTICAST ? AddressOperations.TOPIC_EXCHANGE : "";
+            return new PublishDestination(exchange, name, UnroutableOutcome.ACCEPTED);
         } else if (qualified(destination) instanceof QualifiedName qualified) {
             return belongs(qualified) ? toQueue(qualified.queue()) : null;
         } else if (destination.lookup() == Lookup.EXACT) {

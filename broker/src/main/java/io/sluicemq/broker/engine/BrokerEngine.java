@@ -7,6 +7,7 @@ import io.sluicemq.api.Callback;
 import io.sluicemq.api.admin.BrokerAdmin;
 import io.sluicemq.api.admin.BrokerEvent;
 import io.sluicemq.api.admin.Counter;
+import io.sluicemq.api.admin.ManagementService;
 import io.sluicemq.api.blocking.BlockingEpisodeBuffer;
 import io.sluicemq.api.bridge.BridgeBroker;
 import io.sluicemq.api.bridge.BridgeOperations;
@@ -360,11 +361,14 @@ public final class BrokerEngine implements BridgeBroker {
         }
     }
 
-    /** Starts to publish events to their subscribers. Call once, before clients connect. */
-    public void startServices(MessageEncoder encoder) {
+    /** Starts to publish events and to serve management requests. Call once, before clients connect. */
+    public void startServices(MessageEncoder encoder, ManagementService management) {
         EventPublisher publisher = new EventPublisher(hosts, contexts, sessions, encoder);
         for (LoopContext context : contexts) {
-            context.loop.execute(() -> context.metrics.events.setSubscribers(publisher));
+            context.loop.execute(() -> {
+                context.metrics.events.setSubscribers(publisher);
+                sessions[context.loop.index()].serve(management, encoder);
+            });
         }
     }
 

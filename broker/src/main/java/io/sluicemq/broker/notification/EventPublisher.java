@@ -152,7 +152,7 @@ public final class EventPublisher implements EventSource.Subscribers {
         }
     }
 
-    /** As in ActiveMQ, a new subscriber of advisories learns of the existing destinations, connections and consumers. */
+    /** As in ActiveMQ, a new subscriber learns of the existing destinations, connections and consumers. */
     @Override
     public void replay(String virtualHost, String queue, String bindingKey) {
         if (!(hosts.get(virtualHost) instanceof VirtualHost host

@@ -5,6 +5,7 @@ import io.sluicemq.api.message.AddressScope;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.producer.PublishRefusal;
 import io.sluicemq.api.producer.PublishResult;
+import io.sluicemq.api.topology.ServiceNames;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.eventloop.RoutingResult;
@@ -65,6 +66,9 @@ final class RouteCache {
                 && entry.rules == rules
                 && entry.routingKey.equals(message.routingKey())
                 && entry.exchange.equals(message.exchange()) && entry.scope == message.scope() ? entry : null;
+        if (cached == null && ServiceNames.acceptsRequests(message.address())) {
+            return PublishResult.REQUEST; // never cached, so that other messages do not pay for the test
+        }
         VirtualHostPermissions allowedBy = authorizer == null ? null : authorizer.permissions();
         if (authorizer != null && (cached == null || cached.allowedBy != allowedBy)) {
             if (!authorizer.mayPublish(message, null)) {

@@ -376,6 +376,10 @@ public final class ServerSession implements BridgeSession, UnsentMessageBudget.R
                 Field.CLIENT_ID, clientId));
     }
 
+    boolean isClosed() {
+        return closed;
+    }
+
     public boolean isAdmin() {
         return admin;
     }

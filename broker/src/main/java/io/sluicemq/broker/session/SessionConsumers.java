@@ -10,6 +10,7 @@ import io.sluicemq.api.consumer.ConsumerSpec;
 import io.sluicemq.api.consumer.ConsumerTarget;
 import io.sluicemq.api.consumer.Delivery;
 import io.sluicemq.api.consumer.DeliveryConstraint;
+import io.sluicemq.api.topology.Ownership;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.eventloop.CrossLoopCallback;
 import io.sluicemq.broker.eventloop.LoopContext;
@@ -167,8 +168,12 @@ public final class SessionConsumers implements ConsumerOperations {
 
     /** Returns a queue whose messages an admin operation may read or take, or fails the callback and returns null. */
     public @Nullable QueueProxy queueToScan(String name, boolean takes, Callback<?> callback) {
-        return rejectIf(takes ? authorizer.control(name) : authorizer.read(name), callback)
-                ? null
+        if (rejectIf(takes ? authorizer.control(name) : authorizer.read(name), callback)) {
+            return null;
+        }
+        // A subscription is exclusive only so that it ends with its connection.
+        return host.table().queue(name) instanceof QueueProxy queue && queue.ownership().is(Ownership.Kind.SUBSCRIPTION)
+                ? queue
                 : session.topology().accessibleQueue(name, callback);
     }
 

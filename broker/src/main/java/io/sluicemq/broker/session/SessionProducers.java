@@ -14,7 +14,9 @@ import io.sluicemq.api.producer.PublishRefusal;
 import io.sluicemq.api.producer.PublishResult;
 import io.sluicemq.api.session.Broker.SessionSpec;
 import io.sluicemq.api.session.SessionListener;
+import io.sluicemq.api.topology.AddressOperations;
 import io.sluicemq.api.topology.Ownership;
+import io.sluicemq.api.topology.ServiceNames;
 import io.sluicemq.api.topology.TopologyOperations;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
@@ -60,6 +62,7 @@ public final class SessionProducers
     private final SessionListener listener;
     private final InputBudget.Account input;
     private final Set<CreditReservation> credits = new LinkedHashSet<>(0);
+    private @Nullable ManagementRequests requests;
 
     SessionProducers(
             ServerSession session, SessionSpec spec, SessionRegistry registry, SessionBudget budget,
@@ -168,7 +171,10 @@ public final class SessionProducers
     public @Nullable BrokerError checkPublishAccess(String exchange, @Nullable String routingKey) {
         context.loop.assertCurrent();
         String key = Objects.requireNonNullElse(routingKey, "");
-        return isReply(exchange, key) ? null : authorizer.publishTo(exchange, routingKey);
+        return isReply(exchange, key) || ServiceNames.acceptsRequests(key) && !isAdmin()
+                && (exchange.isEmpty() || exchange.equals(AddressOperations.TOPIC_EXCHANGE))
+                        ? null
+                        : authorizer.publishTo(exchange, routingKey);
     }
 
     @Override
@@ -207,6 +213,9 @@ public final class SessionProducers
         PublishResult result = route(message);
         if (!(result instanceof RoutingResult route)) {
             spendUnreserved(producer);
+            if (result == PublishResult.REQUEST) {
+                submitRequest(message, completion, producer);
+            }
             return result;
         }
         context.counters.increment(Counter.PUBLISHED);
@@ -218,6 +227,13 @@ public final class SessionProducers
         }
         publisher.publish(message, route, MulticastAccounts.of(host, message), completion, producer, true);
         return result;
+    }
+
+    private void submitRequest(Message message, @Nullable Completion completion, @Nullable Producer producer) {
+        if (requests == null) {
+            requests = Objects.requireNonNull(registry.management).apply(session);
+        }
+        requests.submit(message, completion, producer);
     }
 
     @Override
@@ -268,7 +284,9 @@ public final class SessionProducers
             result = remote;
         }
         if (!(result instanceof RoutingResult route)) {
-            if (result == PublishRefusal.MATCHING_LIMIT) {
+            if (result == PublishResult.REQUEST && (isAdmin() || registry.management == null)) {
+                return RoutingResult.EMPTY; // an operator's move must not turn stored messages into requests
+            } else if (result == PublishRefusal.MATCHING_LIMIT) {
                 context.metrics.limitExceeded("message to exchange '" + message.exchange() + "' in vhost '"
                         + host.name() + "' over the matching work limit, published by " + session);
             } else if (result == PublishRefusal.NO_DIVERT_TARGET) {
@@ -351,6 +369,10 @@ public final class SessionProducers
 
     @Override
     public void sendDirectReply(Message message) {
+        if (ServiceNames.acceptsRequests(message.address())) {
+            submitRequest(message, null, null);
+            return;
+        }
         int index = DirectReplyAddress.loopOf(message.routingKey(), registry.peers.length);
         context.counters.increment(Counter.PUBLISHED);
         SessionRegistry target = registry.peers[index];

@@ -4,6 +4,8 @@ import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.Callback;
 import io.sluicemq.api.admin.AdminCaller;
 import io.sluicemq.api.admin.BrokerEvent;
+import io.sluicemq.api.admin.ManagementService;
+import io.sluicemq.api.message.MessageEncoder;
 import io.sluicemq.api.session.Broker.SessionSpec;
 import io.sluicemq.api.session.BrokerSession;
 import io.sluicemq.base.LogEvent;
@@ -28,6 +30,7 @@ import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -47,6 +50,8 @@ public final class SessionRegistry {
     final SessionRegistry[] peers;
 
     final SpoolReader spoolReader;
+    @Nullable
+    Function<ServerSession, ManagementRequests> management;
     private final CreditRegistry credits;
     private final LogRateLimiter droppedLines = new LogRateLimiter(TimeUnit.SECONDS.toNanos(30));
 
@@ -84,6 +89,11 @@ public final class SessionRegistry {
         largest.add(
                 session.virtualHost(), bytes, () -> "transactions of connection " + session.label(),
                 () -> session.producers().transactions().count() + " uncommitted");
+    }
+
+    /** Makes this loop's sessions accept management requests. */
+    public void serve(ManagementService service, MessageEncoder encoder) {
+        management = session -> new ManagementRequests(session, service, encoder);
     }
 
     public CreditRegistry credits() {

@@ -71,7 +71,7 @@ public final class LocalTransaction implements Transaction {
         /** Whether this broker could have generated the address of such a message. */
         boolean hasValidReplyAddress(Message message);
 
-        /** Sends such a message immediately. The session may have closed. */
+        /** Sends such a message, or a management request, immediately. The session may have closed. */
         void sendDirectReply(Message message);
     }
 
@@ -117,6 +117,8 @@ public final class LocalTransaction implements Transaction {
         PublishResult found = session.route(message);
         if (found instanceof RoutingResult route && route.size() > 0) {
             uncommitted.add(new PendingPublish(message, route, MulticastAccounts.of(session.host(), message)));
+        } else if (found == PublishResult.REQUEST) {
+            uncommitted.addReply(message);
         }
         return found;
     }

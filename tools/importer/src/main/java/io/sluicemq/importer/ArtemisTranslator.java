@@ -128,7 +128,7 @@ final class ArtemisTranslator {
         boolean management =
                 setting.get("match", "name").text().matches("(activemq|(jms\\.queue\\.)?hornetq)\\.management.*");
         if (management) {
-            setting.skip(Kind.NOT_NEEDED, "SluiceMQ has no management address");
+            setting.skip(Kind.NOT_NEEDED, "management requests need a 'role', and permissions for their reply queues");
         }
         return management;
     }

@@ -105,6 +105,10 @@ public final class Conventions {
     /** Returns the error if a new queue would have the name or the address of a service, or null. */
     public static @Nullable BrokerError checkQueue(QueueSpec queue, String virtualHost) {
         String address = queue.address();
+        if (ServiceNames.acceptsRequests(address) || ServiceNames.acceptsRequests(queue.name())) {
+            return new BrokerError.NotAllowed(BrokerError.Kind.ADDRESS, address, virtualHost,
+                    "the broker serves the requests to '" + address + "', which cannot have queues");
+        }
         return ServiceNames.isEventTopic(address) && queue.routingType() != RoutingType.MULTICAST
                 ? new BrokerError.NotAllowed(BrokerError.Kind.ADDRESS, address, virtualHost,
                         "'" + address + "' is a topic of events, not a queue")

@@ -7,6 +7,7 @@ import io.sluicemq.api.topology.AddressOperations;
 import io.sluicemq.api.topology.Destination;
 import io.sluicemq.api.topology.PublishDestination;
 import io.sluicemq.api.topology.RoutingType;
+import io.sluicemq.api.topology.ServiceNames;
 import io.sluicemq.api.topology.TopologyOperations;
 import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
 import io.sluicemq.base.LoopOwned;
@@ -64,10 +65,6 @@ final class CoreNames {
 
     boolean isJms() {
         return jms;
-    }
-
-    static boolean isManagementAddress(String address) {
-        return address.endsWith("activemq.management") || address.endsWith("hornetq.management");
     }
 
     /** Returns null for an address without a prefix. The client then also receives addresses without prefixes. */
@@ -169,9 +166,10 @@ final class CoreNames {
         return new SubscriptionIdentity(clientId, part.toString(), durable);
     }
 
-    /** Returns whether the name is a reply address that is not a queue of this broker. */
-    boolean isReplyAddress(String name) {
-        return name.startsWith(ConsumerOperations.ReplyAddress.PREFIX) || addresses.isRemote(name);
+    /** Returns whether the name accepts replies or management requests without being a queue of this broker. */
+    boolean isQueueless(String name) {
+        return name.startsWith(ConsumerOperations.ReplyAddress.PREFIX) || addresses.isRemote(name)
+                || ServiceNames.acceptsRequests(name);
     }
 
     // ---- topics

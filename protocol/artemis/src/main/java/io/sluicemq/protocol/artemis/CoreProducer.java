@@ -30,7 +30,6 @@ final class CoreProducer extends ParkingProducer {
     private final String address;
     private final @Nullable JmsDestination prefixed;
     private final boolean generated;
-    private final boolean management;
 
     private byte routingType = CoreHeader.UNSPECIFIED;
     private @Nullable Route route;
@@ -46,7 +45,6 @@ final class CoreProducer extends ParkingProducer {
         this.address = address;
         this.prefixed = connection.names().parseAddress(address);
         this.generated = CoreNames.isGenerated(CoreNames.withoutPrefix(address));
-        this.management = CoreNames.isManagementAddress(address);
         this.ledger = new CreditLedger(this, session);
     }
 
@@ -61,7 +59,7 @@ final class CoreProducer extends ParkingProducer {
             routingType = type;
             route = connection.session().addresses().route(destination());
         }
-        return route.isValid() && !management ? route.current() : null;
+        return route.isValid() ? route.current() : null;
     }
 
     /** Creates the missing queue of the latest {@link #route}, or reports why there is none. */
@@ -94,8 +92,7 @@ final class CoreProducer extends ParkingProducer {
 
     /** HornetQ does not create a missing queue, and credit for it would not be limited by its capacity. */
     void requestCredit(int bytes) {
-        if (prefixed != null && !prefixed.topic() && !prefixed.temporary() && !management
-                && route(routingType) == null) {
+        if (prefixed != null && !prefixed.topic() && !prefixed.temporary() && route(routingType) == null) {
             // The send reports a failure.
             openRoute(session.commands.request(_ -> ledger.onRequest(bytes), _ -> ledger.onRequest(bytes)));
         } else {

@@ -24,6 +24,11 @@ public final class CoreProvider implements ProtocolProvider {
         this.cluster = cluster;
     }
 
+    /** Translates a filter in Artemis' syntax to a JMS selector. */
+    public static String toSelector(String filter) {
+        return CoreFilters.toSelector(filter, CoreDialect.ARTEMIS);
+    }
+
     @Override
     public MessageFormat format() {
         return CoreMessageFormat.INSTANCE;

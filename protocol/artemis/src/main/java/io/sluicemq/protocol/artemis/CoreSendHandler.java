@@ -349,8 +349,6 @@ final class CoreSendHandler {
                 reject(refusal);
             } else if (producer.route(message.routingType()) instanceof PublishDestination destination) {
                 publish(message, destination);
-            } else if (CoreNames.isManagementAddress(producer.address())) {
-                reject(CoreError.unsupported("Core management messages"));
             } else {
                 producer.openRoute(session.commands.request(
                         route -> publish(message, route.current()), error -> reject(CoreError.of(error))));

@@ -8,6 +8,7 @@ import io.sluicemq.api.topology.AddressOperations;
 import io.sluicemq.api.topology.AddressSpec;
 import io.sluicemq.api.topology.PublishDestination;
 import io.sluicemq.api.topology.RoutingType;
+import io.sluicemq.api.topology.ServiceNames;
 import io.sluicemq.api.topology.SubscriptionInfo;
 import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
 import io.sluicemq.base.LoopOwned;
@@ -137,7 +138,7 @@ final class CoreTopology {
                     error -> sendQueueInfo(name, error instanceof BrokerError.NotFound ? null : queue, 0, 0)));
         } else {
             String bare = CoreNames.withoutPrefix(name);
-            boolean usable = isCreatedOnUse(name) || names.isReplyAddress(bare);
+            boolean usable = isCreatedOnUse(name) || names.isQueueless(bare);
             sendQueueInfo(name, usable ? new QueueSpec(bare, true, false, false, new HashMap<>()) : null, 0, 0);
         }
     }
@@ -191,12 +192,12 @@ final class CoreTopology {
         Set<String> queues = new LinkedHashSet<>();
         // The clients expect a temporary topic to have one queue besides its subscriptions.
         boolean isQueue = visibleSource(address) != null;
-        if (!isQueue && !CoreNames.isGenerated(name)
+        if (!isQueue && !CoreNames.isGenerated(name) && !ServiceNames.acceptsRequests(name)
                 && broker.topology().checkAddressAccess(CoreNames.addressPart(name)) instanceof BrokerError refusal) {
             session.fail(CALL, CoreError.of(refusal));
             return;
         }
-        if (isQueue || !names.topicName(name).equals(name)) {
+        if (isQueue || ServiceNames.acceptsRequests(name) || !names.topicName(name).equals(name)) {
             queues.add(CoreNames.queuePart(address));
         }
         if (prefixed == null) {
@@ -213,7 +214,7 @@ final class CoreTopology {
                 || (prefixed != null && prefixed.topic() && !prefixed.temporary())
                 || broker.addresses().addressExists(name)
                 || isCreatedOnUse(address)
-                || names.isReplyAddress(name)
+                || names.isQueueless(name)
                 || names.resolver.exchangeExists(name);
         boolean routingTypes = session.options.version() >= ROUTING_TYPES_VERSION;
         byte artemisType = routingTypes ? PacketType.BINDING_QUERY_RESPONSE_V5 : PacketType.BINDING_QUERY_RESPONSE_V4;
@@ -257,8 +258,6 @@ final class CoreTopology {
         String name = CoreNames.queuePart(CoreNames.withoutPrefix(request.name));
         if (!request.unsupported.isEmpty()) {
             session.fail(call, CoreError.unsupported("the queue attributes " + request.unsupported));
-        } else if (CoreNames.isManagementAddress(name)) {
-            session.fail(call, CoreError.unsupported("Core management messages"));
         } else if (request.temporary && request.requiresResponse && names.isJms() && name.equals(lastQueriedAddress)) {
             // A JMS client would create the temporary queue of a departed requester again, and keep the reply in it.
             session.fail(call, CoreError.of(names.notFound(name)));

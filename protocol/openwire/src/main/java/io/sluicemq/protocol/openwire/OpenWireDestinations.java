@@ -6,6 +6,7 @@ import io.sluicemq.api.topology.AddressOperations;
 import io.sluicemq.api.topology.PublishDestination;
 import io.sluicemq.api.topology.Route;
 import io.sluicemq.api.topology.RoutingType;
+import io.sluicemq.api.topology.ServiceNames;
 import io.sluicemq.api.topology.SubscriptionInfo;
 import io.sluicemq.api.topology.TopologyOperations;
 import io.sluicemq.base.LoopOwned;
@@ -100,7 +101,7 @@ final class OpenWireDestinations {
     /** Authorizes, and if necessary creates, each part of a producer's destination. */
     void resolve(JmsDestination destination, CommandSteps steps, Consumer<Route> found) {
         for (JmsDestination part : parts(destination, steps)) {
-            if (DestinationSyntax.isWildcard(part.name())) {
+            if (DestinationSyntax.isWildcard(part.name()) && !ServiceNames.acceptsRequests(part.name())) {
                 steps.fail(OpenWireError.unsupported("sending to a wildcard destination"));
             } else {
                 resolver.resolve(toBroker(part), steps.then(found));

@@ -157,7 +157,8 @@ class CoreApiTest extends CoreTestBase {
         ClientSession session = (ClientSession) coreSession(CoreClient.ARTEMIS, false);
         assertThatThrownBy(() -> session.createQueue(QueueConfiguration.of("q").setGroupRebalance(true)))
                 .hasMessageContaining("group-rebalance");
-        assertThatThrownBy(() -> send(session, "activemq.management", "m")).hasMessageContaining("management messages");
+        assertThatThrownBy(() -> session.createQueue(QueueConfiguration.of("activemq.management")))
+                .hasMessageContaining("cannot have queues");
     }
 
     @ParameterizedTest
