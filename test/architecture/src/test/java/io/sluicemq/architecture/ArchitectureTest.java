@@ -121,8 +121,10 @@ class ArchitectureTest {
         // The proxy uses it for a linked broker's messages, which arrive through its enqueue method.
         ArchitectureRules.onlyFrom(queue, "enqueuePromised", broker + "transaction.CommitTask", proxy)
                 .check(ProductionCode.CLASSES);
+        // An event must not wait at a gate, so its publisher reserves the capacity itself (decision 0159).
         ArchitectureRules.onlyFrom(proxy, "enqueue",
-                broker + "session.PublishHandler", broker + "deadletter.DeadLetterPublisher")
+                broker + "session.PublishHandler", broker + "deadletter.DeadLetterPublisher",
+                broker + "notification.EventPublisher")
                 .check(ProductionCode.CLASSES);
         // These enqueue only after capacity has been reserved.
         assertThat(methodsOf(broker + "queue.PreparedMessages")).contains("hold");
