@@ -26,6 +26,7 @@ import java.util.concurrent.atomic.AtomicReference;
 import java.util.stream.IntStream;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.node.JsonNodeFactory;
+import tools.jackson.databind.node.ObjectNode;
 
 /** The {@code sluicemq serve} processes that reach each other through a {@link PartitionableNetwork}. */
 final class ClusterProcesses implements AutoCloseable {
@@ -218,12 +219,16 @@ final class ClusterProcesses implements AutoCloseable {
 
     /** Does what {@code sluicemq cluster ACTION SUBJECT} does on a node, and throws if that fails. */
     JsonNode admin(String node, String action, String subject) throws IOException {
+        ObjectNode body = JsonNodeFactory.instance.objectNode();
+        if (!action.equals("init")) {
+            body.put("node", subject);
+        }
         try {
             AdminSocketClient.Response response = action.equals("status") || action.equals("can-stop")
                     ? AdminSocketClient.request(data(node), "GET",
                             action.equals("status") ? "/api/cluster" : "/api/cluster/can-stop?node=" + subject, null)
                     : AdminSocketClient.request(data(node), "POST", "/api/cluster/" + action,
-                            JsonNodeFactory.instance.objectNode().put("node", subject));
+                            body);
             if (!response.isSuccess()) {
                 throw new IOException(response.reason());
             }
