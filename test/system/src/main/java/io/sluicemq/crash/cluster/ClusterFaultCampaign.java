@@ -37,8 +37,6 @@ public final class ClusterFaultCampaign implements Callable<Integer> {
     /** From this many rounds on, an AOT cache with the cluster's classes saves more time than it costs. */
     private static final int ROUNDS_FOR_TRAINING = 15;
 
-    /** The clients' pauses grow with their number, which keeps the total load constant. */
-    private static final int PAUSE_MILLIS_PER_CLIENT = 50;
     /** Stops a node that writes a record which the cluster's record version does not allow. */
     private static final String CHECK_RECORDS = "-ea:io.sluicemq.broker.journal.BrokerJournal";
 
@@ -59,6 +57,10 @@ public final class ClusterFaultCampaign implements Callable<Integer> {
 
     @Option(names = "--election-millis", description = "The nodes' cluster.election-timeout.")
     private int electionMillis = 1_000;
+
+    /** The clients' pauses grow with their number, which keeps the total load constant. */
+    @Option(names = "--pause-millis", description = "A client's longest pause, divided by the number of clients.")
+    private int pauseMillis = 50;
 
     @Option(names = "--aot-cache", description = "An AOT cache to share between runs of one build; created if missing.")
     private Path aotCache;
@@ -86,7 +88,7 @@ public final class ClusterFaultCampaign implements Callable<Integer> {
         if (selected.isEmpty()) {
             throw new CommandLine.ParameterException(new CommandLine(this), "--clients matches no client");
         }
-        var load = new HistoryWorkload.Profile(selected, PAUSE_MILLIS_PER_CLIENT * selected.size(), Integer.MAX_VALUE);
+        var load = new HistoryWorkload.Profile(selected, pauseMillis * selected.size(), Integer.MAX_VALUE);
         try {
             for (int i = 0; i < Math.min(layouts.size(), rounds); i++) {
                 out.println("Layout " + layouts.get(i) + " with the clients " + String.join(", ", selected.keySet()));

@@ -6,6 +6,8 @@ import com.rabbitmq.client.Connection;
 import com.rabbitmq.client.ConnectionFactory;
 import com.rabbitmq.client.Delivery;
 import com.rabbitmq.client.MessageProperties;
+import com.rabbitmq.client.Recoverable;
+import com.rabbitmq.client.RecoveryListener;
 import io.sluicemq.crash.CrashLoadClient;
 import java.io.IOException;
 import java.util.List;
@@ -26,6 +28,7 @@ final class RecoveringAmqp091Client implements HistoryClient {
     private final BlockingQueue<Delivery> deliveries = new LinkedBlockingQueue<>();
     private boolean consuming;
     private volatile boolean interrupted;
+    private volatile boolean recovering;
 
     RecoveringAmqp091Client(List<Integer> ports, String queue) throws IOException, TimeoutException {
         this.queue = queue;
@@ -33,6 +36,17 @@ final class RecoveringAmqp091Client implements HistoryClient {
         factory.setAutomaticRecoveryEnabled(true);
         connection = factory.newConnection(ports.stream().map(port -> new Address("127.0.0.1", port)).toList());
         connection.addShutdownListener(_ -> interrupted = true);
+        ((Recoverable) connection).addRecoveryListener(new RecoveryListener() {
+            @Override
+            public void handleRecoveryStarted(Recoverable recoverable) {
+                recovering = true;
+            }
+
+            @Override
+            public void handleRecovery(Recoverable recoverable) {
+                recovering = false;
+            }
+        });
         confirming = connection.createChannel();
         confirming.confirmSelect();
         transacted = connection.createChannel();
@@ -79,6 +93,10 @@ final class RecoveringAmqp091Client implements HistoryClient {
 
     @Override
     public void rollback() throws IOException {
+        // A request of the recovery that waits behind this one is not woken up if the connection fails again.
+        if (recovering) {
+            throw new IOException("the connection is recovering");
+        }
         interrupted = false;
         transacted.txRollback();
     }
