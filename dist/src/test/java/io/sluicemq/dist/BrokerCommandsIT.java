@@ -451,6 +451,33 @@ class BrokerCommandsIT {
     }
 
     @Test
+    void shouldWorkOnChosenMessagesAndExportThem() throws Exception {
+        shell.runOk("declare", "queue", "q");
+        shell.runOk("declare", "queue", "other");
+        shell.runOk("send", "q", "small", "--count", "3");
+        Path large = Files.writeString(dir.resolve("large"), "0123456789".repeat(100_000));
+        shell.runOk("send", "q", "--file", large.toString(), "-p", "priority=7");
+        String file = dir.resolve("q.jsonl").toString();
+        String saved = dir.resolve("saved").toString();
+
+        assertThat(shell.runOk("browse", "q", "--count", "2").err()).contains("add --after ");
+        assertThat(shell.runOk("export-messages", "q", file).err()).isEqualTo("4 messages exported\n");
+        assertThat(shell.runOk("import-messages", "other", file, "--skip", "2").err())
+                .isEqualTo("2 messages imported\n");
+        String id = shell.runOk("browse", "other", "--selector", "JMSPriority = 7", "-o", "json").json().get(0)
+                .path("id").asString();
+        shell.runOk("browse", "other", "--id", id, "--save-body", saved);
+        assertThat(Path.of(saved)).hasSameBinaryContentAs(large);
+
+        assertThat(shell.runOk("copy", "other", "--id", id, "--to", "q").err()).startsWith("1 message copied");
+        assertThat(shell.runOk("delete", "messages", "q", "-s", "JMSPriority = 7", "--dry-run").err())
+                .isEqualTo("2 messages would be deleted\n");
+        assertThat(shell.runOk("delete", "messages", "q", "-s", "JMSPriority = 7").err())
+                .isEqualTo("2 messages deleted, 3 remaining\n");
+        assertThat(shell.run("deliver", "other", "--id", id).code()).as("it is not scheduled").isEqualTo(1);
+    }
+
+    @Test
     void shouldMoveAndRetryAndPurge() {
         shell.runOk("declare", "queue", "dead");
         shell.runOk("declare", "queue", "q", "-a", "x-dead-letter-exchange=", "-a", "x-dead-letter-routing-key=dead");

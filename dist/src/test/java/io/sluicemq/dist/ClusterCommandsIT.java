@@ -116,6 +116,20 @@ class ClusterCommandsIT {
         nodes.keySet().forEach(node -> awaitText(node, "/api/vhosts", "200 "));
     }
 
+    /** The body needs several requests in each direction. */
+    private void workOnMessages(String follower) throws IOException {
+        Path body = Files.writeString(dir.resolve("body"), "0123456789".repeat(100_000));
+        String file = dir.resolve("q.jsonl") + " --vhost old";
+        remote(follower, "declare queue moved --vhost old");
+        remote(follower, "send q --vhost old --file " + body);
+        remote(follower, "export-messages q " + file);
+        remote(follower, "import-messages q " + file);
+        remote(follower, "move q --to moved --vhost old");
+        String id = remote(follower, "browse moved --vhost old").lines().toList().get(2).split(" ", 2)[0];
+        remote(follower, "browse moved --vhost old --id " + id + " --save-body " + dir.resolve("saved"));
+        assertThat(dir.resolve("saved")).hasSameBinaryContentAs(body);
+    }
+
     @Test
     void shouldReplicateSettingsAndUsersThroughFailoverAndRecovery() throws Exception {
         start("a", GUEST + BOB);
@@ -140,6 +154,7 @@ class ClusterCommandsIT {
         remote("c", "declare vhost old");
         remote("c", "declare queue q --vhost shop");
         remote("c", "declare queue q --vhost old");
+        workOnMessages("c");
         remote("c", "delete vhost old");
         remote("c", "pause q --vhost shop");
         remote("c", "declare address news --type multicast --vhost shop");

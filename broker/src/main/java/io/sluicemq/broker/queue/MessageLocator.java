@@ -264,7 +264,14 @@ final class MessageLocator {
             return queue.unacked.contains(entry)
                     ? locate(entry, delayed ? MessageState.DELAYED : MessageState.UNACKNOWLEDGED)
                     : null;
-        }, content -> queue.redeliveries.requeueNow(entry) ? takeReady(level, entry.sequence, content) : null);
+        }, content -> takeDelayed(entry, level, content));
+    }
+
+    private @Nullable QueueEntry takeDelayed(QueueEntry entry, int level, Message content) {
+        // The requeue may resume a producer, whose message may cause this one to be dispatched.
+        return queue.redeliveries.requeueNow(entry) && locateReady(level, entry.sequence) != null
+                ? takeReady(level, entry.sequence, content)
+                : null;
     }
 
     private static Location locate(QueueEntry entry, MessageState state) {

@@ -34,6 +34,8 @@ public final class ConsoleHttpRoutes {
             "pages/flow.js",
             "pages/history.js",
             "pages/links.js",
+            "pages/message.js",
+            "pages/messages.js",
             "pages/overview.js",
             "pages/permissions.js",
             "pages/queue.js",

@@ -54,7 +54,7 @@ export function query(parameters) {
     return pairs.length === 0 ? '' : '?' + new URLSearchParams(pairs);
 }
 
-async function request(method, url, {body, headers, signal} = {}) {
+async function request(method, url, {body, headers, signal, asBlob} = {}) {
     if (loginChange) {
         await loginChange;
     }
@@ -72,12 +72,15 @@ async function request(method, url, {body, headers, signal} = {}) {
                 ...(body === undefined ? {} : {'Content-Type': 'application/json'}),
                 ...headers,
             },
-            body: body === undefined ? undefined : JSON.stringify(body),
+            body: body === undefined || body instanceof Blob ? body : JSON.stringify(body),
             // Suppresses the browser's cached credentials and login prompt.
             credentials: 'omit',
             cache: 'no-store',
-            signal: signal ? AbortSignal.any([signal, AbortSignal.timeout(40_000)]) : AbortSignal.timeout(40_000),
+            signal: asBlob ? undefined : signal ? AbortSignal.any([signal, AbortSignal.timeout(40_000)]) : AbortSignal.timeout(40_000),
         });
+        if (asBlob && response.ok) {
+            return await response.blob();
+        }
         text = await response.text(); // the connection may fail while reading the body
     } catch (e) {
         if (e.name === 'AbortError') {
@@ -98,6 +101,7 @@ async function request(method, url, {body, headers, signal} = {}) {
     }
     const failure = new ApiError(
         response.status, json?.error ?? 'failed', json?.reason ?? response.status + ' ' + response.statusText);
+    failure.body = json;
     if (response.status === 401 && !loginChange && sessionStorage.getItem(KEY) === authorization) {
         logOut();
         logoutHandler(failure);
@@ -107,5 +111,6 @@ async function request(method, url, {body, headers, signal} = {}) {
 
 export const get = (url, signal) => request('GET', url, {signal});
 export const post = (url, body) => request('POST', url, {body: body ?? {}});
+export const download = (url, body) => request(body ? 'POST' : 'GET', url, {body, asBlob: true});
 export const put = (url, body) => request('PUT', url, {body: body ?? {}});
 export const remove = (url, headers) => request('DELETE', url, {headers});

@@ -9,6 +9,7 @@ import {overview} from './pages/overview.js';
 import {flow} from './pages/flow.js';
 import {queues} from './pages/queues.js';
 import {queue} from './pages/queue.js';
+import {messages} from './pages/messages.js';
 import {subscriptions, topic, topics} from './pages/topics.js';
 import {address, addresses} from './pages/addresses.js';
 import {links} from './pages/links.js';
@@ -30,6 +31,7 @@ const PAGES = {
     '': {0: overview},
     flow: {0: flow, 1: flow, 3: flow},
     queues: {0: queues, 2: queue},
+    messages: {2: messages},
     topics: {0: topics, 2: topic},
     subscriptions: {0: subscriptions},
     addresses: {0: addresses, 2: address},
@@ -142,6 +144,7 @@ function context() {
     const isShown = () => model.route.path === route.path;
     return {
         route,
+        isShown,
         params: route.params,
         state: route.state,
         overview: model.overview,

@@ -368,22 +368,3 @@ export function errorText(failure) {
         ? 'No response: ' + failure.message + '. The outcome of the request is unknown.'
         : 'Rejected: ' + failure.message + ' (' + failure.status + ')';
 }
-
-// ---- messages
-
-/** The size of the returned, possibly truncated payload. */
-const shownBytes = ({payload, payload_encoding: encoding}) => encoding === 'base64'
-    ? payload.length / 4 * 3 - (/=*$/.exec(payload)[0].length) : new TextEncoder().encode(payload).length;
-
-export function messages(list) {
-    return h('ol', {class: 'messages'}, list.map(message => h('li', null,
-        h('div', {class: 'muted'},
-            'from ' + exchangeName(message.exchange), message.routing_key !== '' && ' · key ' + message.routing_key,
-            ' · ' + f.bytes(message.payload_bytes), message.redelivered && ' · redelivered',
-            message.published && ' · published ' + f.dateTime(message.published)),
-        h('pre', {tabindex: '0', 'aria-label': 'body'}, message.payload,
-            shownBytes(message) < message.payload_bytes && '…\n(the first ' + f.bytes(shownBytes(message)) + ')',
-            message.payload_encoding === 'base64' && '\n(base64)'),
-        h('details', null, h('summary', null, 'Properties'),
-            h('pre', {tabindex: '0', 'aria-label': 'properties'}, JSON.stringify(message.properties, null, 2))))));
-}

@@ -8,6 +8,8 @@ import io.sluicemq.api.admin.MessageOperationStatus.State;
 import io.sluicemq.api.admin.MessageSelection;
 import io.sluicemq.api.admin.OperationRejectedException;
 import io.sluicemq.api.users.AdminRole;
+import io.sluicemq.api.value.FieldValueConverter;
+import io.sluicemq.base.LogSanitizer;
 import io.sluicemq.management.http.route.ApiException;
 import io.sluicemq.management.http.route.ApiJson;
 import io.sluicemq.management.http.route.ApiRequest;
@@ -20,6 +22,7 @@ import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.TimeUnit;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import tools.jackson.databind.node.ObjectNode;
 
@@ -31,6 +34,7 @@ public final class MessageOperationHttpRoutes {
     private static final int MAX_RUNNING_PER_USER = 4;
     private static final int MAX_KEPT = 100;
     private static final int MAX_WAIT_SECONDS = 20;
+    private static final int MAX_SELECTOR_CHARACTERS = 1000;
 
     private static final class Operation {
         private final String id = UUID.randomUUID().toString();
@@ -49,7 +53,7 @@ public final class MessageOperationHttpRoutes {
             this.user = call.login().user().name();
             this.virtualHost = call.virtualHost();
             this.queue = call.path("name");
-            this.selector = selector;
+            this.selector = LogSanitizer.sanitize(selector, MAX_SELECTOR_CHARACTERS);
             this.action = action;
         }
 
@@ -116,6 +120,9 @@ public final class MessageOperationHttpRoutes {
         if (hasTarget(kind) && (queue == null ? exchange == null : exchange != null || !call.routingKey().isEmpty())) {
             throw ApiException.badRequest("expected either queue, or exchange and routing_key, in the body");
         }
+        if (Stream.of(queue, exchange).anyMatch(name -> name != null && !FieldValueConverter.fitsShortString(name))) {
+            throw ApiException.badRequest("the name of the destination is longer than 255 bytes");
+        }
         return new MessageAction(kind, exchange == null ? "" : ExchangeHttpRoutes.resolveName(exchange),
                 queue == null ? call.routingKey() : queue, call.flag("preview", false));
     }
@@ -128,8 +135,8 @@ public final class MessageOperationHttpRoutes {
         CompletableFuture<MessageOperationStatus> result;
         synchronized (operations) {
             List<Operation> running = operations.stream().filter(each -> !each.ended.isDone()).toList();
-            if (running.size() >= MAX_RUNNING
-                    || running.stream().filter(each -> each.user.equals(operation.user)).count() >= MAX_RUNNING_PER_USER) {
+            long own = running.stream().filter(each -> each.user.equals(operation.user)).count();
+            if (running.size() >= MAX_RUNNING || own >= MAX_RUNNING_PER_USER) {
                 throw ApiException.busy("too many operations on messages are running");
             }
             result = broker.apply(call.actor(), operation.virtualHost, operation.queue, selection, operation.action,
@@ -143,6 +150,7 @@ public final class MessageOperationHttpRoutes {
             operation.failure = failure instanceof CompletionException ? failure.getCause() : failure;
             operation.status = failure == null ? status : operation.status;
             operation.ended.complete(true);
+            operation.cancellation.complete(true); // until then, it refers to the scan and its messages
         });
         ApiResponse response = respond(call, operation, wait);
         if (result.isCompletedExceptionally() && operation.status.processed() == 0) {

@@ -42,22 +42,6 @@ export const ACTIONS = {
             return queue.name + (queue.paused ? ' is resumed.' : ' is paused.');
         },
     }),
-    move: queue => ({
-        heading: 'Move messages from ' + queue.name, button: 'Move',
-        text: 'Moves messages from the head of the queue in transactional batches, without loss or duplication.',
-        fields: [
-            {name: 'where', label: 'To', options: [['queue', 'the queue named below'], ['origin', 'their original queue (dead-lettered messages)']]},
-            {name: 'to', label: 'Queue'},
-            {name: 'count', label: 'Count', type: 'number', min: '1', hint: 'Leave empty to move all messages.'},
-        ],
-        action: async ({where, to, count}) => {
-            const body = {...(where === 'queue' ? {queue: to} : {}), ...(count ? {count: Number(count)} : {})};
-            const moved = await api.post(
-                api.path('queues', queue.vhost, queue.name, where === 'queue' ? 'move' : 'retry'), body);
-            return 'Moved ' + f.plural(moved.processed, 'message') + '; ' + f.count(moved.remaining) + ' remain.'
-                + (moved.reason ? ' Stopped early: ' + moved.reason : '');
-        },
-    }),
     delete: queue => ({
         heading: 'Delete ' + queue.name, danger: true, button: 'Delete queue',
         text: 'Deletes the queue with its ' + f.plural(queue.messages, 'message') + ' and bindings, and cancels '
@@ -74,7 +58,6 @@ export const ACTIONS = {
 export const getFields = [
     {name: 'count', label: 'Count', type: 'number', min: '1', max: '100', value: '10', required: true},
     {name: 'mode', label: 'Mode', options: [
-        ['browse', 'browse (leave in the queue)'],
         ['ack_requeue_true', 'get and requeue (mark as redelivered)'],
         ['ack_requeue_false', 'get and acknowledge (remove)'],
         ['reject_requeue_false', 'get and reject (dead-letter)'],
@@ -82,6 +65,5 @@ export const getFields = [
 ];
 
 export function getMessages(queue, {count, mode}) {
-    const at = api.path('queues', queue.vhost, queue.name, mode === 'browse' ? 'browse' : 'get');
-    return api.post(at, {count: Number(count), ...(mode === 'browse' ? {} : {ackmode: mode}), encoding: 'auto', truncate: 10_000});
+    return api.post(api.path('queues', queue.vhost, queue.name, 'get'), {count: Number(count), ackmode: mode, truncate: 10_000});
 }

@@ -4,13 +4,14 @@ import {h, announce} from '../dom.js';
 import * as api from '../api.js';
 import * as f from '../format.js';
 import {
-    argumentsOf, showDialog, chip, exchangeLink, exchangeName, detailList, usageMeter, isLimited, describeLimits, link, readOnlyHint, messages,
+    argumentsOf, showDialog, chip, exchangeLink, exchangeName, detailList, usageMeter, isLimited, describeLimits, link, readOnlyHint,
     declaredLimits, panel, table, title, capitalized, clientLink, health, tile,
 } from '../components.js';
 import {ACTIONS, getFields, getMessages} from './actions.js';
 import {limitsButton, settingsPanel} from './effective.js';
 import {historyCharts, loadHistory} from './history.js';
 import {linksPanel} from './links.js';
+import {messageDetails} from './message.js';
 import {deleteSubscriptionButton, subscriptionOf} from './topics.js';
 import {explainBlocking, problemAdvice} from './why.js';
 
@@ -142,9 +143,9 @@ function actions(info, subscription, context) {
         }),
     }, text);
     return h('div', {class: 'actions', role: 'group', 'aria-label': 'Actions'}, links,
+        h('a', {class: 'button', href: link('messages', info.vhost, info.name)}, 'Browse messages'),
         action('publish', 'Publish…'),
         h('button', {type: 'button', onclick: () => showGetDialog(info, context)}, 'Get messages…'),
-        action('move', 'Move…'),
         action('pause', info.paused ? 'Resume…' : 'Pause…'),
         action('purge', 'Purge…', true),
         info.subscription && subscription?.consumers === 0 ? deleteSubscriptionButton(subscription, context, '#/subscriptions')
@@ -173,7 +174,7 @@ function messagePanel({state: pageState, render}) {
     const {list, at} = pageState.messages;
     return h('section', {class: 'panel', id: 'found', tabindex: '-1', key: 'found', 'aria-label': 'Messages'},
         h('h2', null, f.plural(list.length, 'message') + ' at ' + f.clock(at)),
-        messages(list),
+        h('ol', {class: 'messages'}, list.map(each => h('li', null, messageDetails(each)))),
         h('button', {
             type: 'button', onclick: () => {
                 pageState.messages = null;

@@ -53,7 +53,7 @@ class ConsoleTest {
     private static final String HOSTILE_NAME = "<img src=x onerror=alert(1)>/%2F?#&\"'";
     private static final List<String> PAGES = List.of(
             "", "flow", "queues", "queues/%2F/orders", "addresses", "exchanges", "exchanges/%2F/stocks", "connections",
-            "queues/%2F/reports", "events", "settings", "flow/queue/%2F/orders", "flow/exchange/%2F/stocks",
+            "messages/%2F/orders", "queues/%2F/reports", "events", "settings", "flow/queue/%2F/orders", "flow/exchange/%2F/stocks",
             "flow/vhost/%2F/-", "cluster", "why", "users", "permissions", "vhosts", "vhosts/other",
             "topics", "subscriptions", "links", "addresses/%2F/orders", "nothing/of/that");
 
@@ -557,9 +557,10 @@ class ConsoleTest {
         click("Resume…");
         submit();
         awaitText("letters is resumed.");
+        click("Browse messages");
+        awaitText("1 message found");
         click("Move…");
-        fill("to", "no such queue");
-        browser.eval("document.querySelector('dialog [name=where]').value = 'queue'");
+        fill("queue", "no such queue");
         submit();
         awaitDialogError(
                 "Rejected: queue 'letters' in vhost '/': the destination routes a message to no queue (400)");
@@ -584,11 +585,12 @@ class ConsoleTest {
         awaitText("to die");
         eventually().until(() -> channel.messageCount("dead") == 1);
 
-        go("queues/%2F/dead");
-        click("Move…");
-        fill("where", "origin");
+        go("messages/%2F/dead");
+        awaitText("1 message found");
+        click("Retry…");
+        awaitText("Retry: 1 message");
         submit();
-        awaitText("Moved 1 message; 0 remain.");
+        awaitText("Retried 1 message.");
         assertThat(channel.messageCount("work")).isEqualTo(1);
 
         go("queues/%2F/work");
@@ -851,12 +853,12 @@ class ConsoleTest {
     void shouldPreserveFocusAcrossUpdates() {
         go("queues/%2F/prices");
         browser.eval(
-                "[...document.querySelectorAll('summary, a, button')].find(each => each.textContent === 'Move…').focus()");
+                "[...document.querySelectorAll('summary, a, button')].find(each => each.textContent === 'Publish…').focus()");
         String sum = "document.querySelectorAll('.tiles .muted')[2].textContent";
         String before = browser.eval(sum).asString();
         until(sum + " !== " + quoted(before));
 
-        assertThat(browser.eval("document.activeElement.textContent").asString()).isEqualTo("Move…");
+        assertThat(browser.eval("document.activeElement.textContent").asString()).isEqualTo("Publish…");
     }
 
     @Test

@@ -1,0 +1,319 @@
+// Searches a queue's messages, and retries, moves, copies, deletes, exports and imports them.
+
+import {h, announce} from '../dom.js';
+import * as api from '../api.js';
+import * as f from '../format.js';
+import {chip, errorText, InputError, link, panel, readOnlyHint, showDialog, table, title} from '../components.js';
+import {messageDetails, save} from './message.js';
+
+const PAGE_SIZE = 25;
+const PREVIEW_BYTES = 200;
+const DETAIL_BYTES = 200_000;
+const IMPORT_CHARACTERS = 512 * 1024;
+const STATES = ['ready', 'scheduled', 'delayed', 'unacknowledged', 'deferred'];
+
+const ACTIONS = {
+    retry: {name: 'Retry', done: 'Retried', effect: 'Returns # to the queue that dead-lettered each.'},
+    move: {name: 'Move', done: 'Moved', effect: 'Moves # to another queue.', target: true},
+    copy: {name: 'Copy', done: 'Copied', effect: 'Copies # to a queue.', target: true},
+    deliver: {name: 'Deliver now', done: 'Made ready', effect: 'Ends the wait of #.'},
+    delete: {name: 'Delete', done: 'Deleted', effect: 'Deletes #. This cannot be undone.', danger: true},
+};
+
+const queuePath = ({route}, ...more) => api.path('queues', ...route.rest, ...more);
+const operationPath = operation => api.path('operations', operation.vhost, operation.id);
+const isRunning = operation => operation.state === 'running' || operation.state === 'blocked';
+
+/** The search conditions, as the API takes them. */
+const conditions = ({params}) => ({selector: params.get('selector') || '', states: params.get('state') ? [params.get('state')] : null});
+
+/** The ticked messages or, if there are none, all that match. */
+const selection = context => context.state.ticked.size > 0 ? {ids: [...context.state.ticked]} : conditions(context);
+
+export const messages = {
+    title: ({rest}) => 'Messages in ' + rest[1],
+
+    // A search may read the whole queue, so polling does not repeat it.
+    async load(context, signal) {
+        const [vhost, name] = context.route.rest;
+        const [info, operations] = await Promise.all([
+            api.get(queuePath(context), signal),
+            context.canOperate ? api.get(api.path('operations', vhost), signal) : [],
+        ]);
+        if (context.canOperate && context.state.search?.conditions !== JSON.stringify(conditions(context))) {
+            search(context, ['']);
+        }
+        return {info, operations: operations.filter(each => each.queue === name && !each.preview && each.action !== 'count')};
+    },
+
+    view({info, operations}, context) {
+        const {search: found, opened} = context.state;
+        return [
+            title(['Messages in ', h('a', {class: 'name', href: link('queues', info.vhost, info.name)}, info.name)],
+                h('span', {class: 'muted'}, [[info.messages_ready, 'ready'], [info.messages_unacknowledged, 'unacknowledged'],
+                    [info.messages_delayed, 'scheduled or delayed'], [info.messages_deferred, 'deferred']]
+                    .filter(([count], i) => i === 0 || count > 0).map(([count, state]) => f.count(count) + ' ' + state).join(' · '))),
+            !found ? readOnlyHint() : [
+                searchForm(context),
+                operations.some(isRunning) && operationsPanel('Running', operations.filter(isRunning), context),
+                h('section', {class: 'panel', key: 'results', 'aria-label': 'Messages'}, toolbar(context), results(found, context)),
+                opened && h('section', {class: 'panel', id: 'opened', key: 'opened', tabindex: '-1', 'aria-label': 'Message'},
+                    h('h2', null, 'Message ' + opened.id),
+                    messageDetails(opened),
+                    h('div', {class: 'actions'},
+                        button('Download body', context, async () =>
+                            save(await api.download(queuePath(context, 'messages', opened.id, 'body')), opened.id + '.bin')),
+                        button('Close', context, () => { context.state.opened = null; }))),
+                !operations.every(isRunning) && operationsPanel('Recent operations', operations.filter(each => !isRunning(each)).slice(0, 5), context),
+            ],
+        ];
+    },
+};
+
+/** A button whose action may take a while, and may fail. */
+const button = (text, context, action, attributes) => h('button', {
+    type: 'button', ...attributes, onclick: async () => {
+        context.state.error = null;
+        try {
+            await action();
+        } catch (e) {
+            context.state.error = errorText(e);
+        }
+        context.state.busy = null;
+        context.render();
+    },
+}, text);
+
+function showProgress(context, text) {
+    context.state.busy = text;
+    context.render();
+}
+
+// ---- search
+
+/** Shows the page at the last of `cursors`. Each request scans for a short time, so rows appear as they are found. */
+async function search(context, cursors) {
+    const {state} = context;
+    const found = {conditions: JSON.stringify(conditions(context)), cursors, rows: [], next: cursors.at(-1), examined: 0, running: true};
+    Object.assign(state, {search: found, ticked: new Set(), opened: null, error: null});
+    try {
+        while (found.running && found.next !== null && found.rows.length < PAGE_SIZE && state.search === found && context.isShown()) {
+            const page = await api.post(queuePath(context, 'browse'),
+                {...conditions(context), after: found.next, count: PAGE_SIZE - found.rows.length, truncate: PREVIEW_BYTES});
+            found.rows.push(...page.items);
+            found.next = page.next;
+            found.examined += page.examined;
+            if (page.unreadable > 0) {
+                found.error = 'Some messages cannot be read from the journal, and are not shown.';
+            }
+            context.render();
+        }
+        announce('Showing ' + f.plural(found.rows.length, 'message') + '.');
+    } catch (e) {
+        found.error = errorText(e);
+    }
+    found.running = false;
+    context.render();
+}
+
+const searchForm = context => h('form', {
+    class: 'filters', role: 'search', key: 'search', onsubmit: event => {
+        event.preventDefault();
+        const {selector, state} = event.target.elements;
+        const params = {selector: selector.value.trim(), state: state.value};
+        if (Object.entries(params).every(([name, value]) => (context.params.get(name) || '') === value)) {
+            search(context, ['']);
+        } else {
+            context.setParams(params);
+        }
+    },
+},
+    h('label', {class: 'grow'}, h('span', null, 'Selector on headers and properties (JMS syntax)'), h('input', {
+        type: 'search', name: 'selector', value: context.params.get('selector') || '', autocomplete: 'off', spellcheck: 'false',
+        placeholder: "customer = 'c-17' AND JMSPriority > 4",
+    })),
+    h('label', null, h('span', null, 'State'), h('select', {name: 'state', value: context.params.get('state') || ''},
+        h('option', {value: ''}, 'all'), STATES.map(each => h('option', {value: each}, each)))),
+    h('button', {type: 'submit', class: 'primary'}, 'Search'));
+
+function results(found, context) {
+    const {ticked} = context.state;
+    const first = (found.cursors.length - 1) * PAGE_SIZE;
+    const some = field => found.rows.some(each => each[field]);
+    return [
+        table({
+            caption: 'Messages', rows: found.rows, key: each => each.state + each.id, empty: found.running ? 'Searching…' : 'No messages.',
+            columns: [
+                {name: 'ID', cell: each => h('span', {class: 'pick'},
+                    h('input', {
+                        type: 'checkbox', checked: ticked.has(each.id), 'aria-label': 'Select ' + each.id, onchange: event => {
+                            ticked[event.target.checked ? 'add' : 'delete'](each.id);
+                            context.render();
+                        },
+                    }),
+                    button(each.id, context, () => open(each, context), {class: 'as-link'}))},
+                {name: 'State', cell: each => each.state + (each.state === 'scheduled' ? ' for ' + f.dateTime(each.deliver_at) : '')},
+                {name: 'Type', cell: each => each.body_type},
+                {name: 'Size', number: true, cell: each => f.bytes(each.payload_bytes)},
+                {name: 'Age', number: true, cell: each => f.duration(each.age_ms)},
+                {name: 'Failed deliveries', number: true, cell: each => f.count(each.delivery_count)},
+                some('dead_letter') && {name: 'Reason', cell: each => each.dead_letter?.reason},
+                some('dead_letter') && {name: 'Origin', cell: ({dead_letter: death}) =>
+                    death && h('a', {href: link('queues', context.route.rest[0], death.queue)}, death.queue)},
+                {name: 'Body', wide: true, cell: each => h('code', null, each.payload_encoding === 'base64' ? '(binary)' : f.truncate(each.payload, 36))},
+            ].filter(Boolean),
+        }),
+        found.error && h('p', {class: 'error', role: 'alert'}, found.error),
+        h('nav', {class: 'pager', 'aria-label': 'Pages'},
+            h('button', {type: 'button', disabled: first === 0, onclick: () => search(context, found.cursors.slice(0, -1))}, '← Previous'),
+            h('span', null, found.running ? 'Searching: ' + f.plural(found.examined, 'message') + ' examined'
+                : first === 0 && found.next === null ? f.plural(found.rows.length, 'message') + ' found' : 'Page ' + found.cursors.length),
+            found.running ? h('button', {type: 'button', onclick: () => { found.running = false; }}, 'Stop')
+                : h('button', {type: 'button', disabled: !found.next, onclick: () => search(context, [...found.cursors, found.next])}, 'Next →')),
+    ];
+}
+
+async function open(row, context) {
+    const [message] = await api.post(queuePath(context, 'browse'), {ids: [row.id], truncate: DETAIL_BYTES});
+    if (!message) {
+        throw new InputError('The message has left the queue.');
+    }
+    context.state.opened = message;
+    context.render();
+    document.getElementById('opened')?.focus();
+}
+
+// ---- operations
+
+function toolbar(context) {
+    const {ticked, busy, error, search: found} = context.state;
+    const applies = {retry: found.rows.some(each => each.dead_letter), deliver: found.rows.some(each => each.state === 'scheduled')};
+    const {selector, states} = conditions(context);
+    const disabled = Boolean(busy) || found.rows.length === 0;
+    return [
+        h('div', {class: 'actions', role: 'group', 'aria-label': 'Actions'},
+            h('b', null, ticked.size > 0 ? f.count(ticked.size) + ' selected:' : selector || states ? 'All matching messages:' : 'All messages:'),
+            Object.entries(ACTIONS).filter(([action]) => applies[action] ?? true).map(([action, {name, danger}]) =>
+                button(name + '…', context, () => confirm(action, context), {key: action, class: danger ? 'danger' : null, disabled})),
+            button('Export', context, () => exportMessages(context), {disabled}),
+            button('Import…', context, () => showImport(context), {disabled: Boolean(busy)}),
+            h('span', {class: 'muted', role: 'status'}, busy)),
+        error && h('p', {class: 'error', role: 'alert'}, error),
+    ];
+}
+
+/** Waits for the end of an operation. */
+async function follow(started, onProgress) {
+    let operation = started;
+    while (isRunning(operation)) {
+        await onProgress(operation);
+        operation = await api.get(operationPath(operation) + '?wait=1');
+    }
+    return operation;
+}
+
+const share = operation => f.percent(Math.min(1, operation.examined / Math.max(1, operation.total)));
+
+/** Counts the messages first. The operation is limited to that number, so it spares those that arrive meanwhile. */
+async function confirm(action, context) {
+    const {name, done, effect, target, danger} = ACTIONS[action];
+    const chosen = selection(context);
+    showProgress(context, 'Counting…');
+    const preview = await follow(await api.post(queuePath(context, target ? 'delete' : action), {...chosen, preview: true, wait: 1}),
+        each => context.isShown() ? showProgress(context, 'Counting… ' + share(each)) : api.remove(operationPath(each)));
+    if (!context.isShown()) {
+        return;
+    }
+    if (preview.state !== 'completed' || preview.processed === 0) {
+        throw new InputError(preview.reason ?? 'This applies to none of the messages. A consumer keeps an unacknowledged message '
+            + 'until it settles the message or its connection closes; pause the queue to stop redeliveries.');
+    }
+    const count = f.plural(preview.processed, 'message');
+    showDialog({
+        heading: name + ': ' + count, button: name, danger,
+        text: effect.replace('#', () => count + (chosen.selector ? ' matching ' + chosen.selector : '')),
+        fields: target ? [{name: 'queue', label: 'Destination queue', required: true}] : [],
+        action: values => api.post(queuePath(context, action), {...chosen, ...values, count: preview.processed, wait: 1}),
+        done: async started => {
+            scrollTo(0, 0); // the progress and the result appear at the top
+            context.refresh();
+            try {
+                const result = await follow(started, () => {});
+                const text = done + ' ' + f.plural(result.processed, 'message')
+                    + (result.skipped > 0 ? '; skipped ' + f.count(result.skipped) : '') + '.';
+                context.state.search.conditions = null;
+                context.done(result.state === 'completed' ? text : text + ' Stopped early: ' + (result.reason ?? 'cancelled'));
+            } catch (e) {
+                context.state.error = errorText(e);
+                context.render();
+            }
+        },
+    });
+}
+
+const operationsPanel = (heading, operations, context) => panel(heading, table({
+    caption: heading, rows: operations, key: each => each.id,
+    columns: [
+        {name: 'Operation', cell: each => [ACTIONS[each.action].name, ' ', h('code', null, each.selector)]},
+        {name: 'Started', wide: true, cell: each => f.dateTime(each.started) + ' by ' + each.user},
+        {name: 'State', cell: each => [
+            chip({running: 'good', completed: 'good', blocked: 'warn', failed: 'bad'}[each.state] ?? 'neutral', each.state), ' ', each.reason]},
+        {name: 'Messages', number: true, cell: each => f.count(each.processed)},
+        isRunning(operations[0]) && {name: 'Progress', cell: each => h('div', {class: 'actions'},
+            h('progress', {max: each.total, value: each.examined, 'aria-label': 'Progress'}), share(each),
+            button('Cancel', context, () => api.remove(operationPath(each))))},
+    ].filter(Boolean),
+}));
+
+// ---- export and import
+
+async function exportMessages(context) {
+    const chosen = selection(context);
+    const pages = [];
+    for (let after = ''; after !== null;) {
+        showProgress(context, 'Exporting… ' + f.bytes(pages.reduce((sum, each) => sum + each.size, 0)));
+        const page = await api.download(queuePath(context, 'export'), {...chosen, after});
+        const end = await page.slice(-2048).text(); // the last line has the cursor
+        const last = end.slice(end.lastIndexOf('{"next"'));
+        pages.push(page.slice(0, page.size - new Blob([last]).size));
+        after = JSON.parse(last).next;
+    }
+    save(new Blob(pages), context.route.rest[1] + '.jsonl');
+}
+
+const showImport = context => showDialog({
+    heading: 'Import messages', button: 'Import', text: 'Adds the messages of an export file to this queue.',
+    fields: [{name: 'file', label: 'JSON Lines file', type: 'file', required: true}],
+    action: ({file}) => importFile(file, context),
+    done: text => {
+        context.state.search.conditions = null;
+        context.done(text);
+    },
+});
+
+async function importFile(file, context) {
+    const reader = file.stream().pipeThrough(new TextDecoderStream()).getReader();
+    let imported = 0;
+    let upload = null;
+    let text = '';
+    try {
+        for (let ended = false; !ended || text !== '';) {
+            while (!ended && text.indexOf('\n', IMPORT_CHARACTERS) < 0) {
+                const piece = await reader.read();
+                ended = piece.done;
+                text += piece.value ?? '';
+            }
+            const end = text.indexOf('\n', IMPORT_CHARACTERS) + 1 || text.length;
+            const result = await api.post(queuePath(context, 'import') + api.query({upload}), new Blob([text.slice(0, end)]));
+            imported += result.imported;
+            upload = result.upload;
+            text = text.slice(end);
+        }
+    } catch (e) {
+        throw new InputError(errorText(e) + ' Imported before that: ' + f.count(imported + (e.body?.imported ?? 0)) + '.');
+    }
+    if (upload) {
+        throw new InputError('The file ends within a message. Imported before that: ' + f.count(imported) + '.');
+    }
+    return 'Imported ' + f.plural(imported, 'message') + '.';
+}

@@ -1,0 +1,146 @@
+package io.sluicemq.server.http;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import ch.qos.logback.classic.Level;
+import io.sluicemq.api.users.AdminRole;
+import io.sluicemq.server.SluiceMQ;
+import io.sluicemq.server.http.HttpTestClient.Response;
+import io.sluicemq.testkit.LogCapture;
+import java.nio.file.Path;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+import tools.jackson.databind.JsonNode;
+
+/** The routes for chosen messages. Each test has its own queues. The JSON in these tests has ^ for a quotation mark. */
+class HttpMessagesIT {
+
+    private static final String QUEUES = "/api/queues/%2F/";
+
+    private static SluiceMQ broker;
+    private static HttpTestClient http;
+    private static HttpTestClient ann;
+
+    @BeforeAll
+    static void start(@TempDir Path data) {
+        broker = SluiceMQ.builder().port(0).httpPort(0).ioThreads(2).user("guest", "guest")
+                .role("guest", AdminRole.ADMINISTRATOR).data(data).start();
+        http = new HttpTestClient(broker);
+        http.put("/api/users/ann", json("{^password^:^secret^,^tags^:^operator^}"));
+        http.put("/api/permissions/%2F/ann", json("{^configure^:^^,^write^:^ann.*^,^read^:^ann.*^}"));
+        ann = new HttpTestClient(broker).as("ann", "secret");
+        fill("q", 1);
+    }
+
+    @AfterAll
+    static void stop() {
+        http.close();
+        ann.close();
+        broker.close();
+    }
+
+    private static String json(String text) {
+        return text.replace('^', '"');
+    }
+
+    private static void fill(String queue, int count) {
+        http.put(QUEUES + queue, "{}");
+        for (int n = 0; n < count; n++) {
+            http.post("/api/exchanges/%2F/amq.default/publish", json("{^routing_key^:^" + queue + "^,^payload^:^m" + n
+                    + "^,^properties^:{^user_id^:^guest^,^headers^:{^n^:" + n + "}}}"));
+        }
+    }
+
+    private static Response post(String path, String body) {
+        return http.post(QUEUES + path, json(body));
+    }
+
+    @Test
+    void shouldApplyTheSelectorTheOffsetAndTheCursor() {
+        fill("paged", 6);
+        assertThat(post("paged/browse", "{^selector^:^n > 1^,^offset^:1,^count^:2}").json().findValuesAsString("payload"))
+                .containsExactly("m3", "m4");
+
+        JsonNode first = post("paged/browse", "{^after^:^^,^count^:4}").json();
+        JsonNode second = post("paged/browse", "{^count^:4,^after^:" + first.path("next") + "}").json();
+        assertThat(second.findValuesAsString("payload")).containsExactly("m4", "m5");
+        assertThat(second.path("next").isNull()).isTrue();
+    }
+
+    @ParameterizedTest
+    @CsvSource(delimiter = '|', value = {
+        "POST | q/browse | {^selektor^:^n = 1^} | unknown field 'selektor': expected one of selector, ids",
+        "POST | q/delete | {^id^:^x^} | unknown field 'id'",
+        "POST | q/delete | {^name^:^x^} | unknown field 'name'",
+        "POST | q/delete?selector=x | {} | unknown query parameter 'selector': expected none",
+        "POST | q/delete | {^ids^:[]} | expected an array of at least one string",
+        "POST | q/delete | {^states^:[^old^]} | unknown state 'old'",
+        "POST | q/delete | {^selector^:^n ==^} | invalid arg 'selector'",
+        "POST | q/browse | {^after^:^x^} | the cursor is malformed",
+        "POST | q/get | {^selector^:^n = 1^} | unknown field 'selector'",
+        "POST | q/pause | {^for^:5} | unknown field 'for': expected none",
+        "PUT | q | {^durabel^:true} | unknown field 'durabel'",
+        "DELETE | q?ifempty=true | {} | unknown query parameter 'ifempty': expected one of if-unused, if-empty",
+        "POST | q/import | {^format^:^core^,^header^:^AA==^,^body^:^^} | header is not valid",
+        "POST | q/import | {^format^:^amqp-1-0^,^header^:^^,^body^:^AA==^} | is invalid in its format",
+        "POST | q/import | {^format^:^amqp-1-0^,^header^:^AFN3QA==^,^body^:^^} | header is not valid",
+        "POST | q/import | {^payload^:^x^} | unknown field 'payload'"
+    })
+    void shouldRejectWhatItDoesNotKnow(String method, String path, String body, String reason) {
+        Response response = http.send(method, QUEUES + path, json(body), "Content-Type", "application/json");
+
+        assertThat(response.status()).isEqualTo(400);
+        assertThat(response.reason()).contains(reason);
+        assertThat(post("q/count", "{}").json().path("processed").asInt()).isEqualTo(1);
+    }
+
+    @Test
+    void shouldAcceptWhatRabbitMqToolsAdd() {
+        assertThat(http.get("/api/queues?disable_stats=true&lengths_age=60").status()).isEqualTo(200);
+        assertThat(http.put(QUEUES + "q", json("{^name^:^q^,^vhost^:^/^,^messages_ready^:-1,^x^:null}")).status())
+                .isEqualTo(204);
+    }
+
+    @Test
+    void shouldRequireThePermissionsOfAConsumerAndAProducer() {
+        fill("secret", 1);
+        fill("anns", 1);
+        String id = post("secret/browse", "{}").json().get(0).path("id").asString();
+        String file = post("anns/export", "{}").http().body();
+
+        for (String action : new String[] {"browse", "count", "export", "retry", "delete", "deliver"}) {
+            assertThat(ann.post(QUEUES + "secret/" + action, "{}").status()).as(action).isEqualTo(403);
+        }
+        for (String action : new String[] {"move", "copy"}) {
+            assertThat(ann.post(QUEUES + "secret/" + action, json("{^queue^:^anns^}")).status()).isEqualTo(403);
+            assertThat(ann.post(QUEUES + "anns/" + action, json("{^queue^:^secret^}")).status()).isEqualTo(403);
+        }
+        assertThat(ann.get(QUEUES + "secret/messages/" + id + "/body").status()).isEqualTo(403);
+        assertThat(ann.post(QUEUES + "secret/import", json("{^format^:^amqp-1-0^,^header^:^^,^body^:^^}")).status())
+                .isEqualTo(403);
+        assertThat(ann.post(QUEUES + "anns/import", file).reason()).contains("a message of the user 'guest'");
+        String operation = post("secret/count", "{}").json().path("id").asString();
+        assertThat(ann.delete("/api/operations/%2F/" + operation).status()).isEqualTo(404);
+        assertThat(ann.post(QUEUES + "anns/delete", "{}").json().path("processed").asInt()).isEqualTo(1);
+    }
+
+    @Test
+    void shouldAuditChangesButNotPreviews() {
+        fill("audited", 3);
+        try (LogCapture log = new LogCapture()) {
+            assertThat(post("audited/delete", "{^preview^:true}").json().path("processed").asInt()).isEqualTo(3);
+            post("audited/delete", "{^selector^:^n > 0^}");
+            http.post(QUEUES + "audited/import", post("audited/export", "{}").http().body());
+
+            assertThat(log.messages(Level.INFO).stream().filter(line -> line.contains("'audited'"))
+                    .map(line -> line.replaceAll(".*guest \\(\\S+\\): | '.*", ""))).containsExactly(
+                            "started to delete messages matching \"n > 0\" from the queue",
+                            "completed the delete operation after 2 messages of the queue",
+                            "exported messages of the queue", "imported 1 message into the queue");
+        }
+    }
+}
