@@ -75,6 +75,7 @@ class CliDocsIT {
                         "10.1.2.3:59118", address,
                         "http://broker.example:15672", broker.httpUri().orElseThrow(),
                         "ann.secret", dir.resolve("ann.secret").toString(),
+                        "saved.jsonl", dir.resolve("saved.jsonl").toString(),
                         "order.json", dir.resolve("order.json").toString()));
             }
             await().until(() -> !connection.isOpen());

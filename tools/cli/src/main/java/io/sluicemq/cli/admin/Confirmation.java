@@ -12,12 +12,16 @@ final class Confirmation {
     @Option(names = {"-y", "--yes"}, description = "Do not ask for confirmation on a terminal.")
     private boolean confirmed;
 
+    boolean asks() {
+        return !confirmed && InteractiveTerminal.isAttached();
+    }
+
     /**
      * @param action a sentence without its final punctuation, such as {@code Delete queue orders}
      * @throws RequestFailedException unless the user agrees
      */
     void require(HttpApiClient api, String action) {
-        if (!confirmed && System.console() instanceof Console console && console.isTerminal()) {
+        if (asks() && System.console() instanceof Console console) {
             String answer = console.readLine("%s (%s, virtual host %s)? [y/N] ",
                     TerminalEscaper.escape(action), api.config().url(), TerminalEscaper.escape(api.virtualHost()));
             if (answer == null || !answer.strip().matches("(?i)y|yes")) {

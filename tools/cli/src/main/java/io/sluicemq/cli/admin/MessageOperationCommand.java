@@ -162,8 +162,22 @@ public abstract class MessageOperationCommand extends BrokerCommand {
     @Command(name = "messages", description = "Delete chosen messages, or cancel scheduled ones.",
             footer = {"", "  sluicemq delete messages DLQ --selector \"customer = 'c-17'\" --dry-run"})
     static final class Delete extends MessageOperationCommand {
+
+        @Mixin
+        private Confirmation confirmation;
+
         Delete() {
             super("delete", "deleted");
+        }
+
+        /** The deletion is limited to the number that the user has seen. */
+        @Override
+        void prepare(HttpApiClient api, ObjectNode request) {
+            if (!dryRun && confirmation.asks()) {
+                long found = run(api, request.deepCopy().put("preview", true)).path("processed").asLong();
+                confirmation.require(api, "Delete " + UnitFormat.count(found, "message") + " of " + selection.queue);
+                request.put("count", Math.max(1, found)).put("preview", found == 0);
+            }
         }
     }
 }
