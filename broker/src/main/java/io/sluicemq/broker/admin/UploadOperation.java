@@ -21,7 +21,8 @@ final class UploadOperation implements MessageAdmin.BodyUpload, BodyWriter.Liste
     private final LoopContext context;
     private final BodyWriter writer;
     private final BiFunction<Message, CompletableFuture<?>, CompletableFuture<MessageOperationStatus>> importer;
-    private CompletableFuture<@Nullable Void> writable = CompletableFuture.completedFuture(null);
+    private CompletableFuture<@Nullable Void> written = new CompletableFuture<>();
+    private @Nullable BrokerError failure;
 
     UploadOperation(
             LoopContext context,
@@ -33,23 +34,27 @@ final class UploadOperation implements MessageAdmin.BodyUpload, BodyWriter.Liste
 
     @Override
     public CompletableFuture<@Nullable Void> write(byte[] piece) {
-        return CompletableFuture.supplyAsync(() -> {
-            if (!writable.isCompletedExceptionally() && !writer.write(ByteBuffer.wrap(piece))) {
-                writable = new CompletableFuture<>();
+        CompletableFuture<@Nullable Void> result = new CompletableFuture<>();
+        context.loop.execute(() -> {
+            written = result;
+            if (failure != null) {
+                onFailed(failure);
+            } else if (writer.write(ByteBuffer.wrap(piece))) {
+                onWritable();
             }
-            return writable;
-        }, context.loop::execute).thenCompose(future -> future);
+        });
+        return result;
     }
 
     @Override
     public void onWritable() {
-        writable.complete(null);
+        written.complete(null);
     }
 
     @Override
     public void onFailed(BrokerError error) {
-        writable.completeExceptionally(new OperationRejectedException(error));
-        writable = CompletableFuture.failedFuture(new OperationRejectedException(error));
+        failure = error;
+        written.completeExceptionally(new OperationRejectedException(error));
     }
 
     @Override
