@@ -127,9 +127,9 @@ class AlarmIsolationTest {
         assertThat(holders()).isEmpty();
         producer.does(() -> producer.client.producers().addBufferedBytes(BUDGET + 1));
         assertThat(holders()).containsExactly(
-                "connection test (2 MiB, incomplete or blocked input)",
+                "connection test (user guest) (2 MiB, incomplete or blocked input)",
                 "queue 'own' in vhost '/' (10 KiB, 0 ready, 0 scheduled, 1 unacknowledged, consumers: 1,"
-                        + " consumer 'tag' of test holds 1)");
+                        + " consumer 'tag' of test (user guest) holds 1)");
     }
 
     @Test

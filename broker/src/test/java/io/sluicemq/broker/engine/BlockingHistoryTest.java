@@ -77,7 +77,7 @@ class BlockingHistoryTest {
             assertThat(List.of(episode.startMillis(), episode.endMillis())).containsExactly(start, start + 1);
             assertThat(episode.ongoing()).isFalse();
             assertThat(episode.reason()).isEqualTo("max-size-messages 1");
-            assertThat(texts(episode.producers())).singleElement().asString().endsWith(" of test");
+            assertThat(texts(episode.producers())).singleElement().asString().endsWith(" of test (user guest)");
             assertThat(texts(episode.causes())).containsExactly("queue q: 1 ready, 0 unacknowledged, no consumers");
         });
         assertThat(producer.loop.pendingTimers() + consumer.loop.pendingTimers()).isZero();
@@ -109,7 +109,7 @@ class BlockingHistoryTest {
             assertThat(episode.blockedMillis()).isEqualTo(5_000);
             assertThat(texts(episode.causes())).containsExactly(
                     "queue q: 0 ready, 1 unacknowledged, 1 consumer",
-                    "consumer tag of test: 1 unacknowledged, acknowledges 0.0 per second");
+                    "consumer tag of test (user guest): 1 unacknowledged, acknowledges 0.0 per second");
         });
     }
 
@@ -170,7 +170,7 @@ class BlockingHistoryTest {
             assertThat(episode.ongoing()).isFalse();
             assertThat(episode.blockedMillis()).isEqualTo(3_000);
             assertThat(episode.reason()).startsWith("message memory exceeds");
-            assertThat(episode.producers()).containsExactly(new Note("/", "test"));
+            assertThat(episode.producers()).containsExactly(new Note("/", "test (user guest)"));
             assertThat(episode.causes()).extracting(Note::virtualHost).containsExactly("/");
         });
     }
@@ -185,7 +185,7 @@ class BlockingHistoryTest {
             assertThat(episode.subject().name()).isEqualTo("disk");
             assertThat(episode.reason()).isEqualTo("the disk is full; all producers blocked");
             assertThat(episode.blockedMillis()).isEqualTo(20);
-            assertThat(episode.producers()).containsExactly(new Note("/", "test"));
+            assertThat(episode.producers()).containsExactly(new Note("/", "test (user guest)"));
         });
     }
 

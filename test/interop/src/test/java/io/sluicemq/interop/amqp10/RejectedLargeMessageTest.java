@@ -45,9 +45,9 @@ class RejectedLargeMessageTest {
         return EmbeddedBroker.start(builder -> builder.data(data.resolve("data")));
     }
 
-    /** Returns the total size of the data directory. */
+    /** Returns the total size of the journal. */
     private static long bytesOnDisk(Path data) throws IOException {
-        try (Stream<Path> files = Files.walk(data)) {
+        try (Stream<Path> files = Files.walk(data.resolve("data/log"))) {
             return files.filter(Files::isRegularFile).mapToLong(file -> {
                 try {
                     return Files.size(file);

@@ -88,7 +88,7 @@ class LargeMessageContractTest {
     }
 
     private static void corrupt(Path data, String text) throws IOException {
-        try (Stream<Path> files = Files.walk(data)) {
+        try (Stream<Path> files = Files.walk(data.resolve("log"))) {
             for (Path segment : files.filter(file -> file.toString().endsWith(".log")).toList()) {
                 String content = Files.readString(segment, ISO_8859_1);
                 int at = Stream.of(UTF_8, UTF_16LE)
