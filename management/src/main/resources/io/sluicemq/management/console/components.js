@@ -123,7 +123,7 @@ export function declaredLimits(args, brief = false) {
 
 /** The problems of a queue, subscription or topic that its state does not cover. */
 export const problemsOf = each => [
-    ...each.problems, ...each.messages_ready > 0 && each.consumers === 0 ? ['no consumer'] : [],
+    ...new Set([...each.problems, ...each.messages_ready > 0 && each.consumers === 0 ? ['no consumer'] : []]),
     ...each.offline_subscriptions > 0 && each.messages > 0 ? [each.offline_subscriptions + ' offline'] : [],
 ];
 

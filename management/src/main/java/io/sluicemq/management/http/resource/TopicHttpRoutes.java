@@ -293,7 +293,11 @@ public record TopicHttpRoutes(BrokerAdmin broker, BrokerSnapshotCache snapshots,
                 .put("oldest_message_age_ms", queue.oldestMillis() < 0 ? null : (Long) queue.oldestMillis())
                 .put("waiting_producers", queue.blockedProducers());
         subscription.topics().forEach(json.putArray("topics")::add);
-        health.problemsOf(queue).forEach(json.putArray("problems")::add);
+        List<String> problems = new ArrayList<>(health.problemsOf(queue));
+        if (queue.consumers() == 0 && queue.readyMessages() > 0) {
+            problems.add("no consumer");
+        }
+        problems.forEach(json.putArray("problems")::add);
         return json.set("message_stats", CommonJsonFields.stats(queue.rates()));
     }
 }

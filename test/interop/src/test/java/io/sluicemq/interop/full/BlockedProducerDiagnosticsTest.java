@@ -119,7 +119,8 @@ class BlockedProducerDiagnosticsTest {
         assertThat(lines.get(0)).isEqualTo("queue orders in virtual host /: 1 producer blocked");
         assertThat(lines.get(1)).contains("20 of 20 messages").contains("policy block");
         assertThat(lines.get(2)).matches("  1\\. channel 2 of 127\\.0\\.0\\.1:" + port(publishing)
-                + " -> 127\\.0\\.0\\.1:\\d+ blocked for [0-9.]+ m?s by max-size-messages 20, with 30 messages, .*");
+                + " -> 127\\.0\\.0\\.1:\\d+ \\(user guest\\) blocked for [0-9.]+ m?s"
+                + " by max-size-messages 20, with 30 messages, .*");
         assertThat(lines.get(3)).isEqualTo("  consumers that can free capacity:");
         assertThat(lines.get(4)).isEqualTo("    queue orders: 13 ready, 7 unacknowledged");
         assertThat(lines.get(5)).matches("      consumer " + Pattern.quote(mailbox.tag()) + " of 127\\.0\\.0\\.1:"

@@ -1,6 +1,5 @@
 package io.sluicemq.cli.http;
 
-import io.sluicemq.cli.CommandGroup;
 import io.sluicemq.cli.text.FileErrorFormatter;
 import io.sluicemq.cli.text.JsonYamlCodec;
 import java.io.IOException;
@@ -10,13 +9,17 @@ import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.ParameterException;
 import picocli.CommandLine.Parameters;
+import picocli.CommandLine.Spec;
 import tools.jackson.databind.node.ObjectNode;
 
 /** {@code sluicemq context}: manages named connection settings. */
 @Command(
         name = "context",
+        mixinStandardHelpOptions = true,
+        synopsisSubcommandLabel = "COMMAND",
         description = "Save the connection settings of several brokers, and switch between them.",
         footer = {
             "",
@@ -24,11 +27,14 @@ import tools.jackson.databind.node.ObjectNode;
             "  sluicemq get queues --context prod",
             "  sluicemq context use prod"
         })
-public final class ContextCommand extends CommandGroup {
+public final class ContextCommand {
 
     private interface Action {
         void run(NamedContexts contexts) throws IOException, InvalidClientConfigException;
     }
+
+    @Spec
+    private CommandSpec spec;
 
     private final Function<String, @Nullable String> environment;
 
