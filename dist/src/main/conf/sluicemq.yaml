@@ -191,6 +191,71 @@ groups:
 # directory is used if it exists.
 #users-file: users.yaml
 
+# Accepts the access tokens of an [OAuth 2 or OpenID Connect provider](../guides/oauth2.md) as passwords.
+#oauth2:
+  # The `iss` claim that tokens must have. The broker finds the signing keys by OpenID Connect discovery at
+  # this URL.
+  #issuer: "https://login.example.com/realms/main"
+  # A value that the `aud` claim must contain.
+  #audience: sluicemq
+  # URL of the signing keys, for an issuer without discovery.
+  #jwks-url: "https://login.example.com/keys"
+  # PEM file of the CA certificates that the provider's TLS certificate must chain to. If unset, the JVM's
+  # trust store is used.
+  #ca: provider-ca.pem
+  # Claims with the user's name; the first one that a token has is used. Users must not be able to choose its
+  # value.
+  #name-claims: [sub, client_id]
+  # Claims whose values are names of `groups`. A dot selects a nested claim, as in `realm_access.roles`.
+  #group-claims: [groups]
+  # Claims that can contain RabbitMQ's scopes. With an empty list, only groups grant permissions.
+  #scope-claims: [scope]
+  # Prefix of those scopes. If unset, `audience` followed by a dot.
+  #scope-prefix: rabbitmq.
+  # ID of the public client with which users log in to the console. If unset, the console offers only a
+  # password login.
+  #console-client-id: sluicemq-console
+  # Space-separated scopes that the console requests.
+  #console-scope: "openid profile"
+  # Maximum time to wait for a connection to the provider, and for each response.
+  #timeout: 5s
+  # Time between two downloads of the signing keys.
+  #check-interval: 60s
+
+# Verifies the passwords of users without a local account in an [LDAP directory](../guides/ldap.md).
+#ldap:
+  # Servers of the directory. If one fails, the broker tries the next.
+  #urls: [ldaps://ldap.example.com]
+  # Require StartTLS for `ldap://` URLs. Without it, passwords cross the network unencrypted.
+  #start-tls: true
+  # PEM file of the CA certificates that the provider's TLS certificate must chain to. If unset, the JVM's
+  # trust store is used.
+  #ca: provider-ca.pem
+  # Service account that searches for users and groups. If unset, the broker searches anonymously.
+  #bind-dn: "cn=sluicemq,dc=example,dc=com"
+  # Password of the service account.
+  #bind-password: "change me"
+  # Subtree that contains the users.
+  #user-base: "ou=people,dc=example,dc=com"
+  # Filter that must match exactly one entry. `{user}` is the name that the client sent.
+  #user-filter: "(uid={user})"
+  # Attribute with the user's name in the broker. Its values must be unique.
+  #user-name-attribute: uid
+  # Subtree that contains the groups. The user has the permissions of the `groups` with the same names.
+  #group-base: "ou=groups,dc=example,dc=com"
+  # Filter for the groups of the member `{dn}`, or of the user `{user}`. If unset, the broker reads the
+  # member's `memberOf` attribute.
+  #group-filter: "(member={dn})"
+  # Attribute with a group's name. Without `group-filter`, it must be the first one in the group's DN.
+  #group-name-attribute: cn
+  # Levels of groups within groups to follow.
+  #group-nesting: 0
+  # Maximum time to wait for a connection to the provider, and for each response.
+  #timeout: 5s
+  # Time between two checks of the users of open connections. A successful login is cached until the next
+  # check.
+  #check-interval: 20s
+
 # Allow loopback clients to log in with SASL ANONYMOUS.
 #anonymous-login: false
 

@@ -1,34 +1,54 @@
 package io.sluicemq.security;
 
+import io.sluicemq.api.auth.ExternalLogin;
 import org.jspecify.annotations.Nullable;
 
 /** Thrown when a login fails. The message is intended for the log and contains no secrets. */
-final class AuthenticationException extends RuntimeException {
+public final class AuthenticationException extends RuntimeException {
 
     private static final long serialVersionUID = 1L;
 
-    private final @Nullable String user;
-    private final boolean clientFault;
-
-    /** {@code user} is the claimed name, or null if the peer sent none. */
-    AuthenticationException(@Nullable String user, String reason) {
-        this(user, reason, true);
+    private enum Cause {
+        CREDENTIALS, UNTHROTTLED, PROVIDER
     }
 
-    private AuthenticationException(@Nullable String user, String reason, boolean clientFault) {
+    private final @Nullable String user;
+    private final Cause cause;
+
+    /** {@code user} is the claimed name, or null if the peer sent none. */
+    public AuthenticationException(@Nullable String user, String reason) {
+        this(user, reason, Cause.CREDENTIALS);
+    }
+
+    private AuthenticationException(@Nullable String user, String reason, Cause cause) {
         super(reason, null, false, false);
-        this.user = user;
-        this.clientFault = clientFault;
+        // A client may have sent its token in the wrong field.
+        this.user = user != null && ExternalLogin.isToken(user) ? "" : user;
+        this.cause = cause;
     }
 
     /** Rejects a login because of throttling or overload, regardless of its credentials. */
     static AuthenticationException notEvaluated(@Nullable String user, String reason) {
-        return new AuthenticationException(user, reason, false);
+        return new AuthenticationException(user, reason, Cause.UNTHROTTLED);
+    }
+
+    /** Rejects a login because its identity provider is unavailable. It does not count as a failed login. */
+    static AuthenticationException unavailable(String user, String reason) {
+        return new AuthenticationException(user, reason, Cause.PROVIDER);
+    }
+
+    /** Returns the same failure for credentials that cannot be guessed, so that it locks no other client out. */
+    AuthenticationException unthrottled() {
+        return isClientFault() ? notEvaluated(user, String.valueOf(getMessage())) : this;
+    }
+
+    boolean isProviderFault() {
+        return cause == Cause.PROVIDER;
     }
 
     /** Returns whether the failure counts towards login throttling. */
     boolean isClientFault() {
-        return clientFault;
+        return cause == Cause.CREDENTIALS;
     }
 
     static AuthenticationException malformed(String reason) {

@@ -1,5 +1,6 @@
 package io.sluicemq.security;
 
+import io.sluicemq.api.auth.ExternalLogin;
 import java.nio.ByteBuffer;
 import java.nio.charset.CharacterCodingException;
 import java.nio.charset.StandardCharsets;
@@ -8,9 +9,23 @@ import java.nio.charset.StandardCharsets;
 record Credentials(String name, byte[] response, int passwordOffset, int passwordLength) {
 
     Credentials {
-        if (name.isEmpty() || passwordLength == 0) {
+        if (passwordLength == 0
+                || name.isEmpty() && !ExternalLogin.isToken(password(response, passwordOffset, passwordLength))) {
             throw AuthenticationException.malformed("empty user name or password");
         }
+    }
+
+    private static String password(byte[] response, int from, int length) {
+        return new String(response, from, length, StandardCharsets.UTF_8);
+    }
+
+    String password() {
+        return password(response, passwordOffset, passwordLength);
+    }
+
+    /** A token names its user, so it needs no name. */
+    boolean isToken() {
+        return ExternalLogin.isToken(password());
     }
 
     /** Decodes a range of a response as strict UTF-8. */

@@ -3,6 +3,7 @@ package io.sluicemq.security;
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.Callback;
 import io.sluicemq.api.auth.Authenticator;
+import io.sluicemq.api.auth.ExternalLogin;
 import io.sluicemq.api.auth.SaslExchange;
 import io.sluicemq.api.auth.SaslStep;
 import io.sluicemq.api.auth.UserAccess;
@@ -22,6 +23,8 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.LongAdder;
 import java.util.function.BiConsumer;
 import java.util.function.Consumer;
+import java.util.function.Function;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -29,7 +32,7 @@ import org.slf4j.LoggerFactory;
 /**
  * Authenticates {@link UserAccountsSnapshot users} with SCRAM (RFC 5802, RFC 7677), PLAIN (RFC 4616), AMQPLAIN or EXTERNAL (RFC 4422),
  * and optionally loopback peers with ANONYMOUS (RFC 4505). Slow password hashing runs on the {@link PasswordHashExecutor}. May be
- * called from any event loop.
+ * called from any event loop. Tokens, also by XOAUTH2, and the passwords of other users go to {@link ExternalUsers}.
  *
  * <p>Neither the error nor its timing reveals why a login failed. The reason is logged, with a rate limit.
  */
@@ -61,6 +64,7 @@ public final class SaslAuthenticator implements Authenticator, AutoCloseable {
     private final LogRateLimiter errorLimiter = new LogRateLimiter(TimeUnit.SECONDS.toNanos(10));
     private final LongAdder failures = new LongAdder();
     private final LoginThrottle throttle;
+    private final ExternalUsers external;
     private volatile BiConsumer<String, HashedPassword> rehashListener = (_, _) -> {};
 
     /**
@@ -79,6 +83,11 @@ public final class SaslAuthenticator implements Authenticator, AutoCloseable {
         this.anonymousAllowed = anonymousAllowed;
         this.hashExecutor = hashExecutor;
         this.throttle = new LoginThrottle(failuresPerMinute);
+        this.external = new ExternalUsers(users);
+    }
+
+    public ExternalUsers external() {
+        return external;
     }
 
     /**
@@ -105,11 +114,17 @@ public final class SaslAuthenticator implements Authenticator, AutoCloseable {
         if (peer.certificate() != null) {
             offered.add("EXTERNAL");
         }
-        for (ScramHash hash : ScramHash.values()) {
-            offered.add(hash.mechanism());
+        // Clients prefer SCRAM, which can verify neither a token nor an LDAP password.
+        if (external.isEmpty()) {
+            for (ScramHash hash : ScramHash.values()) {
+                offered.add(hash.mechanism());
+            }
         }
         offered.add("PLAIN");
         offered.add("AMQPLAIN");
+        if (external.has(IdentityProvider.OAUTH2)) {
+            offered.add("XOAUTH2");
+        }
         if (mayBeAnonymous(peer)) {
             offered.add("ANONYMOUS");
         }
@@ -133,10 +148,15 @@ public final class SaslAuthenticator implements Authenticator, AutoCloseable {
                 throw new AuthenticationException(null, "the SASL mechanism was not offered");
             };
         }
+        Function<Credentials, AuthenticationResult> verifier = credentials -> {
+            AuthenticationResult remote = external.authenticate(credentials);
+            return remote == null ? users.get().authenticate(credentials, peer) : remote;
+        };
         return switch (name) {
             case "EXTERNAL" -> new SaslExternalMechanism(users, peer);
-            case "PLAIN" -> new SaslPasswordMechanism(SaslPlainResponseParser::read, users, peer);
-            case "AMQPLAIN" -> new SaslPasswordMechanism(AmqplainResponseParser::read, users, peer);
+            case "PLAIN" -> new SaslPasswordMechanism(SaslPlainResponseParser::read, verifier);
+            case "AMQPLAIN" -> new SaslPasswordMechanism(AmqplainResponseParser::read, verifier);
+            case "XOAUTH2" -> new SaslPasswordMechanism(SaslXoauth2ResponseParser::read, verifier);
             case "ANONYMOUS" -> SaslAuthenticator::anonymous;
             default -> new ScramMechanism(scramHash(name), users, peer);
         };
@@ -166,7 +186,10 @@ public final class SaslAuthenticator implements Authenticator, AutoCloseable {
             if (secret.length == 0) {
                 throw new AuthenticationException(user.name(), "the new secret is empty");
             }
-            result = users.get().authenticate(new Credentials(user.name(), secret, 0, secret.length), peer);
+            Credentials credentials = new Credentials(user.name(), secret, 0, secret.length);
+            result = user.external() instanceof ExternalLogin login
+                    ? external.renew(login, credentials.password())
+                    : users.get().authenticate(credentials, peer);
         } catch (AuthenticationException e) {
             refuse(e, NEW_SECRET, peer, loop, callback);
             return;
@@ -232,6 +255,13 @@ public final class SaslAuthenticator implements Authenticator, AutoCloseable {
             case AuthenticationResult.Immediate now -> done.accept(now.step());
             case AuthenticationResult.Deferred deferred -> applyThrottle(
                     deferred.user(), peer, loop, refused, () -> hash(deferred, peer, loop, done, refused));
+            case AuthenticationResult.Remote remote when remote.guessable() -> applyThrottle(
+                    remote.user(), peer, loop, refused, () -> ask(remote, loop, step -> {
+                        throttle.onSuccess(peer, remote.user());
+                        done.accept(step);
+                    }, refused));
+            case AuthenticationResult.Remote remote ->
+                ask(remote, loop, done, failure -> refused.accept(failure.unthrottled()));
         }
     }
 
@@ -248,26 +278,41 @@ public final class SaslAuthenticator implements Authenticator, AutoCloseable {
     private void hash(
             AuthenticationResult.Deferred deferred, Peer peer, Loop loop, Consumer<SaslStep> done,
             Consumer<AuthenticationException> refused) {
-        boolean submitted = hashExecutor.tryRun(() -> {
-            Runnable outcome = runVerification(deferred, step -> {
-                throttle.onSuccess(peer, deferred.user());
-                done.accept(step);
-            }, refused);
-            try {
-                loop.execute(outcome);
-            } catch (RejectedExecutionException e) {
-                LOG.debug("Login result discarded because the broker is shutting down", e);
-            }
-        });
+        boolean submitted = hashExecutor.tryRun(() -> verifyAndPost(() -> verifyAndRehash(deferred), loop, step -> {
+            throttle.onSuccess(peer, deferred.user());
+            done.accept(step);
+        }, refused));
         if (!submitted) {
             refused.accept(overloaded(deferred.user()));
         }
     }
 
-    private Runnable runVerification(AuthenticationResult.Deferred deferred, Consumer<SaslStep> done,
+    private void ask(AuthenticationResult.Remote remote, Loop loop, Consumer<SaslStep> done,
             Consumer<AuthenticationException> refused) {
         try {
-            SaslStep step = verifyAndRehash(deferred);
+            remote.executor().execute(
+                    () -> verifyAndPost(() -> new SaslStep.Success(remote.verification().get(), null), loop, done,
+                            refused));
+        } catch (RejectedExecutionException e) {
+            refused.accept(AuthenticationException.unavailable(remote.user(), String.valueOf(e.getMessage())));
+        }
+    }
+
+    /** Runs a verification on this thread, and reports its result on the event loop. */
+    private void verifyAndPost(Supplier<SaslStep> verification, Loop loop, Consumer<SaslStep> done,
+            Consumer<AuthenticationException> refused) {
+        Runnable outcome = runVerification(verification, done, refused);
+        try {
+            loop.execute(outcome);
+        } catch (RejectedExecutionException e) {
+            LOG.debug("Login result discarded because the broker is shutting down", e);
+        }
+    }
+
+    private Runnable runVerification(Supplier<SaslStep> verification, Consumer<SaslStep> done,
+            Consumer<AuthenticationException> refused) {
+        try {
+            SaslStep step = verification.get();
             return () -> done.accept(step);
         } catch (AuthenticationException e) {
             return () -> refused.accept(e);
@@ -291,6 +336,7 @@ public final class SaslAuthenticator implements Authenticator, AutoCloseable {
     @Override
     public void close() {
         hashExecutor.close();
+        external.close();
     }
 
     /** One login, with limits on the number and size of responses. Owned by the peer's event loop. */
@@ -379,8 +425,12 @@ public final class SaslAuthenticator implements Authenticator, AutoCloseable {
 
     /** Logs the actual reason and sends the peer a generic one. */
     private void refuse(AuthenticationException failure, String mechanism, Peer peer, Loop loop, Callback<?> callback) {
-        failures.increment();
         recordFailure(failure, mechanism, peer, loop.nanoTime());
+        if (failure.isProviderFault()) {
+            callback.onFailure(new BrokerError.Unavailable("the identity provider is unavailable; try again later"));
+            return;
+        }
+        failures.increment();
         callback.onFailure(new BrokerError.LoginRefused("invalid user name or password"));
     }
 

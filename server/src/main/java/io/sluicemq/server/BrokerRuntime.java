@@ -115,6 +115,13 @@ final class BrokerRuntime {
         users = new UserRegistry(config, started.stored(), started.users(), this::onUsersChanged);
         settings = new SharedSettings(this, started);
         reloader = new ConfigReloader(this, started);
+        configureIdentityProviders(started);
+    }
+
+    void configureIdentityProviders(ReloadableConfig.LoadedConfig loaded) {
+        users().authenticator().external()
+                .configure(loaded.identityProviders(), () -> effectiveConfig().virtualHosts());
+        management.onUsersChanged();
     }
 
     private void onUsersChanged() {
@@ -239,7 +246,7 @@ final class BrokerRuntime {
     private void warnIfOnlyGuest() {
         boolean open = listeners.values().stream()
                 .anyMatch(listener -> !listener.address().getAddress().isLoopbackAddress());
-        if (open && users().hasOnlyGuest()) {
+        if (open && users().hasOnlyGuest() && started.identityProviders().isEmpty()) {
             LogEvent.NO_REMOTE_USERS.log(LOG,
                     "Remote clients cannot log in: no users are configured and guest is restricted to loopback");
         }

@@ -68,6 +68,7 @@ final class ConfigReloader {
         applied.retainAll(ReloadResult.RELOADABLE);
         needRestart.removeAll(ReloadResult.RELOADABLE);
         reloadTls(next, applied, needRestart);
+        runtime.configureIdentityProviders(next);
         runtime.node().ifPresent(node -> node.reload(next.cluster(), applied, needRestart));
         // After the node's own settings, which may be what it needs to reach a leader.
         runtime.settings().reload(next, actor, applied, needRestart);

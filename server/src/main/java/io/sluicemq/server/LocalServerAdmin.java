@@ -21,6 +21,7 @@ import io.sluicemq.api.auth.Authenticator.Peer;
 import io.sluicemq.api.auth.SaslStep;
 import io.sluicemq.api.blocking.BlockingHistory;
 import io.sluicemq.api.bridge.BridgeAdmin;
+import io.sluicemq.api.users.IdentityProviderStatus;
 import io.sluicemq.api.users.PermissionPatterns;
 import io.sluicemq.api.users.UserDirectory;
 import io.sluicemq.api.users.UserView;
@@ -147,6 +148,11 @@ final class LocalServerAdmin implements ServerAdmin {
     @Override
     public UserDirectory users() {
         return broker.users();
+    }
+
+    @Override
+    public List<IdentityProviderStatus> identityProviders() {
+        return broker.users().authenticator().external().status();
     }
 
     @Override

@@ -63,7 +63,7 @@ final class ManagementEndpoints {
             HealthHttpRoutes probes = new HealthHttpRoutes(operations, server, LIVENESS_TIMEOUT);
             routes.addAll(probes.routes());
             routes.addAll(new RabbitMqHealthHttpRoutes(operations, server, probes).routes());
-            routes.addAll(ConsoleHttpRoutes.routes());
+            routes.addAll(ConsoleHttpRoutes.routes(server::identityProviders));
             api = new HttpApi(operations, server, routes, new InternalHttpRoutes(runtime).routes(),
                     defaultOptions().responseTimeout(), forwarder);
         }

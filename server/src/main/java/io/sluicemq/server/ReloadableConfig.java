@@ -7,6 +7,7 @@ import io.sluicemq.base.option.ConfigSection;
 import io.sluicemq.base.option.ConfigValues;
 import io.sluicemq.base.option.Option;
 import io.sluicemq.cluster.ClusterDirectory;
+import io.sluicemq.security.IdentityProvider;
 import io.sluicemq.security.UserAccountsSnapshot;
 import io.sluicemq.server.config.BridgeConfigReader;
 import io.sluicemq.server.config.ClusterConfig;
@@ -20,6 +21,7 @@ import io.sluicemq.server.config.listener.HttpConfigKeys;
 import io.sluicemq.server.config.listener.ListenerConfig;
 import io.sluicemq.server.config.listener.ListenerConfigKeys;
 import io.sluicemq.server.config.listener.TlsConfig;
+import io.sluicemq.server.config.user.IdentityProviderConfig;
 import io.sluicemq.server.config.user.UserConfigKeys;
 import io.sluicemq.server.users.UserRegistry;
 import io.sluicemq.server.users.UsersFile;
@@ -66,7 +68,8 @@ record ReloadableConfig(@Nullable Path file, ConfigLocation location, List<Confi
     record LoadedConfig(
             ReloadableConfig source, ConfigValues settings, ServerConfig config, Map<String, TlsServerContext> tls,
             @Nullable UsersFileContents stored,
-            UserAccountsSnapshot users, List<BridgeConfig> links, @Nullable ClusterConfig cluster) {
+            UserAccountsSnapshot users, List<BridgeConfig> links, @Nullable ClusterConfig cluster,
+            List<IdentityProvider.Settings> identityProviders) {
 
         /** Null for plain HTTP. */
         @Nullable
@@ -100,7 +103,7 @@ record ReloadableConfig(@Nullable Path file, ConfigLocation location, List<Confi
         ClusterConfig cluster = ClusterConfigReader.read(settings, config, ProductVersion.get());
         UsersFileContents stored = stored(config);
         return new LoadedConfig(this, settings, config, tls(settings, config), stored, users(settings, config, stored),
-                BridgeConfigReader.read(settings), cluster);
+                BridgeConfigReader.read(settings), cluster, IdentityProviderConfig.read(settings));
     }
 
     /** Returns null if the users file is optional and absent. */

@@ -60,7 +60,7 @@ final class ServerMetricsCollector {
                 counted, runtime.users().authenticator().failures(), runtime.failedTasks(), loops.bufferBytes(),
                 MessageIdAliases.sizeBytes(),
                 delays.stream().map(each -> new ReadDelayMetrics(each.count(), each.nanos())).toList(),
-                journal.map(each -> of(each)), status, policies));
+                journal.map(each -> of(each)), status, policies, runtime.users().authenticator().external().status()));
     }
 
     private static ListenerMetrics of(ListenerCounters counters) {

@@ -3,6 +3,7 @@ package io.sluicemq.api.admin;
 import io.sluicemq.api.auth.Authenticator.Peer;
 import io.sluicemq.api.blocking.BlockingHistory;
 import io.sluicemq.api.bridge.BridgeAdmin;
+import io.sluicemq.api.users.IdentityProviderStatus;
 import io.sluicemq.api.users.UserDirectory;
 import java.time.Instant;
 import java.util.List;
@@ -31,10 +32,13 @@ public interface ServerAdmin {
     /** Returns the storage faults that need an operator's attention. */
     List<StorageWarning> storageWarnings();
 
-    /** Authenticates a user; fails with {@link OperationRejectedException} if the credentials are invalid. */
+    /** Authenticates a password or token; fails with {@link OperationRejectedException} if it is not accepted. */
     CompletableFuture<AdminLogin> login(String name, String password, Peer peer);
 
     UserDirectory users();
+
+    /** Returns the configured identity providers, sorted by name. */
+    List<IdentityProviderStatus> identityProviders();
 
     ProvisioningAdmin provisioning();
 

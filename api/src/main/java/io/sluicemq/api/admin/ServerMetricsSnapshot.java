@@ -1,6 +1,7 @@
 package io.sluicemq.api.admin;
 
 import io.sluicemq.api.bridge.BridgeStatus;
+import io.sluicemq.api.users.IdentityProviderStatus;
 import io.sluicemq.base.HistogramData;
 import java.util.List;
 import java.util.Map;
@@ -25,7 +26,8 @@ public record ServerMetricsSnapshot(
         List<ReadDelayMetrics> readDelays,
         Optional<JournalMetrics> journal,
         List<BridgeStatus> links,
-        List<PolicyMetrics> policies) {
+        List<PolicyMetrics> policies,
+        List<IdentityProviderStatus> identityProviders) {
 
     /** The number of one virtual host's stored policies, and the length of their text. */
     public record PolicyMetrics(int count, int characters) {}

@@ -1,14 +1,23 @@
 package io.sluicemq.api.auth;
 
 import io.sluicemq.base.SnapshotRef;
+import org.jspecify.annotations.Nullable;
 
 /**
  * An authenticated user.
  *
  * @param anonymous whether the user gave no name
  * @param access the user's permissions, which may change while the user is connected
+ * @param external null for a local user
  */
-public record UserPrincipal(String name, boolean anonymous, SnapshotRef<UserAccess> access, ResourceQuotas usage) {
+public record UserPrincipal(
+        String name, boolean anonymous, SnapshotRef<UserAccess> access, ResourceQuotas usage,
+        @Nullable ExternalLogin external) {
+
+    /** Creates a local user. */
+    public UserPrincipal(String name, boolean anonymous, SnapshotRef<UserAccess> access, ResourceQuotas usage) {
+        this(name, anonymous, access, usage, null);
+    }
 
     /** Creates a user without resource limits. */
     public UserPrincipal(String name, boolean anonymous, SnapshotRef<UserAccess> access) {
@@ -30,6 +39,16 @@ public record UserPrincipal(String name, boolean anonymous, SnapshotRef<UserAcce
         return granted == null
                 ? VirtualHostPermissions.NONE
                 : granted.with(new PatternVariables(name, clientId, virtualHost));
+    }
+
+    /** Identifies the owner of a resource. Unlike the name, it differs between a local and an external user. */
+    public String id() {
+        return external == null ? name : external.id();
+    }
+
+    /** Returns whether the name can differ from the one with which the client logged in. */
+    public boolean hasAssignedName() {
+        return anonymous || external != null;
     }
 
     /** Returns whether this user may send a message with the given user ID. */

@@ -253,7 +253,7 @@ final class Authorizer {
     private boolean mayReadSubscription(QueueProxy queue) {
         QueueSpec spec = queue.queue().spec();
         String owner = queue.ownership().user();
-        return (owner == null || owner.equals(user.name()) || SubscriptionInfo.of(spec.arguments()).shared())
+        return (owner == null || owner.equals(user.id()) || SubscriptionInfo.of(spec.arguments()).shared())
                 && mayReadTopicOf(spec)
                 && host.table().bindingsToQueue(spec.name()).stream()
                         .allMatch(binding -> mayReadFrom(binding.source(), binding.routingKey()));
@@ -358,7 +358,7 @@ final class Authorizer {
     }
 
     private boolean ownsSubscription(String queue) {
-        return user.name().equals(ownershipOf(queue).user());
+        return user.id().equals(ownershipOf(queue).user());
     }
 
     private boolean ownsTopic(String name) {

@@ -7,6 +7,7 @@ import io.sluicemq.api.admin.BrokerEvent;
 import io.sluicemq.api.admin.BrokerEvent.Field;
 import io.sluicemq.api.admin.ConnectionView;
 import io.sluicemq.api.admin.Counter;
+import io.sluicemq.api.auth.ExternalLogin;
 import io.sluicemq.api.auth.UserPrincipal;
 import io.sluicemq.api.bridge.BridgeOperations;
 import io.sluicemq.api.message.BodyStore;
@@ -27,6 +28,7 @@ import io.sluicemq.broker.admission.RouteProbe;
 import io.sluicemq.broker.bridge.BridgeQueueRegistry;
 import io.sluicemq.broker.bridge.BridgeSession;
 import io.sluicemq.broker.bridge.SessionBridgeOperations;
+import io.sluicemq.broker.eventloop.BatchedLoopQuery;
 import io.sluicemq.broker.eventloop.CrossLoopCallback;
 import io.sluicemq.broker.eventloop.LoopContext;
 import io.sluicemq.broker.eventloop.QueueProxy;
@@ -81,6 +83,8 @@ public final class ServerSession implements BridgeSession, UnsentMessageBudget.R
 
     /** Null unless the connection is a link to another broker. */
     private @Nullable SessionBridgeOperations links;
+    /** Null for a local user and for an admin session. */
+    private @Nullable ExternalLoginMonitor loginMonitor;
 
     ServerSession(SessionSpec spec, VirtualHost host, SessionRegistry registry, SessionBudget budget) {
         this.spec = spec;
@@ -158,7 +162,7 @@ public final class ServerSession implements BridgeSession, UnsentMessageBudget.R
 
     @Override
     public XaSession openXa() {
-        return new ServerXaSession(host.xa(), producers, context, user(), budget);
+        return new ServerXaSession(host.xa(), producers, context, spec.user().id(), budget);
     }
 
     @Override
@@ -270,6 +274,14 @@ public final class ServerSession implements BridgeSession, UnsentMessageBudget.R
         return consumers.count() == 0 ? null : consumers.snapshot();
     }
 
+    /** Applies permissions that have changed for this session alone. */
+    void recheckAccess() {
+        if (accessChanged() instanceof List<ConsumerProxy> all) {
+            BatchedLoopQuery.query(context.loop, all, BatchedLoopQuery.CONSUMERS,
+                    consumer -> BatchedLoopQuery.guarded(context.loop, consumer::accessChanged));
+        }
+    }
+
     /** Returns null if the user may read the queue or the session is closed. */
     @Override
     public BrokerError.@Nullable AccessRefused checkRead(String queue) {
@@ -294,6 +306,9 @@ public final class ServerSession implements BridgeSession, UnsentMessageBudget.R
             throw new IllegalStateException("session " + spec.name() + " is already closed");
         }
         closed = true;
+        if (loginMonitor != null) {
+            loginMonitor.close();
+        }
         producers.alarm().close();
         registry.sessions.remove(this);
         if (links != null) {
@@ -358,6 +373,9 @@ public final class ServerSession implements BridgeSession, UnsentMessageBudget.R
     // ---- admin
 
     void onOpened() {
+        if (!admin && spec.user().external() instanceof ExternalLogin login) {
+            loginMonitor = new ExternalLoginMonitor(this, login);
+        }
         recordConnection(1, BrokerEvent.Kind.CONNECTION_OPENED, " connected");
     }
 

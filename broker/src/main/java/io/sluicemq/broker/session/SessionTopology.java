@@ -190,7 +190,7 @@ public final class SessionTopology implements TopologyOperations {
 
     @Override
     public void declareBoundQueue(QueueSpec queue, String exchange, String routingKey, Callback<QueueStatus> callback) {
-        declare(authorizer.subscribe(queue, exchange, routingKey), queue, Ownership.subscription(session.user()),
+        declare(authorizer.subscribe(queue, exchange, routingKey), queue, Ownership.subscription(session.principal().id()),
                 new TopologyWriter.InitialBinding(exchange, routingKey), callback);
     }
 

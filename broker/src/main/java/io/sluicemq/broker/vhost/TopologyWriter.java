@@ -442,7 +442,7 @@ public final class TopologyWriter {
         }
         UserPrincipal user = session.principal();
         long userLimit = user.usage().queues().limit();
-        if (!host.queuesByUser().tryAcquire(user.name(), userLimit)) {
+        if (!host.queuesByUser().tryAcquire(user.id(), userLimit)) {
             host.usage().queues().release(1);
             home.metrics.limitExceeded("queue '" + spec.name() + "' in vhost '" + host.name() + "' over the limit of "
                     + userLimit + " queues for '" + user.name() + "', declared by " + session);
@@ -454,7 +454,7 @@ public final class TopologyWriter {
                         ? 0
                         : TopologyBudget.bytesOf(BindingFactory.of(bound.binding(spec.name())), published.get()));
         if (!charge(session, bytes, spec.name(), response)) {
-            releaseQuotas(user.name());
+            releaseQuotas(user.id());
             return;
         }
         boolean owned = options.exclusive() || options.deletedWithConnection();
@@ -465,14 +465,14 @@ public final class TopologyWriter {
         Queue queue = new Queue(new QueueDefinition(spec, options, id, durable, owned ? session : null, account),
                 host.shard(context.loop.index()));
         queue.configure(host.settings());
-        QueueProxy proxy = new QueueProxy(queue, context, user.name(), ownership);
+        QueueProxy proxy = new QueueProxy(queue, context, user.id(), ownership);
         TopologyRecord record = null;
         if (durable) {
             record = declared(proxy);
             // Journal the queue before it becomes routable: recovery discards messages for unknown queues.
             if (!home.requireJournal().tryAppend(record)) {
                 budget.release(bytes);
-                releaseQuotas(user.name());
+                releaseQuotas(user.id());
                 if (home.requireJournal().state().isFinal()) {
                     response.failed(home.loop, new BrokerError.Unavailable(home.requireJournal().state().reason()));
                     return;

@@ -1,11 +1,18 @@
 package io.sluicemq.management.console;
 
+import io.sluicemq.api.users.IdentityProviderStatus;
+import io.sluicemq.api.users.IdentityProviderStatus.ConsoleLogin;
+import io.sluicemq.management.http.route.ApiJson;
 import io.sluicemq.management.http.route.ApiRequest;
 import io.sluicemq.management.http.route.ApiResponse;
 import io.sluicemq.management.http.route.HttpRoute;
+import java.net.URI;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
+import java.util.function.Supplier;
 import java.util.stream.Stream;
+import tools.jackson.databind.node.ObjectNode;
 
 /**
  * Serves the web console's static files. They contain no broker data and need no authentication. Each file has its own
@@ -22,6 +29,7 @@ public final class ConsoleHttpRoutes {
             "dom.js",
             "format.js",
             "icon.svg",
+            "oauth2.js",
             "pages/actions.js",
             "pages/addresses.js",
             "pages/administration.js",
@@ -53,31 +61,46 @@ public final class ConsoleHttpRoutes {
     /** Allows only same-origin resources; forbids inline scripts, inline styles and string-to-markup conversion. */
     private static final String CONTENT_SECURITY_POLICY =
             "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self';"
-                    + " connect-src 'self'; base-uri 'none'; form-action 'none'; frame-ancestors 'none';"
+                    + " connect-src 'self'%s; base-uri 'none'; form-action 'none'; frame-ancestors 'none';"
                     + " require-trusted-types-for 'script'; trusted-types 'none'";
 
     private ConsoleHttpRoutes() {}
 
     /** Returns routes for the page at {@code /} and its assets under {@code /console}. */
-    public static List<HttpRoute> routes() {
-        HttpRoute page = HttpRoute.open("/", "The web console", serve(INDEX));
-        return Stream.concat(Stream.of(page), FILES.stream()
+    public static List<HttpRoute> routes(Supplier<List<IdentityProviderStatus>> providers) {
+        Supplier<Optional<ConsoleLogin>> login =
+                () -> providers.get().stream().flatMap(each -> Stream.ofNullable(each.console())).findFirst();
+        StaticFile index = StaticFile.read(INDEX);
+        // The page redeems its authorization code at the identity provider, and may connect to no other origin.
+        HttpRoute page = HttpRoute.open("/", "The web console", call -> respond(index, call, login.get()
+                .map(each -> URI.create(each.tokenEndpoint()))
+                .map(url -> " " + url.getScheme() + "://" + url.getRawAuthority())
+                .orElse("")));
+        HttpRoute parameters = HttpRoute.open("/console/oauth2", "The parameters of the console's OAuth 2 login",
+                _ -> ApiResponse.of(login.get().map(ConsoleHttpRoutes::toJson).orElseGet(ApiJson::object)));
+        return Stream.concat(Stream.of(page, parameters), FILES.stream()
                 .map(name -> HttpRoute.open(
                         "/console/" + name, "A file of the web console", serve(name))))
                 .toList();
     }
 
+    private static ObjectNode toJson(ConsoleLogin login) {
+        return ApiJson.object().put("client_id", login.clientId()).put("scope", login.scope())
+                .put("authorization_endpoint", login.authorizationEndpoint())
+                .put("token_endpoint", login.tokenEndpoint());
+    }
+
     private static HttpRoute.Handler serve(String name) {
         StaticFile file = StaticFile.read(name);
-        return call -> respond(file, call);
+        return call -> respond(file, call, "");
     }
 
     /** Browsers revalidate on every load, which is cheap and never shows a stale file. */
-    private static ApiResponse respond(StaticFile file, ApiRequest call) {
+    private static ApiResponse respond(StaticFile file, ApiRequest call, String otherOrigins) {
         Map<String, String> headers = Map.of(
                 "ETag", file.etag(),
                 "Cache-Control", "no-cache",
-                "Content-Security-Policy", CONTENT_SECURITY_POLICY,
+                "Content-Security-Policy", CONTENT_SECURITY_POLICY.formatted(otherOrigins),
                 "Cross-Origin-Opener-Policy", "same-origin",
                 "Cross-Origin-Resource-Policy", "same-origin");
         return file.matches(call.header("If-None-Match"))

@@ -70,7 +70,7 @@ public final class HttpApi {
 
     private final HttpRouter router;
     private final HttpRouter adminSocketRouter;
-    private final HttpBasicAuthenticator authenticator;
+    private final HttpAuthenticator authenticator;
     private final Duration timeout;
     private final Supplier<List<String>> virtualHosts;
     private final LogRateLimiter failures = new LogRateLimiter(TimeUnit.SECONDS.toNanos(10), 10);
@@ -90,7 +90,7 @@ public final class HttpApi {
         this.forwarder = forwarder;
         this.timeout = timeout;
         this.virtualHosts = () -> broker.virtualHosts();
-        this.authenticator = new HttpBasicAuthenticator(server, LOGIN_CACHE_TTL, timeout);
+        this.authenticator = new HttpAuthenticator(server, LOGIN_CACHE_TTL, timeout);
         BrokerSnapshotCache snapshots = new BrokerSnapshotCache(broker);
         List<HttpRoute> routes = new ArrayList<>();
         routes.addAll(new BrokerHttpRoutes(broker, snapshots, server).routes());

@@ -14,6 +14,7 @@ import io.sluicemq.api.admin.ServerMetricsSnapshot.JournalMetrics;
 import io.sluicemq.api.admin.ServerMetricsSnapshot.ListenerMetrics;
 import io.sluicemq.api.admin.ServerMetricsSnapshot.PolicyMetrics;
 import io.sluicemq.api.message.RemovalReason;
+import io.sluicemq.api.users.IdentityProviderStatus;
 import io.sluicemq.management.metrics.MetricDefinition.Source;
 import java.util.ArrayList;
 import java.util.List;
@@ -188,6 +189,13 @@ final class BrokerMetrics {
                         .by("action"),
                 counter("sluicemq_logins_refused_total", "Failed logins over all protocols and HTTP.",
                         single(data -> data.server().loginsRefused())),
+                gauge("sluicemq_identity_provider_up", "1 if the last request to the identity provider succeeded.",
+                        perProvider(provider -> provider.up() ? 1 : 0)).by("provider"),
+                gauge("sluicemq_identity_provider_pending_logins", "Logins that wait for the identity provider.",
+                        perProvider(IdentityProviderStatus::pendingLogins)).by("provider"),
+                counter("sluicemq_identity_provider_unverified_logins_total",
+                        "Logins that failed because the identity provider was unavailable.",
+                        perProvider(IdentityProviderStatus::unverifiedLogins)).by("provider"),
                 gauge("sluicemq_listener_connections", "Open connections, by listener.",
                         perListener(ListenerMetrics::open)).by("listener"),
                 gauge("sluicemq_listener_unauthenticated", "Connections not yet authenticated.",
@@ -290,6 +298,11 @@ final class BrokerMetrics {
                         "Text in the stored policies of the virtual host that has the most,"
                                 + " at most 262,144 characters.",
                         maxOfPolicies(PolicyMetrics::characters)));
+    }
+
+    private static Source perProvider(ToLongFunction<IdentityProviderStatus> value) {
+        return (data, points) -> data.server().identityProviders()
+                .forEach(provider -> points.add(value.applyAsLong(provider), provider.name()));
     }
 
     private static Source maxOfPolicies(ToIntFunction<PolicyMetrics> value) {

@@ -42,7 +42,9 @@ public record HealthHttpRoutes(BrokerAdmin broker, ServerAdmin server, Duration 
                         this::leader),
                 HttpRoute.open(
                         "/health/storage", "200 unless journal data is corrupt or unreadable, else 503",
-                        this::storage));
+                        this::storage),
+                HttpRoute.open("/health/identity", "200 unless an identity provider is unavailable, else 503",
+                        this::identity));
     }
 
     private ApiResponse live(ApiRequest call) {
@@ -76,7 +78,7 @@ public record HealthHttpRoutes(BrokerAdmin broker, ServerAdmin server, Duration 
         // One tenant's alarm must not make a load balancer turn away the others.
         Set<NotReadyReason> causes = notReadyReasons(ResourceAlarmView::blocksAllProducers);
         return causes.isEmpty()
-                ? ApiResponse.of(withWarnings("ready", server.storageWarnings()))
+                ? ApiResponse.of(withProviderWarnings(withWarnings("ready", server.storageWarnings())))
                 : unavailable("not ready", causes);
     }
 
@@ -93,6 +95,19 @@ public record HealthHttpRoutes(BrokerAdmin broker, ServerAdmin server, Duration 
         return warnings.isEmpty()
                 ? ApiResponse.of(withWarnings("ok", warnings))
                 : ApiResponse.of(503, withWarnings("degraded", warnings));
+    }
+
+    private ApiResponse identity(ApiRequest call) {
+        ObjectNode json = withProviderWarnings(ApiJson.object().put("status", "ok"));
+        return json.has("warnings") ? ApiResponse.of(503, json.put("status", "degraded")) : ApiResponse.of(json);
+    }
+
+    private ObjectNode withProviderWarnings(ObjectNode json) {
+        server.identityProviders().stream().filter(provider -> !provider.up()).forEach(
+                provider -> json.withArrayProperty("warnings").addObject()
+                        .put("reason", provider.name() + "-unavailable")
+                        .put("text", "identity provider " + provider.name() + " is unavailable; see the broker log"));
+        return json;
     }
 
     private static ObjectNode withWarnings(String status, List<StorageWarning> warnings) {

@@ -1,5 +1,7 @@
 // HTTP API client. Credentials are kept in sessionStorage and sent only in the Authorization header.
 
+import * as oauth2 from './oauth2.js';
+
 const KEY = 'sluicemq.authorization';
 
 /** An HTTP error; status 0 means no response. */
@@ -18,7 +20,12 @@ export function logIn(name, password) {
     sessionStorage.setItem(KEY, 'Basic ' + btoa(String.fromCharCode(...credentials)));
 }
 
+export function logInWithToken(token) {
+    sessionStorage.setItem(KEY, 'Bearer ' + token);
+}
+
 export function logOut() {
+    oauth2.forget();
     sessionStorage.removeItem(KEY);
 }
 
@@ -57,6 +64,10 @@ export function query(parameters) {
 async function request(method, url, {body, headers, signal, asBlob} = {}) {
     if (loginChange) {
         await loginChange;
+    }
+    const renewal = oauth2.renewIfDue(logInWithToken);
+    if (renewal) {
+        await renewal;
     }
     const authorization = sessionStorage.getItem(KEY);
     if (authorization === null) {

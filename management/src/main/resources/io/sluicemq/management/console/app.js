@@ -3,6 +3,7 @@
 import {h, patch, announce, announceThrottled} from './dom.js';
 import * as api from './api.js';
 import * as f from './format.js';
+import * as oauth2 from './oauth2.js';
 import {chip, closeDialog, link, onLateError, errorText, title} from './components.js';
 import {poll} from './poll.js';
 import {overview} from './pages/overview.js';
@@ -66,6 +67,7 @@ const model = {
     menuOpen: false,
     loginError: '',
     loggingIn: false,
+    provider: null, // the parameters for single sign-on
     restoring: false, // true while stored credentials are being verified
     pollFailures: new Map(), // failing poller → {since, waitMs, reason, status}
     internalErrors: new Map(), // console bugs: stage (load, view, …) → error
@@ -317,7 +319,7 @@ function clearSession() {
     model.internalErrors.clear();
 }
 
-async function authenticate() {
+async function authenticate(refusal = 'Incorrect username or password.') {
     model.loggingIn = true;
     render();
     try {
@@ -330,12 +332,18 @@ async function authenticate() {
         hostsPoll.now();
     } catch (e) {
         api.logOut();
-        model.loginError = e.status === 401 ? 'Incorrect username or password.' : errorText(e);
+        model.loginError = e.status === 401 ? refusal : errorText(e);
     } finally {
         model.loggingIn = false;
         model.restoring = false;
         render();
     }
+}
+
+function onSingleSignOnFailed(error) {
+    model.loginError = 'Single sign-on failed: ' + error.message;
+    model.restoring = false;
+    render();
 }
 
 function logOut() {
@@ -366,6 +374,9 @@ function loginForm() {
             })),
             h('p', {class: 'error', role: 'alert'}, model.loginError),
             h('button', {type: 'submit', class: 'primary', disabled: model.loggingIn}, model.loggingIn ? 'Logging in…' : 'Log in'),
+            model.provider && h('button', {
+                type: 'button', onclick: () => oauth2.begin(model.provider).catch(onSingleSignOnFailed),
+            }, 'Use single sign-on'),
             h('p', {class: 'muted'}, 'Log in as a broker user. Credentials are kept until you log out or close this tab.')));
 }
 
@@ -518,7 +529,19 @@ addEventListener('hashchange', () => {
         onNavigate();
     }
 });
-if (api.isLoggedIn()) {
+oauth2.findProvider().then(provider => {
+    model.provider = provider;
+    if (provider) {
+        render();
+    }
+});
+if (oauth2.isReturning()) {
+    model.restoring = true;
+    oauth2.finish().then(token => {
+        api.logInWithToken(token);
+        authenticate("The broker refused the identity provider's token. Its log has the reason.");
+    }, onSingleSignOnFailed);
+} else if (api.isLoggedIn()) {
     model.restoring = true;
     authenticate();
 } else {

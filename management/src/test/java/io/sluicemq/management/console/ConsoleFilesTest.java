@@ -26,7 +26,7 @@ class ConsoleFilesTest {
                             Stream.concat(Stream.of(ConsoleHttpRoutes.INDEX), ConsoleHttpRoutes.FILES.stream())
                                     .toList());
         }
-        assertThat(ConsoleHttpRoutes.routes()).extracting(HttpRoute::path).contains("/", "/console/app.js")
+        assertThat(ConsoleHttpRoutes.routes(List::of)).extracting(HttpRoute::path).contains("/", "/console/app.js")
                 .doesNotHaveDuplicates();
     }
 

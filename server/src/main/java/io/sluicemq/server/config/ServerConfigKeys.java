@@ -11,6 +11,7 @@ import io.sluicemq.server.config.address.VhostConfigKeys;
 import io.sluicemq.server.config.declaration.DeclarationConfigKeys;
 import io.sluicemq.server.config.listener.HttpConfigKeys;
 import io.sluicemq.server.config.listener.ListenerConfigKeys;
+import io.sluicemq.server.config.user.IdentityProviderConfig;
 import io.sluicemq.server.config.user.UserConfigKeys;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -79,6 +80,8 @@ public final class ServerConfigKeys {
             UserConfigKeys.USERS,
             UserConfigKeys.GROUPS,
             UserConfigKeys.USERS_FILE,
+            IdentityProviderConfig.OAUTH2,
+            IdentityProviderConfig.LDAP,
             ANONYMOUS_LOGIN,
             IO_THREADS,
             MAX_READ_DELAY,
@@ -101,7 +104,7 @@ public final class ServerConfigKeys {
             List.of(VIRTUAL_HOSTS, AddressConfigKeys.ADDRESS_SETTINGS, AddressConfigKeys.TOPICS,
                     RoutingRuleConfig.DIVERTS, RoutingRuleConfig.VIRTUAL_TOPICS,
                     VhostConfigKeys.VIRTUAL_HOST_LIMITS, UserConfigKeys.USERS, UserConfigKeys.GROUPS,
-                    UserConfigKeys.USERS_FILE,
+                    UserConfigKeys.USERS_FILE, IdentityProviderConfig.OAUTH2, IdentityProviderConfig.LDAP,
                     DeclarationConfigKeys.DECLARATIONS, BridgeConfigKeys.BRIDGES, BridgeConfigKeys.FEDERATIONS);
 
     private ServerConfigKeys() {}

@@ -167,6 +167,7 @@ public final class UserRegistry extends EditedAccounts implements UserDirectory,
     /** Forgets all connections and channels, after the engine that served them has been discarded. */
     public void resetUsage() {
         published.get().resetUsage();
+        authenticator.external().resetUsage();
     }
 
     /** Requires a data directory or a configured users file. */
@@ -276,6 +277,7 @@ public final class UserRegistry extends EditedAccounts implements UserDirectory,
         users.apply(before); // first, so that no login sees a new user without its groups
         published.publish(users);
         warnOfUnknownGroups();
+        authenticator.external().onUsersChanged();
         accessChanged.run();
     }
 

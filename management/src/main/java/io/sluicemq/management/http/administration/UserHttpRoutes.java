@@ -206,12 +206,7 @@ public record UserHttpRoutes(BrokerAdmin broker, UserDirectory users, AccountDir
     /** Returns the highest role among the tags, accepting RabbitMQ's names. Other tags grant nothing. */
     private static Optional<AdminRole> role(List<String> names) {
         return names.stream()
-                .flatMap(name -> switch (name.toLowerCase(Locale.ROOT)) {
-                    case "administrator" -> Stream.of(AdminRole.ADMINISTRATOR);
-                    case "operator", "management", "policymaker" -> Stream.of(AdminRole.OPERATOR);
-                    case "monitor", "monitoring" -> Stream.of(AdminRole.MONITOR);
-                    default -> Stream.empty();
-                })
+                .flatMap(name -> AdminRole.ofTag(name.toLowerCase(Locale.ROOT)).stream())
                 .reduce((highest, role) -> role.includes(highest) ? role : highest);
     }
 

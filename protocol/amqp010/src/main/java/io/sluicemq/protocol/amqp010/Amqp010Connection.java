@@ -181,7 +181,7 @@ final class Amqp010Connection extends ProtocolConnection {
 
     private SessionNameRegistry.Key keyOf(byte[] name) {
         return new SessionNameRegistry.Key(
-                session().virtualHost(), handshake.user().name(), new String(name, ISO_8859_1));
+                session().virtualHost(), handshake.user().id(), new String(name, ISO_8859_1));
     }
 
     void releaseName(byte[] name) {

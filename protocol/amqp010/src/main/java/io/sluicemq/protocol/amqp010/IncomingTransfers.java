@@ -183,7 +183,7 @@ final class IncomingTransfers extends ParkingProducer implements BodyAssembler.L
             return null;
         }
         // Qpid JMS sends the user of its URL, also if the login did not use it.
-        if (otherUser && !user.anonymous()) {
+        if (otherUser && !user.hasAssignedName()) {
             session.fail(
                     transfer.id(),
                     ExecutionError.UNAUTHORIZED_ACCESS,

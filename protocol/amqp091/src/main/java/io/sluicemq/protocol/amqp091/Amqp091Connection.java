@@ -196,7 +196,9 @@ final class Amqp091Connection extends ProtocolConnection implements FrameHandler
         // The authenticator already logs the failure, with rate limiting.
         log().debug("Login refused for mechanism {}: {}", mechanism, Amqp091ErrorMapper.of(error, 0).text());
         // Qpid JMS supports this without declaring it, and stalls if the socket is simply closed.
-        if (peer().supports("authentication_failure_close") || peer().qpidJms()) {
+        if (error instanceof BrokerError.Unavailable) {
+            closeWith(Amqp091ErrorMapper.of(error, method));
+        } else if (peer().supports("authentication_failure_close") || peer().qpidJms()) {
             closeWith(ProtocolFault.at(
                     method,
                     ReplyCode.ACCESS_REFUSED,

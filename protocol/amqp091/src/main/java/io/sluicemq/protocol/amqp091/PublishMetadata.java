@@ -59,7 +59,7 @@ record PublishMetadata(
     private static PublishMetadata read(BasicProperties properties, UserPrincipal user, boolean qpidJms) {
         BasicProperties forwarded = properties;
         if (properties.userId() instanceof String claimed && !user.maySendAs(claimed)) {
-            if (!qpidJms || !user.anonymous()) {
+            if (!qpidJms || !user.hasAssignedName()) {
                 throw new InvalidPropertyException(
                         "user_id property set to '" + claimed + "' but authenticated user was '" + user.name() + "'");
             }

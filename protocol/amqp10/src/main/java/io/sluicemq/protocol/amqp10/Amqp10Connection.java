@@ -247,6 +247,10 @@ final class Amqp10Connection extends ProtocolConnection {
         return performative.getPerformativeType().name().toLowerCase(Locale.ROOT);
     }
 
+    ConnectionHandshake handshake() {
+        return handshake;
+    }
+
     // ---- handshake callbacks
 
     /** Switches from the handshake frame size limit to the configured one. */
@@ -409,7 +413,7 @@ final class Amqp10Connection extends ProtocolConnection {
 
     /** Returns the broker-wide identity of a link. */
     LinkNameClaim.Key key(Amqp10Link link) {
-        return new LinkNameClaim.Key(session().virtualHost(), user().name(), container, link.name(), link.fromPeer());
+        return new LinkNameClaim.Key(session().virtualHost(), user().id(), container, link.name(), link.fromPeer());
     }
 
     DetachedTermini detachedTermini() {

@@ -17,6 +17,7 @@ import java.util.Arrays;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.function.Consumer;
 import java.util.function.Supplier;
 import org.apache.qpid.protonj2.buffer.ProtonBuffer;
 import org.apache.qpid.protonj2.buffer.impl.ProtonByteArrayBufferAllocator;
@@ -50,6 +51,9 @@ final class Amqp10Handshake implements ConnectionHandshake {
 
     /** Later versions imply stream filter expressions, token renewal and direct reply-to over AMQP 1.0. */
     private static final String RABBITMQ_FEATURE_LEVEL = "4.0.0";
+
+    /** RabbitMQ's clients renew a token only with this version or a later one. */
+    private static final String RABBITMQ_TOKEN_RENEWAL_LEVEL = "4.1.0";
 
     /** Enough for an open frame that lists a cluster's nodes by their longest possible host names. */
     private static final int MIN_FRAME_FOR_SERVER_LIST = 4096;
@@ -103,6 +107,11 @@ final class Amqp10Handshake implements ConnectionHandshake {
     @Override
     public UserPrincipal user() {
         return login.user();
+    }
+
+    @Override
+    public void renew(byte[] secret, Runnable done, Consumer<BrokerError> failed) {
+        login.renew(secret, done, failed);
     }
 
     @Override
@@ -229,7 +238,8 @@ final class Amqp10Handshake implements ConnectionHandshake {
             if (headerSent) {
                 refuse(Amqp10Error.of(error).toCondition());
             } else {
-                connection.performatives().writeSasl(connection.out(), new SaslOutcome().setCode(SaslCode.AUTH));
+                SaslCode code = error instanceof BrokerError.Unavailable ? SaslCode.SYS_TEMP : SaslCode.AUTH;
+                connection.performatives().writeSasl(connection.out(), new SaslOutcome().setCode(code));
                 connection.close();
             }
         }
@@ -310,9 +320,9 @@ final class Amqp10Handshake implements ConnectionHandshake {
         boolean rabbitMq = product.isEmpty()
                 ? open.getHostname() != null && open.getHostname().startsWith(VIRTUAL_HOST_PREFIX)
                 : product.startsWith("RabbitMQ");
+        String version = login.user().external() == null ? RABBITMQ_FEATURE_LEVEL : RABBITMQ_TOKEN_RENEWAL_LEVEL;
         return rabbitMq
-                ? Map.of(Symbol.valueOf("version"), RABBITMQ_FEATURE_LEVEL, Symbol.valueOf("node"),
-                        options.containerId())
+                ? Map.of(Symbol.valueOf("version"), version, Symbol.valueOf("node"), options.containerId())
                 : Map.of();
     }
 

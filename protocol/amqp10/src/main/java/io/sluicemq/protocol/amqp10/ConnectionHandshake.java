@@ -1,8 +1,10 @@
 package io.sluicemq.protocol.amqp10;
 
 import io.netty.buffer.ByteBuf;
+import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.auth.UserPrincipal;
 import io.sluicemq.protocol.amqp10.codec.Amqp10Exception;
+import java.util.function.Consumer;
 import org.apache.qpid.protonj2.types.security.SaslPerformative;
 import org.apache.qpid.protonj2.types.transport.ErrorCondition;
 import org.apache.qpid.protonj2.types.transport.Open;
@@ -12,6 +14,11 @@ sealed interface ConnectionHandshake permits Amqp10Handshake, OutboundHandshake 
 
     /** Returns the user of the broker session. Call only after authentication. */
     UserPrincipal user();
+
+    /** Verifies a new secret for the peer's user. */
+    default void renew(byte[] secret, Runnable done, Consumer<BrokerError> failed) {
+        failed.accept(new BrokerError.LoginRefused("the peer has not logged in on this connection"));
+    }
 
     boolean awaitsHeader();
 

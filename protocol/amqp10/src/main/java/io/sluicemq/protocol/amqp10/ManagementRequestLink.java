@@ -1,12 +1,16 @@
 package io.sluicemq.protocol.amqp10;
 
+import io.sluicemq.api.BrokerError;
+import io.sluicemq.api.value.Binary;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.protocol.amqp10.codec.Amqp10Exception;
 import io.sluicemq.protocol.amqp10.management.ManagementOperation;
+import io.sluicemq.protocol.amqp10.management.ManagementOperation.Response;
 import io.sluicemq.protocol.amqp10.message.MalformedMessageException;
 import io.sluicemq.protocol.amqp10.message.ManagementRequest;
 import io.sluicemq.protocol.amqp10.terminus.LinkKey;
 import java.util.Map;
+import java.util.function.Consumer;
 import org.apache.qpid.protonj2.types.Symbol;
 import org.apache.qpid.protonj2.types.messaging.Accepted;
 import org.apache.qpid.protonj2.types.messaging.Target;
@@ -79,7 +83,7 @@ final class ManagementRequestLink extends ControlMessageLink {
             throw Amqp10Exception.link(AmqpError.DECODE_ERROR, e.getMessage());
         }
         settle(assembled, Accepted.getInstance());
-        ManagementOperation.run(connection().session(), connection().options().containerId(), request, response -> {
+        Consumer<Response> respond = response -> {
             if (!attached()) {
                 return;
             }
@@ -90,6 +94,15 @@ final class ManagementRequestLink extends ControlMessageLink {
             } else {
                 responses.send(request.encodeResponse(response.status(), response.body()), () -> grant(1));
             }
-        });
+        };
+        if (request.method().equals("PUT") && request.target().equals("/auth/tokens")
+                && request.body() instanceof Binary(byte[] token)) {
+            connection().handshake().renew(token, () -> respond.accept(new Response(204, null)),
+                    error -> respond.accept(error instanceof BrokerError.Unavailable unavailable
+                            ? new Response(503, unavailable.reason())
+                            : new Response(ManagementOperation.UNAUTHORIZED, "the new token was refused")));
+        } else {
+            ManagementOperation.run(connection().session(), connection().options().containerId(), request, respond);
+        }
     }
 }

@@ -45,7 +45,8 @@ final class CoreConnection extends ProtocolConnection {
     /** From this version, a client with a confirmation window requests a response to each send. */
     private static final int SEND_RESPONSE_VERSION = 130;
 
-    static final int MAX_HANDSHAKE_PACKET_BYTES = 16 * 1024;
+    /** Leaves room for a token of 16 KiB as the password, which the clients send with two bytes per character. */
+    static final int MAX_HANDSHAKE_PACKET_BYTES = 33 * 1024;
 
     /** The limit on a packet without its message body. */
     private static final int MAX_BUFFERED_PACKET_BYTES = 260 * 1024;

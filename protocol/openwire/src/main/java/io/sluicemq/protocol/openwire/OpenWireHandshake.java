@@ -89,7 +89,7 @@ final class OpenWireHandshake {
 
     /** Returns a signature that differs for each user. */
     String sign(String text) {
-        return broker.sign(login.user().name() + '\0' + text);
+        return broker.sign(login.user().id() + '\0' + text);
     }
 
     boolean isGranted(Permission permission, String name) {
@@ -162,7 +162,7 @@ final class OpenWireHandshake {
             virtualHost = host;
             failoverId = sign(connectionId);
             if (connect.faultTolerant() && claim == null) {
-                claim = new FailoverRegistry.Key(host, login.user().name(), connectionId);
+                claim = new FailoverRegistry.Key(host, login.user().id(), connectionId);
                 FailoverRegistry.Key key = claim;
                 connection.pauses().add(WaitReason.HANDSHAKE);
                 registry.claim(key, connection, () -> open(request));

@@ -26,7 +26,7 @@ public final class BrokerConnectionOptions {
     /** These options are identified by their {@code order} range. */
     private static final int FIRST_ORDER = 100;
 
-    private static final int OPTION_COUNT = 6;
+    private static final int OPTION_COUNT = 7;
 
     @Spec(Target.MIXEE)
     private CommandSpec spec;
@@ -43,15 +43,19 @@ public final class BrokerConnectionOptions {
             description = "File containing the password (default: SLUICEMQ_PASSWORD, or a prompt).")
     private @Nullable Path passwordFile;
 
-    @Option(names = "--vhost", paramLabel = "VHOST", order = FIRST_ORDER + 3,
+    @Option(names = "--token-file", paramLabel = "FILE", order = FIRST_ORDER + 3,
+            description = "File containing an OAuth 2 access token (default: SLUICEMQ_TOKEN).")
+    private @Nullable Path tokenFile;
+
+    @Option(names = "--vhost", paramLabel = "VHOST", order = FIRST_ORDER + 4,
             description = "Virtual host (default: SLUICEMQ_VHOST, or /).")
     private @Nullable String virtualHost;
 
-    @Option(names = "--ca", paramLabel = "FILE", order = FIRST_ORDER + 4,
+    @Option(names = "--ca", paramLabel = "FILE", order = FIRST_ORDER + 5,
             description = "PEM file of trusted CA certificates (default: SLUICEMQ_CA, or the JVM trust store).")
     private @Nullable Path ca;
 
-    @Option(names = "--context", paramLabel = "NAME", order = FIRST_ORDER + 5,
+    @Option(names = "--context", paramLabel = "NAME", order = FIRST_ORDER + 6,
             description = "Context name or file (default: SLUICEMQ_CONTEXT, or the current context).")
     private @Nullable Path context;
 
@@ -114,7 +118,8 @@ public final class BrokerConnectionOptions {
     private HttpClientConfig config() {
         try {
             return new HttpClientConfigResolver(System::getenv, BrokerConnectionOptions::promptPassword)
-                    .resolve(new HttpClientConfigResolver.Arguments(url, user, passwordFile, virtualHost, context, ca));
+                    .resolve(new HttpClientConfigResolver.Arguments(
+                            url, user, passwordFile, virtualHost, context, ca, tokenFile));
         } catch (InvalidClientConfigException e) {
             throw new ParameterException(spec.commandLine(), e.getMessage());
         }

@@ -24,7 +24,6 @@ import java.security.cert.CertPathValidatorException;
 import java.security.cert.CertificateException;
 import java.time.Duration;
 import java.util.ArrayList;
-import java.util.Base64;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
@@ -201,8 +200,10 @@ public final class HttpApiClient implements AutoCloseable {
             return response;
         }
         throw new RequestFailedException(response.status(), switch (response.status()) {
-            case 401 -> "authentication failed for user '" + config().user() + "' at " + config().url() + " ("
-                    + response.reason() + "): check --user and the password (SLUICEMQ_PASSWORD, --password-file)";
+            case 401 -> config().user().isEmpty()
+                    ? "the broker at " + config().url() + " refused the access token; its log has the reason"
+                    : "authentication failed for user '" + config().user() + "' at " + config().url() + " (" + response
+                            .reason() + "): check --user and the password (SLUICEMQ_PASSWORD, --password-file)";
             case 403 -> "permission denied: " + response.reason();
             default -> response.reason();
         });
@@ -221,11 +222,9 @@ public final class HttpApiClient implements AutoCloseable {
     }
 
     private HttpRequest request(String method, String path, @Nullable JsonNode body, Map<String, String> headers) {
-        String login = config().user() + ":" + config().password();
         HttpRequest.Builder request = HttpRequest.newBuilder(URI.create(config().url() + path))
                 .timeout(RESPONSE_TIMEOUT)
-                .header("Authorization",
-                        "Basic " + Base64.getEncoder().encodeToString(login.getBytes(StandardCharsets.UTF_8)))
+                .header("Authorization", config().authorization())
                 .header("Accept", "application/json");
         if (body == null) {
             request.method(method, BodyPublishers.noBody());

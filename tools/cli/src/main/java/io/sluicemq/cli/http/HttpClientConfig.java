@@ -1,6 +1,9 @@
 package io.sluicemq.cli.http;
 
+import static java.nio.charset.StandardCharsets.UTF_8;
+
 import java.net.URI;
+import java.util.Base64;
 import java.util.List;
 import javax.net.ssl.SSLContext;
 import org.jspecify.annotations.Nullable;
@@ -9,10 +12,17 @@ import org.jspecify.annotations.Nullable;
  * The URL and credentials of a broker's HTTP API.
  *
  * @param url the base URL, without a trailing slash
+ * @param user empty if the password is an access token
  * @param virtualHost the default virtual host for commands
  * @param trust the TLS context; null to use the JVM trust store
  */
 public record HttpClientConfig(URI url, String user, String password, String virtualHost, @Nullable SSLContext trust) {
+
+    String authorization() {
+        return user.isEmpty()
+                ? "Bearer " + password
+                : "Basic " + Base64.getEncoder().encodeToString((user + ":" + password).getBytes(UTF_8));
+    }
 
     /** Omits the password. */
     @Override

@@ -28,7 +28,7 @@ record HttpClientConfigResolver(
     /** Command-line values; each may be null. */
     record Arguments(
             @Nullable String url, @Nullable String user, @Nullable Path passwordFile, @Nullable String virtualHost,
-            @Nullable Path context, @Nullable Path ca) {}
+            @Nullable Path context, @Nullable Path ca, @Nullable Path tokenFile) {}
 
     HttpClientConfig resolve(Arguments args) throws InvalidClientConfigException {
         Map<String, String> context = context(args);
@@ -40,7 +40,27 @@ record HttpClientConfigResolver(
         }
         String host = first(args.virtualHost(), environment.apply("SLUICEMQ_VHOST"), context.get("vhost"), "/");
         SSLContext trust = trust(args, context);
+        String token = token(args);
+        if (token != null) {
+            return new HttpClientConfig(url, "", token, host, trust);
+        }
         return new HttpClientConfig(url, user, password(args, context, user, url), host, trust);
+    }
+
+    /** Returns null for a password login, which the options can select although the environment has a token. */
+    private @Nullable String token(Arguments args) throws InvalidClientConfigException {
+        boolean password = args.user() != null || args.passwordFile() != null;
+        if (password && args.tokenFile() != null) {
+            throw new InvalidClientConfigException("--token-file cannot be combined with --user or --password-file");
+        }
+        String token = args.tokenFile() != null ? read(args.tokenFile()) : environment.apply("SLUICEMQ_TOKEN");
+        if (password || token == null || token.isEmpty() && args.tokenFile() == null) {
+            return null;
+        }
+        if (!token.matches("[\\w.~+/=-]+")) { // the HTTP client's error would quote the token
+            throw new InvalidClientConfigException("the access token is empty or has invalid characters");
+        }
+        return token;
     }
 
     private @Nullable SSLContext trust(Arguments args, Map<String, String> context)

@@ -22,7 +22,7 @@ import picocli.CommandLine;
 
 class HttpClientConfigResolverTest {
 
-    private static final Arguments NOTHING = new Arguments(null, null, null, null, null, null);
+    private static final Arguments NOTHING = new Arguments(null, null, null, null, null, null, null);
 
     @TempDir
     Path home;
@@ -61,7 +61,7 @@ class HttpClientConfigResolverTest {
         assertThat(source.resolve(NOTHING).url()).hasPort(1);
         environment.put("SLUICEMQ_CONTEXT", "two");
         assertThat(source.resolve(NOTHING).virtualHost()).isEqualTo("two");
-        Arguments three = new Arguments(null, null, null, null, Path.of("three"), null);
+        Arguments three = new Arguments(null, null, null, null, Path.of("three"), null, null);
         assertThat(source.resolve(three).virtualHost()).isEqualTo("three");
 
         assertThat(context("delete three")).isZero();
@@ -93,19 +93,35 @@ class HttpClientConfigResolverTest {
                 .isEqualTo(new HttpClientConfig(java.net.URI.create("http://e:2"), "eve", "milk", "e", null));
 
         Path secret = privateFile("secret", "espresso\n");
-        assertThat(source.resolve(new Arguments("http://a:3", "ann", secret, "a", null, null)))
+        assertThat(source.resolve(new Arguments("http://a:3", "ann", secret, "a", null, null, null)))
                 .isEqualTo(new HttpClientConfig(java.net.URI.create("http://a:3"), "ann", "espresso", "a", null));
+    }
+
+    @Test
+    void shouldSendATokenUnlessAnOptionSelectsAPassword() throws Exception {
+        environment.putAll(Map.of("SLUICEMQ_TOKEN", "a.b.c", "SLUICEMQ_PASSWORD", "milk"));
+        Path file = privateFile("token", "d.e.f\n");
+
+        assertThat(source.resolve(NOTHING).authorization()).isEqualTo("Bearer a.b.c");
+        assertThat(source.resolve(new Arguments(null, null, null, null, null, null, file)).authorization())
+                .isEqualTo("Bearer d.e.f");
+        assertThat(source.resolve(new Arguments(null, "ann", null, null, null, null, null)).authorization())
+                .isEqualTo("Basic YW5uOm1pbGs=");
+        assertThatThrownBy(() -> source.resolve(new Arguments(null, "ann", null, null, null, null, file)))
+                .hasMessageContaining("cannot be combined");
+        environment.put("SLUICEMQ_TOKEN", "two\nlines");
+        assertThatThrownBy(() -> source.resolve(NOTHING)).hasMessageContaining("invalid characters");
     }
 
     @Test
     void shouldUseStoredPasswordOnlyForItsUserAndUrl() throws Exception {
         Path file = privateFile("c.yaml", "url: http://c:1\nuser: carl\npassword: sugar\n");
 
-        assertThatThrownBy(() -> source.resolve(new Arguments("http://evil:1", null, null, null, file, null)))
+        assertThatThrownBy(() -> source.resolve(new Arguments("http://evil:1", null, null, null, file, null, null)))
                 .isInstanceOf(InvalidClientConfigException.class).hasMessageContaining("no password for user 'carl'");
-        assertThatThrownBy(() -> source.resolve(new Arguments(null, "eve", null, null, file, null)))
+        assertThatThrownBy(() -> source.resolve(new Arguments(null, "eve", null, null, file, null, null)))
                 .isInstanceOf(InvalidClientConfigException.class).hasMessageContaining("no password for user 'eve'");
-        assertThat(source.resolve(new Arguments("http://c:1", "carl", null, null, file, null)).password())
+        assertThat(source.resolve(new Arguments("http://c:1", "carl", null, null, file, null, null)).password())
                 .isEqualTo("sugar");
     }
 
@@ -114,14 +130,14 @@ class HttpClientConfigResolverTest {
         Path secret = privateFile("secret", "sugar\n");
         Path file = privateFile("c.yaml", "user: carl\npassword-file: " + secret + "\n");
 
-        assertThat(source.resolve(new Arguments(null, null, null, null, file, null)).password()).isEqualTo("sugar");
+        assertThat(source.resolve(new Arguments(null, null, null, null, file, null, null)).password()).isEqualTo("sugar");
     }
 
     @Test
     void shouldPromptForMissingPassword() throws Exception {
         typed = "typed";
-        assertThat(source.resolve(new Arguments(null, "ann", null, null, null, null)).password()).isEqualTo("typed");
-        assertThat(source.resolve(new Arguments("http://elsewhere", "guest", null, null, null, null)).password())
+        assertThat(source.resolve(new Arguments(null, "ann", null, null, null, null, null)).password()).isEqualTo("typed");
+        assertThat(source.resolve(new Arguments("http://elsewhere", "guest", null, null, null, null, null)).password())
                 .isEqualTo("typed");
     }
 
@@ -130,11 +146,11 @@ class HttpClientConfigResolverTest {
         Path file = privateFile("c.yaml", "user: carl\n");
         Files.setPosixFilePermissions(file, PosixFilePermissions.fromString("rw----r--"));
 
-        assertThatThrownBy(() -> source.resolve(new Arguments(null, null, null, null, file, null)))
+        assertThatThrownBy(() -> source.resolve(new Arguments(null, null, null, null, file, null, null)))
                 .isInstanceOf(InvalidClientConfigException.class).hasMessageContaining("chmod 600 " + file);
-        assertThatThrownBy(() -> source.resolve(new Arguments(null, null, file, null, null, null)))
+        assertThatThrownBy(() -> source.resolve(new Arguments(null, null, file, null, null, null, null)))
                 .isInstanceOf(InvalidClientConfigException.class).hasMessageContaining("chmod 600 " + file);
-        assertThatThrownBy(() -> source.resolve(new Arguments(null, null, home.resolve("none"), null, null, null)))
+        assertThatThrownBy(() -> source.resolve(new Arguments(null, null, home.resolve("none"), null, null, null, null)))
                 .isInstanceOf(InvalidClientConfigException.class).hasMessageContaining("cannot read");
     }
 
@@ -143,13 +159,13 @@ class HttpClientConfigResolverTest {
     void shouldRejectInvalidContextFile(String text) throws Exception {
         Path file = privateFile("c.yaml", text);
 
-        assertThatThrownBy(() -> source.resolve(new Arguments(null, null, null, null, file, null)))
+        assertThatThrownBy(() -> source.resolve(new Arguments(null, null, null, null, file, null, null)))
                 .isInstanceOf(InvalidClientConfigException.class).hasMessageContaining(file.toString());
     }
 
     @Test
     void shouldRejectColonInUserName() {
-        assertThatThrownBy(() -> source.resolve(new Arguments(null, "a:b", null, null, null, null)))
+        assertThatThrownBy(() -> source.resolve(new Arguments(null, "a:b", null, null, null, null, null)))
                 .isInstanceOf(InvalidClientConfigException.class).hasMessageContaining("colon");
     }
 
@@ -157,14 +173,14 @@ class HttpClientConfigResolverTest {
     void shouldRejectInvalidCaFile() throws Exception {
         Path text = privateFile("text", "no certificate");
 
-        assertThatThrownBy(() -> source.resolve(new Arguments(null, null, null, null, null, text)))
+        assertThatThrownBy(() -> source.resolve(new Arguments(null, null, null, null, null, text, null)))
                 .isInstanceOf(InvalidClientConfigException.class).hasMessageContaining(text + " is not a valid")
                 .hasMessageContaining("PEM");
         Path file = privateFile("c.yaml", "ca: /nowhere\n");
-        assertThatThrownBy(() -> source.resolve(new Arguments(null, null, null, null, file, null)))
+        assertThatThrownBy(() -> source.resolve(new Arguments(null, null, null, null, file, null, null)))
                 .isInstanceOf(InvalidClientConfigException.class).hasMessageContaining("file not found: /nowhere");
         environment.put("SLUICEMQ_CA", home.resolve("gone").toString());
-        assertThatThrownBy(() -> source.resolve(new Arguments(null, null, null, null, file, null)))
+        assertThatThrownBy(() -> source.resolve(new Arguments(null, null, null, null, file, null, null)))
                 .isInstanceOf(InvalidClientConfigException.class).hasMessageContaining("gone");
     }
 }

@@ -3,6 +3,7 @@ package io.sluicemq.protocol.common.connection;
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.Callback;
 import io.sluicemq.api.auth.Authenticator;
+import io.sluicemq.api.auth.ExternalLogin;
 import io.sluicemq.api.auth.SaslExchange;
 import io.sluicemq.api.auth.SaslStep;
 import io.sluicemq.api.auth.UserPrincipal;
@@ -113,14 +114,14 @@ public final class LoginSequence {
         if (user == null) {
             user = principal;
             connection.transport().authenticated();
-        } else if (!user.name().equals(principal.name()) || user.anonymous() != principal.anonymous()) {
+        } else if (!user.id().equals(principal.id()) || user.anonymous() != principal.anonymous()) {
             listener.onRefused(new BrokerError.LoginRefused("all sessions of a connection must have the same user"));
             return;
         }
         listener.onAuthenticated(additionalData);
     }
 
-    /** Logs in without SASL framing. A client without a user name uses its TLS certificate, or is anonymous. */
+    /** Logs in without SASL framing. A client without a name or token uses its TLS certificate, or is anonymous. */
     public void withPassword(@Nullable String name, @Nullable String password, Callback<UserPrincipal> callback) {
         Listener listener = new Listener() {
             @Override
@@ -139,10 +140,10 @@ public final class LoginSequence {
                 callback.onFailure(error);
             }
         };
-        if (name == null || name.isEmpty()) {
+        if ((name == null || name.isEmpty()) && (password == null || !ExternalLogin.isToken(password))) {
             begin(mechanisms().contains("EXTERNAL") ? "EXTERNAL" : "ANONYMOUS", new byte[0], listener);
         } else {
-            String response = "\0" + name + "\0" + (password == null ? "" : password);
+            String response = "\0" + (name == null ? "" : name) + "\0" + (password == null ? "" : password);
             begin("PLAIN", response.getBytes(StandardCharsets.UTF_8), listener);
         }
     }

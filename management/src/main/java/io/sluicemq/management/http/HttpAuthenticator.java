@@ -5,6 +5,7 @@ import io.sluicemq.api.admin.AdminLogin;
 import io.sluicemq.api.admin.OperationRejectedException;
 import io.sluicemq.api.admin.ServerAdmin;
 import io.sluicemq.api.auth.Authenticator.Peer;
+import io.sluicemq.api.auth.ExternalLogin;
 import io.sluicemq.management.http.route.ApiException;
 import java.nio.charset.StandardCharsets;
 import java.security.GeneralSecurityException;
@@ -21,16 +22,23 @@ import javax.crypto.spec.SecretKeySpec;
 import org.jspecify.annotations.Nullable;
 
 /**
- * HTTP Basic authentication (RFC 7617). Password verification is slow and every request repeats the password, so
- * successful logins are cached under an HMAC with a random per-instance key. Thread-safe.
+ * HTTP Basic (RFC 7617) and Bearer (RFC 6750) authentication. Verification is slow and every request repeats the
+ * credentials, so successful logins are cached under an HMAC with a random per-instance key. Thread-safe.
  */
-final class HttpBasicAuthenticator {
+final class HttpAuthenticator {
 
     private static final int MAX_CACHED = 1000;
-    private static final int MAX_HEADER_LENGTH = 4096;
-    private static final String SCHEME = "basic ";
+    private static final String BASIC = "basic ";
+    private static final String BEARER = "bearer ";
 
-    private record CachedLogin(AdminLogin login, long expiryNanos) {}
+    private record CachedLogin(AdminLogin login, long expiryNanos) {
+
+        boolean isValid() {
+            ExternalLogin external = login.user().external();
+            return expiryNanos - System.nanoTime() > 0
+                    && (external == null || external.expiryMillis() > System.currentTimeMillis());
+        }
+    }
 
     private final ServerAdmin server;
     private final long ttlNanos;
@@ -45,7 +53,7 @@ final class HttpBasicAuthenticator {
         }
     };
 
-    HttpBasicAuthenticator(ServerAdmin server, Duration ttl, Duration timeout) {
+    HttpAuthenticator(ServerAdmin server, Duration ttl, Duration timeout) {
         this.server = server;
         this.ttlNanos = ttl.toNanos();
         this.timeout = timeout;
@@ -64,12 +72,12 @@ final class HttpBasicAuthenticator {
      */
     AdminLogin authenticate(@Nullable String authorization, Peer peer) {
         if (authorization == null) {
-            throw new ApiException(401, "not_authorised", "HTTP Basic authentication is required");
+            throw new ApiException(401, "not_authorised", "HTTP Basic or Bearer authentication is required");
         }
         String cacheKey = cacheKey(authorization + (peer.loopback() ? " local" : " remote"));
         synchronized (this) {
             CachedLogin found = cache.get(cacheKey);
-            if (found != null && found.expiryNanos() - System.nanoTime() > 0) {
+            if (found != null && found.isValid()) {
                 return found.login();
             }
         }
@@ -94,14 +102,16 @@ final class HttpBasicAuthenticator {
     private record Credentials(String name, String password) {}
 
     private static Credentials credentials(String authorization) {
-        if (authorization.length() <= MAX_HEADER_LENGTH
-                && authorization.regionMatches(true, 0, SCHEME, 0, SCHEME.length())) {
+        if (authorization.regionMatches(true, 0, BEARER, 0, BEARER.length())) {
+            return new Credentials("", authorization.substring(BEARER.length()).strip());
+        }
+        if (authorization.regionMatches(true, 0, BASIC, 0, BASIC.length())) {
             try {
                 String both = new String(
-                        Base64.getDecoder().decode(authorization.substring(SCHEME.length()).strip()),
+                        Base64.getDecoder().decode(authorization.substring(BASIC.length()).strip()),
                         StandardCharsets.UTF_8);
                 int colon = both.indexOf(':');
-                if (colon > 0) {
+                if (colon >= 0) {
                     return new Credentials(both.substring(0, colon), both.substring(colon + 1));
                 }
             } catch (IllegalArgumentException e) {
@@ -112,7 +122,7 @@ final class HttpBasicAuthenticator {
     }
 
     private static ApiException malformed() {
-        return new ApiException(401, "not_authorised", "malformed HTTP Basic Authorization header");
+        return new ApiException(401, "not_authorised", "malformed Authorization header");
     }
 
     private AdminLogin verify(Credentials credentials, Peer peer) {

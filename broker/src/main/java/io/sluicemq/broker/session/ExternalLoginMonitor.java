@@ -1,0 +1,74 @@
+package io.sluicemq.broker.session;
+
+import io.sluicemq.api.auth.ExternalLogin;
+import io.sluicemq.base.Loop;
+import io.sluicemq.base.LoopOwned;
+import java.time.Instant;
+import java.util.concurrent.RejectedExecutionException;
+import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
+
+/** Applies the changes of an external login to its session, and closes the session when the login expires. */
+@LoopOwned
+final class ExternalLoginMonitor {
+
+    /** Timers use the monotonic clock, so a long one would miss an adjustment of the wall clock. */
+    private static final long MAX_DELAY_MILLIS = TimeUnit.MINUTES.toMillis(10);
+
+    private final ServerSession session;
+    private final ExternalLogin login;
+    private final Runnable unwatch;
+    private Loop.@Nullable Timer timer;
+    private boolean closed;
+
+    ExternalLoginMonitor(ServerSession session, ExternalLogin login) {
+        this.session = session;
+        this.login = login;
+        this.unwatch = login.watch(this::postChange);
+        schedule();
+    }
+
+    /** Called on any thread. */
+    private void postChange() {
+        try {
+            session.loop().execute(this::onChange);
+        } catch (RejectedExecutionException e) {
+            unwatch.run(); // the engine has stopped, and the session with it
+        }
+    }
+
+    private void onChange() {
+        if (!closed) {
+            schedule();
+            session.recheckAccess();
+        }
+    }
+
+    private void schedule() {
+        if (timer != null) {
+            timer.cancel();
+        }
+        if (login.expiryMillis() != ExternalLogin.NEVER) {
+            long delay = Math.clamp(login.expiryMillis() - session.loop().currentTimeMillis(), 0, MAX_DELAY_MILLIS);
+            timer = session.loop().schedule(TimeUnit.MILLISECONDS.toNanos(delay), this::closeIfExpired);
+        }
+    }
+
+    private void closeIfExpired() {
+        long expiry = login.expiryMillis();
+        if (expiry > session.loop().currentTimeMillis()) {
+            schedule();
+        } else {
+            session.requestClose(
+                    "the access token of user '" + session.user() + "' expired at " + Instant.ofEpochMilli(expiry));
+        }
+    }
+
+    void close() {
+        closed = true;
+        unwatch.run();
+        if (timer != null) {
+            timer.cancel();
+        }
+    }
+}

@@ -1,0 +1,102 @@
+package io.sluicemq.security.external;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import com.google.re2j.Matcher;
+import com.google.re2j.Pattern;
+import io.sluicemq.api.auth.UserAccess;
+import io.sluicemq.api.users.AdminRole;
+import io.sluicemq.security.PermissionGrant;
+import io.sluicemq.security.ResourceNamePattern;
+import java.net.URLDecoder;
+import java.util.List;
+import java.util.Map;
+import java.util.stream.Collectors;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Converts RabbitMQ's scopes, {@code tag:TAG} and {@code PERMISSION:VHOST/NAME[/KEY]}, to permissions. The parts are
+ * percent-encoded; {@code *} matches any text, and {@code {CLAIM}} stands for the value of a claim.
+ *
+ * @param virtualHosts the names that a wildcard can match. A {@code *} alone also covers future virtual hosts.
+ */
+record RabbitMqScopes(Map<String, Object> claims, List<String> virtualHosts) {
+
+    private static final Logger LOG = LoggerFactory.getLogger(RabbitMqScopes.class);
+    private static final Pattern SPECIAL = Pattern.compile("\\*|\\{(\\w+)\\}");
+    private static final Pattern WORDS = Pattern.compile("[\\w-]+(\\.[\\w-]+)*(\\.\\*)?");
+
+    /** @param scopes without their prefix */
+    UserAccess toAccess(List<String> scopes) {
+        UserAccess all = UserAccess.NONE;
+        for (String scope : scopes) {
+            try {
+                all = all.union(toAccess(scope));
+            } catch (IllegalArgumentException e) {
+                LOG.debug("A scope of a token grants nothing: {}", e.getMessage());
+            }
+        }
+        return all;
+    }
+
+    private UserAccess toAccess(String scope) {
+        String[] kind = scope.split(":", 2);
+        String[] parts = kind[kind.length - 1].split("/", -1);
+        if (kind.length == 2 && kind[0].equals("tag")) {
+            return UserAccess.NONE.withRole(AdminRole.ofTag(kind[1]));
+        }
+        if (kind.length != 2 || parts.length < 2 || parts.length > 3) {
+            throw new IllegalArgumentException("expected PERMISSION:VHOST/NAME");
+        }
+        PermissionGrant names = grant(kind[0], namePattern(parts[1]));
+        PermissionGrant grant = parts.length == 2 || parts[2].equals("*")
+                ? names
+                : names.withTopic(PermissionGrant.ANY_EXCHANGE, grant(kind[0], regex(parts[2])));
+        if (parts[0].equals("*")) {
+            return new UserAccess(Map.of(), grant);
+        }
+        ResourceNamePattern hosts = ResourceNamePattern.of(regex(parts[0]));
+        return new UserAccess(
+                virtualHosts.stream().filter(hosts::matches).collect(Collectors.toMap(host -> host, _ -> grant)), null);
+    }
+
+    private static PermissionGrant grant(String permission, String pattern) {
+        return switch (permission) {
+            case "configure" -> PermissionGrant.of(List.of(pattern), List.of(), List.of());
+            case "write" -> PermissionGrant.of(List.of(), List.of(pattern), List.of());
+            case "read" -> PermissionGrant.of(List.of(), List.of(), List.of(pattern));
+            default -> throw new IllegalArgumentException("expected configure, write, read or tag");
+        };
+    }
+
+    /** Prefers a wildcard pattern, because only that can cover a subscription to a topic. */
+    private String namePattern(String part) {
+        if (part.equals("*")) {
+            return "#";
+        }
+        return WORDS.matches(part) ? part.replace("*", "*.#") : regex(part);
+    }
+
+    private String regex(String part) {
+        StringBuilder regex = new StringBuilder(ResourceNamePattern.REGEX + "^");
+        int end = 0;
+        for (Matcher found = SPECIAL.matcher(part); found.find(); end = found.end()) {
+            regex.append(literal(part.substring(end, found.start())));
+            if (found.group().equals("*")) {
+                regex.append(".*");
+            } else if (found.group(1).equals("vhost")) {
+                regex.append(found.group()); // a variable of the pattern
+            } else if (claims.get(found.group(1)) instanceof String value) {
+                regex.append(Pattern.quote(value));
+            } else {
+                throw new IllegalArgumentException("the token lacks the claim " + found.group());
+            }
+        }
+        return regex.append(literal(part.substring(end))).append('$').toString();
+    }
+
+    private static String literal(String encoded) {
+        return Pattern.quote(URLDecoder.decode(encoded.replace("+", "%2B"), UTF_8));
+    }
+}

@@ -1,0 +1,35 @@
+package io.sluicemq.interop.identity;
+
+import static io.sluicemq.interop.identity.IdentityBroker.eventually;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.nio.file.Path;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+@Tag("full")
+class ConsoleSingleSignOnTest {
+
+    @Test
+    void shouldLogInWithPkceAndRenewTheToken(@TempDir Path files) throws Exception {
+        try (TestIssuer issuer = new TestIssuer();
+                IdentityBroker broker = new IdentityBroker(files,
+                        IdentityBroker.ACCOUNTS + issuer.configuration("console-client-id: console,"));
+                ConsoleBrowser browser = new ConsoleBrowser()) {
+            eventually(() -> assertThat(broker.get("/console/oauth2", null)).contains("token_endpoint"));
+            String console = broker.server.httpUri().orElseThrow().replaceFirst("/?$", "/");
+
+            browser.driver.get(console + "?code=c&state=forged#/queues");
+            browser.awaitText("the login was not started in this tab");
+            browser.driver.executeScript("location.hash = '#/queues'");
+            browser.click("Use single sign-on");
+
+            browser.awaitText("Logged in as olga");
+            assertThat(browser.driver.getCurrentUrl()).isEqualTo(console + "#/queues");
+            eventually(() -> assertThat(issuer.renewals).hasPositiveValue());
+            browser.click("Log out");
+            assertThat(browser.driver.executeScript("return sessionStorage.length")).isEqualTo(0L);
+        }
+    }
+}

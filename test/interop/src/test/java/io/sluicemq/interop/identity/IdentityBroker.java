@@ -1,0 +1,115 @@
+package io.sluicemq.interop.identity;
+
+import static org.awaitility.Awaitility.await;
+
+import com.rabbitmq.client.Connection;
+import com.rabbitmq.client.ConnectionFactory;
+import io.sluicemq.server.SluiceMQ;
+import java.io.IOException;
+import java.net.URI;
+import java.net.http.HttpClient;
+import java.net.http.HttpRequest;
+import java.net.http.HttpResponse;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.Base64;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
+import org.awaitility.core.ThrowingRunnable;
+
+/** An embedded broker with identity providers, and the clients that a test opens. */
+public final class IdentityBroker implements AutoCloseable {
+
+    /** The local administrator {@code boss} and the groups that the providers name. */
+    public static final String ACCOUNTS = """
+            users: [{name: boss, password: local-secret, role: administrator}]
+            groups:
+              - {name: apps, permissions: [{virtual-host: /, configure: ['#'], write: ['#'], read: ['#']}]}
+              - {name: writers, permissions: [{virtual-host: /, write: ['#']}]}
+              - {name: single, max-connections: 1, permissions: [{virtual-host: /, configure: ['{user}.#']}]}
+              - {name: admins, role: administrator, permissions: [{virtual-host: /, read: ['#']}]}
+            """;
+
+    static final Duration TIMEOUT = Duration.ofSeconds(60);
+
+    final SluiceMQ server;
+
+    private final Path file;
+    private final HttpClient http = HttpClient.newBuilder().version(HttpClient.Version.HTTP_1_1).build();
+    private final List<Connection> connections = new CopyOnWriteArrayList<>();
+
+    public IdentityBroker(Path directory, String configuration) throws IOException {
+        file = Files.writeString(directory.resolve("sluicemq.yaml"), configuration);
+        server = SluiceMQ.builder().config(file).ioThreads(2).port(0).httpPort(0).start();
+    }
+
+    public int port() {
+        return server.amqpPort();
+    }
+
+    void reload(String configuration) throws Exception {
+        Files.writeString(file, configuration);
+        server.reload();
+    }
+
+    /** Opens an AMQP 0-9-1 connection. */
+    Connection connect(String user, String password) throws IOException, TimeoutException {
+        return connect(user, password, "/");
+    }
+
+    Connection connect(String user, String password, String virtualHost) throws IOException, TimeoutException {
+        ConnectionFactory factory = new ConnectionFactory();
+        factory.setHost("127.0.0.1");
+        factory.setPort(port());
+        factory.setUsername(user);
+        factory.setPassword(password);
+        factory.setVirtualHost(virtualHost);
+        factory.setHandshakeTimeout(2 * (int) TIMEOUT.toMillis());
+        factory.setAutomaticRecoveryEnabled(false);
+        Connection connection = factory.newConnection();
+        connections.add(connection);
+        return connection;
+    }
+
+    /** Waits until a connection is closed, and returns the reason. */
+    static String awaitClose(Connection connection) throws Exception {
+        CompletableFuture<String> reason = new CompletableFuture<>();
+        connection.addShutdownListener(signal -> reason.complete(signal.getMessage()));
+        return reason.get(TIMEOUT.toSeconds(), TimeUnit.SECONDS);
+    }
+
+    static String basic(String user, String password) {
+        return "Basic " + Base64.getEncoder().encodeToString((user + ":" + password).getBytes(StandardCharsets.UTF_8));
+    }
+
+    /** Returns the status and the body, separated by a space. {@code authorization} may be null. */
+    String get(String path, String authorization) throws IOException, InterruptedException {
+        HttpRequest.Builder request = HttpRequest.newBuilder(URI.create(server.httpUri().orElseThrow()).resolve(path));
+        if (authorization != null) {
+            request.header("Authorization", authorization);
+        }
+        HttpResponse<String> response = http.send(request.build(), HttpResponse.BodyHandlers.ofString());
+        return response.statusCode() + " " + response.body();
+    }
+
+    String metrics() throws IOException, InterruptedException {
+        return get("/metrics", basic("boss", "local-secret"));
+    }
+
+    static void eventually(ThrowingRunnable assertion) {
+        await().pollInSameThread().dontCatchUncaughtExceptions().pollDelay(Duration.ZERO)
+                .pollInterval(Duration.ofMillis(20)).atMost(TIMEOUT).untilAsserted(assertion);
+    }
+
+    @Override
+    public void close() {
+        connections.forEach(Connection::abort);
+        http.shutdownNow();
+        server.close();
+    }
+}

@@ -1,0 +1,217 @@
+package io.sluicemq.interop.identity;
+
+import static io.sluicemq.interop.identity.IdentityBroker.ACCOUNTS;
+import static io.sluicemq.interop.identity.IdentityBroker.awaitClose;
+import static io.sluicemq.interop.identity.IdentityBroker.basic;
+import static io.sluicemq.interop.identity.IdentityBroker.eventually;
+import static io.sluicemq.interop.identity.TestDirectory.PASSWORD;
+import static io.sluicemq.interop.identity.TestDirectory.dnOf;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import ch.qos.logback.classic.Level;
+import com.rabbitmq.client.AuthenticationFailureException;
+import com.rabbitmq.client.Connection;
+import com.unboundid.ldap.listener.InMemoryListenerConfig;
+import io.sluicemq.testkit.LogCapture;
+import io.sluicemq.testkit.TcpProxy;
+import io.sluicemq.testkit.TestCertificates;
+import java.net.InetAddress;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.concurrent.Callable;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
+import java.util.concurrent.Future;
+import java.util.stream.Stream;
+import javax.net.ssl.SSLContext;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+class LdapLoginTest {
+
+    private static final String SEARCH = "start-tls: false, group-filter: '(member={dn})',";
+
+    @TempDir
+    Path files;
+
+    private TestDirectory directory;
+    private IdentityBroker broker;
+
+    @BeforeEach
+    void startDirectory() throws Exception {
+        directory = new TestDirectory();
+    }
+
+    private void start(String configuration) throws Exception {
+        broker = new IdentityBroker(files, ACCOUNTS + configuration);
+    }
+
+    @AfterEach
+    void stop() {
+        broker.close();
+        directory.close();
+    }
+
+    private String whoami(String user) throws Exception {
+        return broker.get("/api/whoami", basic(user, PASSWORD));
+    }
+
+    @Test
+    void shouldRefuseEmptyPasswordsFilterCharactersAndLocalNames() throws Exception {
+        start(directory.configuration("") + "limits: {max-login-failures: 100}");
+        directory.set("cn=apps,ou=groups,dc=test", "member", dnOf("lea"), dnOf("boss"));
+        broker.connect("lea", PASSWORD);
+
+        try (LogCapture log = new LogCapture()) {
+            for (String password : List.of("", " ", "wrong")) {
+                assertThatThrownBy(() -> broker.connect("lea", password), "'%s'", password)
+                        .isInstanceOf(AuthenticationFailureException.class);
+            }
+            for (String name : List.of("*", "l*", "lea)(uid=*", "*)(|(uid=lea", "le\\61", "{dn}", "$0", "boss", "BOSS",
+                    " boss", "x".repeat(1000))) {
+                assertThatThrownBy(() -> broker.connect(name, PASSWORD), "%s", name)
+                        .isInstanceOf(AuthenticationFailureException.class);
+            }
+            assertThat(log.atLeast(Level.DEBUG)).filteredOn(event -> event.getLoggerName().contains("sluicemq"))
+                    .isNotEmpty().noneMatch(event -> event.getFormattedMessage().contains("-secret"));
+        }
+        assertThat(broker.get("/health/identity", null)).startsWith("200");
+        assertThat(broker.get("/api/settings", basic("boss", "local-secret"))).contains("cn=service")
+                .doesNotContain(TestDirectory.SERVICE_PASSWORD);
+    }
+
+    @Test
+    void shouldThrottleWrongPasswords() throws Exception {
+        start(directory.configuration("") + "limits: {max-login-failures: 1}");
+
+        for (String password : List.of("wrong", PASSWORD)) {
+            assertThatThrownBy(() -> broker.connect("lea", password))
+                    .isInstanceOf(AuthenticationFailureException.class);
+        }
+    }
+
+    @Test
+    void shouldFollowNestedGroupsToTheConfiguredDepth() throws Exception {
+        String team = directory.addGroup("team", dnOf("lea"));
+        directory.set(team, "member", dnOf("lea"), directory.addGroup("admins", team)); // a cycle
+        start(directory.configuration(""));
+        assertThat(whoami("lea")).startsWith("403");
+
+        broker.reload(ACCOUNTS + directory.configuration("group-nesting: 8,"));
+
+        assertThat(whoami("LEA")).contains("\"lea\"", "administrator");
+    }
+
+    @Test
+    void shouldReadMemberOfOnlyWithinTheGroupBase() throws Exception {
+        directory.addUser("eve");
+        directory.set(dnOf("eve"), "memberOf", "cn=admins,ou=people,dc=test");
+        directory.set(dnOf("lea"), "memberOf", "cn=apps,ou=groups,dc=test", "cn=deleted,ou=groups,dc=test");
+        directory.set("cn=apps,ou=groups,dc=test", "memberOf", "cn=admins,ou=groups,dc=test");
+        start(TestDirectory.section("start-tls: false, group-nesting: 2, timeout: 1m,",
+                "ldap://127.0.0.1:" + directory.server.getListenPort()));
+
+        assertThat(whoami("lea")).contains("administrator");
+        assertThat(whoami("eve")).startsWith("403");
+    }
+
+    @Test
+    void shouldRecheckTheUsersOfOpenConnections() throws Exception {
+        directory.addUser("max");
+        directory.addUser("eve");
+        directory.addGroup("writers", dnOf("max"));
+        directory.addGroup("admins", dnOf("eve"));
+        start(directory.configuration("check-interval: 100ms,"));
+        Connection removedFromGroup = broker.connect("lea", PASSWORD);
+        Connection deleted = broker.connect("eve", PASSWORD);
+        Connection bystander = broker.connect("max", PASSWORD);
+
+        directory.set("cn=apps,ou=groups,dc=test", "member", dnOf("max"));
+        directory.server.delete(dnOf("eve"));
+
+        assertThat(awaitClose(removedFromGroup)).contains("refused for user 'lea'");
+        assertThat(awaitClose(deleted)).contains("refused for user 'eve'");
+        assertThat(bystander.isOpen()).isTrue();
+    }
+
+    @Test
+    void shouldServeOthersWhileTheDirectoryDoesNotRespond() throws Exception {
+        try (TcpProxy proxy = TcpProxy.to(directory.server.getListenPort());
+                ExecutorService threads = Executors.newVirtualThreadPerTaskExecutor()) {
+            start(TestDirectory.section(SEARCH + "timeout: 1m, check-interval: 100ms,",
+                    "ldap://127.0.0.1:" + proxy.port()) + "limits: {max-login-failures: 1, handshake-timeout: 1m}");
+            Connection open = broker.connect("lea", PASSWORD);
+            proxy.partition(true, true);
+            Callable<Connection> login = () -> broker.connect("max", PASSWORD);
+            List<Future<Connection>> waiting = Stream.generate(() -> threads.submit(login)).limit(20).toList();
+            eventually(() -> assertThat(broker.metrics()).contains("pending_logins{provider=\"ldap\"} 20"));
+
+            broker.connect("boss", "local-secret");
+            open.createChannel().queueDeclare();
+            proxy.forwardTo(0);
+            proxy.reset();
+            proxy.partition(false, false);
+
+            for (Future<Connection> each : waiting) {
+                assertThatThrownBy(each::get).hasStackTraceContaining("provider is unavailable");
+            }
+            assertThat(broker.get("/health/identity", null)).startsWith("503").contains("ldap-unavailable");
+            eventually(() -> assertThat(broker.metrics()).contains("sluicemq_logins_refused_total 0",
+                    "unverified_logins_total{provider=\"ldap\"} 20", "provider_up{provider=\"ldap\"} 0"));
+            open.createChannel().queueDeclare();
+
+            directory.addUser("max");
+            directory.addGroup("writers", dnOf("max"));
+            proxy.forwardTo(directory.server.getListenPort());
+            login.call();
+            eventually(() -> assertThat(broker.get("/health/identity", null)).startsWith("200"));
+        }
+    }
+
+    @Test
+    @Tag("full")
+    void shouldTryTheNextServerAfterATimeout() throws Exception {
+        try (TcpProxy silent = TcpProxy.to(directory.server.getListenPort())) {
+            silent.partition(true, true);
+            start(TestDirectory.section(SEARCH + "timeout: 4s,", "ldap://127.0.0.1:" + silent.port(),
+                    "ldap://127.0.0.1:" + directory.server.getListenPort()) + "limits: {handshake-timeout: 1m}");
+
+            broker.connect("lea", PASSWORD);
+        }
+    }
+
+    @Test
+    @Tag("full")
+    void shouldVerifyTheCertificateAndItsHostName() throws Exception {
+        TestCertificates certificates =
+                TestCertificates.in(files).add("other", "CN=other", "ca", "-ext", "san=dns:other.example");
+        SSLContext right = certificates.client("server");
+        SSLContext wrong = certificates.client("other");
+        InetAddress local = InetAddress.getLoopbackAddress();
+        directory.close();
+        directory = new TestDirectory(
+                InMemoryListenerConfig.createLDAPConfig("ldap right", local, 0, right.getSocketFactory()),
+                InMemoryListenerConfig.createLDAPConfig("ldap wrong", local, 0, wrong.getSocketFactory()),
+                InMemoryListenerConfig.createLDAPConfig("ldap plain", local, 0, null),
+                InMemoryListenerConfig.createLDAPSConfig("ldaps right", local, 0, right.getServerSocketFactory(), null),
+                InMemoryListenerConfig.createLDAPSConfig("ldaps wrong", local, 0, wrong.getServerSocketFactory(), null));
+        directory.addGroup("admins", dnOf("lea"));
+        start("");
+
+        for (String listener : List.of("ldap right", "ldap wrong", "ldap plain", "ldaps right", "ldaps wrong")) {
+            for (String host : List.of("localhost", "127.0.0.1")) {
+                String url = listener.split(" ")[0] + "://" + host + ":" + directory.server.getListenPort(listener);
+                String keys = "group-filter: '(member={dn})', timeout: 1m,";
+                broker.reload(ACCOUNTS
+                        + TestDirectory.section(keys + "ca: '" + certificates.certificate("ca") + "',", url));
+                assertThat(whoami("lea")).as(listener + host).startsWith(listener.endsWith("right") ? "200" : "503");
+                broker.reload(ACCOUNTS + TestDirectory.section(keys, url));
+                assertThat(whoami("lea")).as("an unknown CA").startsWith("503");
+            }
+        }
+    }
+}
