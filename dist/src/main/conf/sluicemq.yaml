@@ -36,18 +36,34 @@ listeners:
     #port: 5672
     # If present, the port accepts only TLS 1.2 or 1.3.
     #tls:
-      # PEM file with the server certificate, followed by any intermediate certificates. A relative path is
-      # resolved against the working directory.
+      # PEM file with the server certificate, followed by any intermediate certificates, or a PKCS#12 or JKS
+      # key store. A relative path is resolved against the working directory.
       #certificate: server.pem
-      # PEM file with the private key, in unencrypted PKCS#8 format.
+      # PEM file with the private key, in PKCS#8 format. If unset, the key is in the file of `certificate`.
       #key: server.key
-      # PEM file with the CA certificates trusted to issue client certificates.
+      # Password of the key store in `certificate`.
+      #store-password: 
+      # Password of an encrypted key. If unset, `store-password`.
+      #key-password: 
+      # Entry to use if the key store has several keys.
+      #key-alias: 
+      # Password of the CA file if it is a PKCS#12 or JKS trust store.
+      #ca-password: 
+      # PEM file or trust store with the CA certificates trusted to issue client certificates.
       #client-ca: clients.pem
       # Client certificate authentication. `none`: not requested. `optional`: requested. `required`: clients
       # without one are rejected. A certificate issued by `client-ca` enables SASL EXTERNAL.
       #client-auth: optional
       # Minimum TLS version.
       #min-version: "1.2"
+    # User for [clients without credentials](../guides/security.md#clients-without-credentials). If unset,
+    # they are refused.
+    #anonymous-user: 
+    # SASL mechanisms for clients with credentials. Protocols without SASL need `PLAIN` for passwords. If
+    # empty, all.
+    #sasl-mechanisms: []
+    # Addresses or networks whose connections must start with a [PROXY header](../guides/security.md#proxies).
+    #trusted-proxies: []
 
 # HTTP server for the API, console, metrics and health checks. It authenticates the broker's users.
 http:
@@ -75,11 +91,17 @@ http:
   #metrics-max-addresses: 100
   # If present, the port accepts only TLS 1.2 or 1.3. Client certificates are not requested.
   #tls:
-    # PEM file with the server certificate, followed by any intermediate certificates. A relative path is
-    # resolved against the working directory.
+    # PEM file with the server certificate, followed by any intermediate certificates, or a PKCS#12 or JKS key
+    # store. A relative path is resolved against the working directory.
     #certificate: server.pem
-    # PEM file with the private key, in unencrypted PKCS#8 format.
+    # PEM file with the private key, in PKCS#8 format. If unset, the key is in the file of `certificate`.
     #key: server.key
+    # Password of the key store in `certificate`.
+    #store-password: 
+    # Password of an encrypted key. If unset, `store-password`.
+    #key-password: 
+    # Entry to use if the key store has several keys.
+    #key-alias: 
     # Minimum TLS version.
     #min-version: "1.2"
 
@@ -95,8 +117,11 @@ users:
     #password: "change me"
     # Instead of `password`: the `password_hash` of exported definitions.
     # password-hash: …
-    # Algorithm of `password-hash`: one of RabbitMQ's, or `scram` for a hash that SluiceMQ exported.
+    # Algorithm of `password-hash`: one of RabbitMQ's, `scram` for a hash that SluiceMQ exported, or
+    # `generated` for a [random secret](../guides/security.md#generated-passwords).
     #hashing-algorithm: sha256
+    # Instead of `password`: the user logs in with a certificate, or is a listener's `anonymous-user`.
+    #no-password: false
     # Virtual hosts the user may access. If unset, all of them.
     #virtual-hosts: [/]
     # Allow logins only from the broker's machine.
@@ -644,10 +669,18 @@ bridges:
     #tls:
       # PEM file with the CAs trusted to issue the peer's certificate. If unset, the JVM's trust store.
       #ca: ca.pem
-      # PEM file with the client certificate, followed by any intermediate certificates.
+      # PEM file with the client certificate, followed by any intermediate certificates, or a key store.
       #certificate: link.pem
-      # PEM file with the private key, in unencrypted PKCS#8 format.
+      # PEM file with the private key, in PKCS#8 format. If unset, the key is in the file of `certificate`.
       #key: link.key
+      # Password of the key store in `certificate`.
+      #store-password: 
+      # Password of an encrypted key. If unset, `store-password`.
+      #key-password: 
+      # Entry to use if the key store has several keys.
+      #key-alias: 
+      # Password of the CA file if it is a PKCS#12 or JKS trust store.
+      #ca-password: 
       # Minimum TLS version.
       #min-version: "1.2"
 
@@ -694,10 +727,18 @@ federations:
     #tls:
       # PEM file with the CAs trusted to issue the peer's certificate. If unset, the JVM's trust store.
       #ca: ca.pem
-      # PEM file with the client certificate, followed by any intermediate certificates.
+      # PEM file with the client certificate, followed by any intermediate certificates, or a key store.
       #certificate: link.pem
-      # PEM file with the private key, in unencrypted PKCS#8 format.
+      # PEM file with the private key, in PKCS#8 format. If unset, the key is in the file of `certificate`.
       #key: link.key
+      # Password of the key store in `certificate`.
+      #store-password: 
+      # Password of an encrypted key. If unset, `store-password`.
+      #key-password: 
+      # Entry to use if the key store has several keys.
+      #key-alias: 
+      # Password of the CA file if it is a PKCS#12 or JKS trust store.
+      #ca-password: 
       # Minimum TLS version.
       #min-version: "1.2"
 
@@ -723,13 +764,21 @@ federations:
       #client-uri: "amqps://a.example:5671"
   # If present, nodes communicate over mutual TLS.
   #tls:
-    # PEM file with this node's certificate, valid for both server and client authentication.
+    # PEM file or key store with this node's certificate, valid for both server and client authentication.
     #certificate: node.pem
-    # PEM file with the private key, in unencrypted PKCS#8 format.
+    # PEM file with the private key, in PKCS#8 format. If unset, the key is in the file of `certificate`.
     #key: server.key
     # PEM file with the CA certificates of the nodes. Every certificate that they issue gives full access to
     # the cluster, so do not use the clients' CA.
     #ca: cluster.pem
+    # Password of the key store in `certificate`.
+    #store-password: 
+    # Password of an encrypted key. If unset, `store-password`.
+    #key-password: 
+    # Entry to use if the key store has several keys.
+    #key-alias: 
+    # Password of the CA file if it is a PKCS#12 or JKS trust store.
+    #ca-password: 
   # A follower starts an election when the leader has been silent for between half of this time and all of it.
   #election-timeout: 1s
   # `forward`: a follower relays its clients to the leader. `redirect`: it redirects AMQP 1.0 clients and

@@ -58,7 +58,11 @@ public sealed interface BrokerError {
             implements BrokerError {}
 
     /** Authentication failed. The reason is deliberately generic; the log has the details. */
-    record LoginRefused(String reason) implements BrokerError {}
+    record LoginRefused(String reason) implements BrokerError {
+
+        public static final LoginRefused MISSING_CREDENTIALS =
+                new LoginRefused("credentials are missing, and the listener has no anonymous-user");
+    }
 
     /** Another connection in the virtual host has this client ID, and one of the two requires exclusive use. */
     record IdentityInUse(String identity, String virtualHost) implements BrokerError {}

@@ -108,7 +108,22 @@ final class UserCommand extends CommandGroup {
                 description = "Read the password from the first line of FILE; - for standard input (default: prompt).")
         private @Nullable Path file;
 
-        String read() {
+        @Option(names = "--generate-password",
+                description = "Print a random password. It is fast to verify, but only with PLAIN, not SCRAM.")
+        private boolean generate;
+
+        /** Runs an edit with the password added to a change that has none. */
+        int apply(UsersFileEditor editor, UserChange change, ToIntFunction<UserChange> edit) {
+            if (generate && file != null) {
+                throw new ParameterException(spec.commandLine(), "expected --generate-password or --password-file");
+            }
+            return generate
+                    ? editor.withGeneratedPassword(change, edit)
+                    : edit.applyAsInt(new UserChange(Optional.of(read()), change.role(), change.loopbackOnly())
+                            .withLink(change.link()).withGroups(change.groups()));
+        }
+
+        private String read() {
             try {
                 if (file != null && !file.toString().equals("-")) {
                     try (InputStream in = Files.newInputStream(file)) {
@@ -171,7 +186,7 @@ final class UserCommand extends CommandGroup {
         @Option(names = "--group", paramLabel = "GROUP", description = "A group that the user belongs to.")
         private @Nullable List<String> groups;
 
-        @Option(names = "--no-password", description = "Allow only client certificate logins.")
+        @Option(names = "--no-password", description = "Allow only certificate logins and a listener's anonymous-user.")
         private boolean noPassword;
 
         @Mixin
@@ -182,11 +197,12 @@ final class UserCommand extends CommandGroup {
 
         @Override
         public Integer call() {
-            Optional<String> password = noPassword ? Optional.empty() : Optional.of(secret.read());
-            return location.edit(editor -> editor.add(
-                    name, new UserChange(password, Optional.ofNullable(role), loopbackOnly).withLink(link)
-                            .withGroups(groups),
-                    all == null ? List.of() : all));
+            UserChange change = new UserChange(Optional.empty(), Optional.ofNullable(role), loopbackOnly)
+                    .withLink(link).withGroups(groups);
+            List<String> hosts = all == null ? List.of() : all;
+            return location.edit(editor -> noPassword
+                    ? editor.add(name, change, hosts)
+                    : secret.apply(editor, change, complete -> editor.add(name, complete, hosts)));
         }
     }
 
@@ -204,8 +220,8 @@ final class UserCommand extends CommandGroup {
 
         @Override
         public Integer call() {
-            Optional<String> password = Optional.of(secret.read());
-            return location.edit(editor -> editor.alter(name, new UserChange(password, null, null), Map.of()));
+            return location.edit(editor -> secret.apply(
+                    editor, new UserChange(null, null, null), change -> editor.alter(name, change, Map.of())));
         }
     }
 

@@ -1,5 +1,6 @@
 package io.sluicemq.security;
 
+import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.auth.ExternalLogin;
 import org.jspecify.annotations.Nullable;
 
@@ -7,6 +8,8 @@ import org.jspecify.annotations.Nullable;
 public final class AuthenticationException extends RuntimeException {
 
     private static final long serialVersionUID = 1L;
+
+    private static final String MISSING = BrokerError.LoginRefused.MISSING_CREDENTIALS.reason();
 
     private enum Cause {
         CREDENTIALS, UNTHROTTLED, PROVIDER
@@ -49,6 +52,15 @@ public final class AuthenticationException extends RuntimeException {
     /** Returns whether the failure counts towards login throttling. */
     boolean isClientFault() {
         return cause == Cause.CREDENTIALS;
+    }
+
+    /** A client without credentials guesses nothing, so it is not throttled. */
+    static AuthenticationException missingCredentials() {
+        return notEvaluated(null, MISSING);
+    }
+
+    boolean isMissingCredentials() {
+        return MISSING.equals(getMessage());
     }
 
     static AuthenticationException malformed(String reason) {

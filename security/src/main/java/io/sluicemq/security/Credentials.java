@@ -9,6 +9,9 @@ import java.nio.charset.StandardCharsets;
 record Credentials(String name, byte[] response, int passwordOffset, int passwordLength) {
 
     Credentials {
+        if (name.isEmpty() && passwordLength == 0) {
+            throw AuthenticationException.missingCredentials();
+        }
         if (passwordLength == 0
                 || name.isEmpty() && !ExternalLogin.isToken(password(response, passwordOffset, passwordLength))) {
             throw AuthenticationException.malformed("empty user name or password");

@@ -2,6 +2,7 @@ package io.sluicemq.security;
 
 import java.nio.charset.StandardCharsets;
 import java.security.MessageDigest;
+import java.util.Base64;
 import java.util.Objects;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
@@ -99,6 +100,21 @@ public final class HashedPassword {
         return of(password, ScramKeys.MIN_ITERATIONS, ScramKeys.MIN_ITERATIONS);
     }
 
+    /** Returns a password of 256 random bits for {@link #ofGenerated}. */
+    public static String generate() {
+        return Base64.getUrlEncoder().withoutPadding().encodeToString(DecoyScramKeyGenerator.newSecret());
+    }
+
+    /** Hashes the result of {@link #generate} with one round of SHA-256. SCRAM cannot verify it. */
+    public static HashedPassword ofGenerated(String password) {
+        return new HashedPassword(
+                ImportedPasswordHash.ofGenerated(password.getBytes(StandardCharsets.UTF_8)), HashedPassword::of);
+    }
+
+    public boolean isGenerated() {
+        return imported != null && imported.algorithm().equals(ImportedPasswordHash.GENERATED);
+    }
+
     /** Whether {@link #of} accepts the password. */
     public static boolean canHash(String password) {
         return SaslPrep.prepare(password) != null;
@@ -151,8 +167,11 @@ public final class HashedPassword {
         };
     }
 
-    /** Compares with the last verified password. Fast enough for an event loop. */
+    /** Compares with the last verified password, or with a generated one. Fast enough for an event loop. */
     boolean matchesCached(byte[] password) {
+        if (isGenerated()) {
+            return Objects.requireNonNull(imported).matches(password);
+        }
         byte[] last = cachedMac;
         return last != null && MessageDigest.isEqual(last, ScramHash.SHA_256.hmac(PROCESS_KEY, password));
     }
@@ -182,7 +201,7 @@ public final class HashedPassword {
         }
         byte[] mac = ScramHash.SHA_256.hmac(PROCESS_KEY, password);
         // SCRAM cannot represent a password that SASLprep rejects, so that one keeps its imported hash.
-        if (prepared != null && rehashed == null) {
+        if (prepared != null && rehashed == null && !isGenerated()) {
             HashedPassword replacement = Objects.requireNonNull(rehash).apply(prepared);
             replacement.cachedMac = mac;
             rehashed = replacement;

@@ -1,5 +1,6 @@
 package io.sluicemq.security;
 
+import java.nio.ByteBuffer;
 import java.security.MessageDigest;
 import java.security.NoSuchAlgorithmException;
 import java.util.Arrays;
@@ -13,16 +14,29 @@ import java.util.Map;
 record ImportedPasswordHash(String algorithm, String base64) {
 
     private static final int SALT_BYTES = 4;
-    private static final Map<String, String> DIGESTS = Map.of("sha256", "SHA-256", "sha512", "SHA-512", "md5", "MD5");
+    /** Like {@code sha256}, for a password that is too random to guess, so that a slow hash would gain nothing. */
+    static final String GENERATED = "generated";
+
+    private static final Map<String, String> DIGESTS =
+            Map.of("sha256", "SHA-256", "sha512", "SHA-512", "md5", "MD5", GENERATED, "SHA-256");
 
     ImportedPasswordHash {
         if (!DIGESTS.containsKey(algorithm)) {
-            throw new IllegalArgumentException("unknown hashing algorithm: expected sha256, sha512 or md5");
+            throw new IllegalArgumentException("unknown hashing algorithm: expected sha256, sha512, md5 or generated");
         }
         int length = SALT_BYTES + digest(algorithm).getDigestLength();
         if (Base64.getDecoder().decode(base64).length != length) {
             throw new IllegalArgumentException("expected " + length + " bytes in base 64 for " + algorithm);
         }
+    }
+
+    static ImportedPasswordHash ofGenerated(byte[] password) {
+        byte[] salt = Arrays.copyOf(DecoyScramKeyGenerator.newSecret(), SALT_BYTES);
+        MessageDigest digest = digest(GENERATED);
+        digest.update(salt);
+        return new ImportedPasswordHash(GENERATED, Base64.getEncoder().encodeToString(
+                ByteBuffer.allocate(SALT_BYTES + digest.getDigestLength()).put(salt).put(digest.digest(password))
+                        .array()));
     }
 
     boolean matches(byte[] password) {

@@ -115,7 +115,7 @@ public final class SaslAuthenticator implements Authenticator, AutoCloseable {
             offered.add("EXTERNAL");
         }
         // Clients prefer SCRAM, which can verify neither a token nor an LDAP password.
-        if (external.isEmpty()) {
+        if (external.isEmpty() || !peer.policy().mechanisms().isEmpty()) {
             for (ScramHash hash : ScramHash.values()) {
                 offered.add(hash.mechanism());
             }
@@ -124,6 +124,9 @@ public final class SaslAuthenticator implements Authenticator, AutoCloseable {
         offered.add("AMQPLAIN");
         if (external.has(IdentityProvider.OAUTH2)) {
             offered.add("XOAUTH2");
+        }
+        if (!peer.policy().mechanisms().isEmpty()) {
+            offered.retainAll(peer.policy().mechanisms());
         }
         if (mayBeAnonymous(peer)) {
             offered.add("ANONYMOUS");
@@ -145,7 +148,9 @@ public final class SaslAuthenticator implements Authenticator, AutoCloseable {
     private SaslMechanism mechanism(String name, Peer peer) {
         if (!mechanisms(peer).contains(name)) {
             return response -> {
-                throw new AuthenticationException(null, "the SASL mechanism was not offered");
+                throw name.equals("ANONYMOUS")
+                        ? AuthenticationException.missingCredentials()
+                        : new AuthenticationException(null, "the SASL mechanism was not offered");
             };
         }
         Function<Credentials, AuthenticationResult> verifier = credentials -> {
@@ -157,7 +162,7 @@ public final class SaslAuthenticator implements Authenticator, AutoCloseable {
             case "PLAIN" -> new SaslPasswordMechanism(SaslPlainResponseParser::read, verifier);
             case "AMQPLAIN" -> new SaslPasswordMechanism(AmqplainResponseParser::read, verifier);
             case "XOAUTH2" -> new SaslPasswordMechanism(SaslXoauth2ResponseParser::read, verifier);
-            case "ANONYMOUS" -> SaslAuthenticator::anonymous;
+            case "ANONYMOUS" -> response -> response == null ? SaslMechanism.emptyChallenge() : anonymous(peer);
             default -> new ScramMechanism(scramHash(name), users, peer);
         };
     }
@@ -172,8 +177,17 @@ public final class SaslAuthenticator implements Authenticator, AutoCloseable {
     }
 
     /** Ignores the trace information in the response (RFC 4505 §2). */
-    private static AuthenticationResult anonymous(byte @Nullable [] response) {
-        return response == null ? SaslMechanism.emptyChallenge() : AuthenticationResult.success(ANONYMOUS_USER);
+    private AuthenticationResult anonymous(Peer peer) {
+        String name = peer.policy().anonymousUser();
+        if (name == null) {
+            return AuthenticationResult.success(ANONYMOUS_USER);
+        }
+        User user = users.get().find(name);
+        if (user == null) {
+            throw AuthenticationException.notEvaluated(name, "the listener's anonymous-user does not exist");
+        }
+        UserPrincipal named = user.admit(peer);
+        return AuthenticationResult.success(new UserPrincipal(name, true, named.access(), named.usage()));
     }
 
     @Override
@@ -410,7 +424,14 @@ public final class SaslAuthenticator implements Authenticator, AutoCloseable {
             if (response == null && responses > 1) {
                 throw new IllegalArgumentException("only the initial SASL response may be null");
             }
-            return mechanism.evaluate(response);
+            try {
+                return mechanism.evaluate(response);
+            } catch (AuthenticationException e) {
+                if (e.isMissingCredentials() && peer.policy().anonymousUser() != null) {
+                    return anonymous(peer); // some clients send PLAIN with an empty name and password
+                }
+                throw e;
+            }
         }
     }
 
@@ -420,7 +441,7 @@ public final class SaslAuthenticator implements Authenticator, AutoCloseable {
     }
 
     private boolean mayBeAnonymous(Peer peer) {
-        return anonymousAllowed && peer.loopback();
+        return peer.policy().anonymousUser() != null || (anonymousAllowed && peer.loopback());
     }
 
     /** Logs the actual reason and sends the peer a generic one. */
@@ -431,7 +452,9 @@ public final class SaslAuthenticator implements Authenticator, AutoCloseable {
             return;
         }
         failures.increment();
-        callback.onFailure(new BrokerError.LoginRefused("invalid user name or password"));
+        callback.onFailure(failure.isMissingCredentials()
+                ? BrokerError.LoginRefused.MISSING_CREDENTIALS
+                : new BrokerError.LoginRefused("invalid user name or password"));
     }
 
     private void recordFailure(AuthenticationException failure, String mechanism, Peer peer, long nowNanos) {

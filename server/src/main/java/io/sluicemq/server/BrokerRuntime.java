@@ -24,6 +24,7 @@ import io.sluicemq.server.data.JournalLoader;
 import io.sluicemq.server.data.SegmentQuarantine;
 import io.sluicemq.server.users.UserRegistry;
 import io.sluicemq.store.replica.Epoch;
+import io.sluicemq.transport.ClientPolicy;
 import io.sluicemq.transport.ListenException;
 import io.sluicemq.transport.ListenerOptions;
 import io.sluicemq.transport.NettyLoopGroup;
@@ -177,7 +178,7 @@ final class BrokerRuntime {
         bindListeners(node.loops());
         HostPort forward = new HostPort(cluster.options().bindHost(), cluster.ownAddress().forwardPort());
         String key = "cluster.nodes." + cluster.options().node() + ".forward-port";
-        node.start(bind(node.loops(), forward, cluster.serverTls(), key));
+        node.start(bind(node.loops(), forward, cluster.serverTls(), ClientPolicy.DEFAULT, key));
         management.forwardWith(node.forwarder());
         openManagement(EngineProxy.of(BrokerAdmin.class, this, EngineRuntime::operations), node.loops());
         if (cluster.serverTls() != null) {
@@ -211,17 +212,26 @@ final class BrokerRuntime {
             String name = listener.name();
             String key = (name.equals(ListenerConfigKeys.DEFAULT_LISTENER) ? "--port or " : "")
                     + "listeners." + name + ".port";
-            listeners.put(name, bind(loops, listener.address(), started.tls().get(name), key));
+            TcpListener bound = bind(loops, listener.address(), started.tls().get(name), listener.clients(), key);
+            listeners.put(name, bound);
+            if (listener.clients().login().anonymousUser() instanceof String user
+                    && (!bound.address().getAddress().isLoopbackAddress()
+                            || !listener.clients().trustedProxies().isEmpty())) {
+                LogEvent.ANONYMOUS_LISTENER.log(LOG,
+                        "Listener {} on {} lets remote clients without credentials act as user '{}'", name,
+                        listener.address(), user);
+            }
         }
     }
 
     /** @param key the setting to change if the port is in use */
-    private TcpListener bind(NettyLoopGroup loops, HostPort address, @Nullable TlsServerContext tls, String key) {
+    private TcpListener bind(NettyLoopGroup loops, HostPort address, @Nullable TlsServerContext tls,
+            ClientPolicy clients, String key) {
         LimitsConfig limits = config().limits();
         ListenerOptions defaults = ListenerOptions.of(address.host(), address.port());
         ListenerOptions options = defaults.withLimits(limits.maxConnections(), limits.maxUnauthenticatedConnections())
                 .withTimeouts(limits.handshakeTimeout(), defaults.closeTimeout())
-                .withTls(tls);
+                .withSecurity(tls, clients);
         try {
             return TcpListener.bind(loops, options);
         } catch (ListenException e) {

@@ -126,8 +126,8 @@ final class ConfigReloader {
     }
 
     /** The listener settings that require a restart to change. */
-    private static Map.Entry<String, Boolean> withoutFiles(ListenerConfig listener) {
-        return Map.entry(listener.name() + " " + listener.address(), listener.tls() != null);
+    private static List<Object> withoutFiles(ListenerConfig listener) {
+        return List.of(listener.name(), listener.address(), listener.tls() != null, listener.clients());
     }
 
     static void warnIfExpiring(String listener, TlsServerContext tls) {

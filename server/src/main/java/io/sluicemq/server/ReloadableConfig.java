@@ -161,7 +161,7 @@ record ReloadableConfig(@Nullable Path file, ConfigLocation location, List<Confi
         }
         try {
             read.put(name, TlsServerContext.read(tls.certificate(), tls.key(), tls.clientCa(), tls.clientAuth(),
-                    tls.minVersion()));
+                    tls.minVersion(), tls.passwords()));
         } catch (TlsFileException e) {
             problems.add(problem(Objects.requireNonNull(parent).section(inner), key, e));
         }
@@ -170,7 +170,9 @@ record ReloadableConfig(@Nullable Path file, ConfigLocation location, List<Confi
     private static ConfigProblem problem(ConfigValues section, String key, TlsFileException error) {
         Option<Path> option = switch (error.part()) {
             case CERTIFICATE -> ListenerConfigKeys.TLS_CERTIFICATE;
-            case KEY -> ListenerConfigKeys.TLS_KEY;
+            case KEY -> section.has(ListenerConfigKeys.TLS_KEY)
+                    ? ListenerConfigKeys.TLS_KEY
+                    : ListenerConfigKeys.TLS_CERTIFICATE;
             case CLIENT_CA -> ListenerConfigKeys.TLS_CLIENT_CA;
         };
         String expected = switch (error.part()) {

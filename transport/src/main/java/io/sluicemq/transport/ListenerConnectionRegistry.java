@@ -98,6 +98,12 @@ final class ListenerConnectionRegistry {
                 limit, kind, peer instanceof InetSocketAddress from ? from.getHostString() : "unknown");
     }
 
+    void proxyHeaderFailed(String connection) {
+        unknownProtocol();
+        LogEvent.PROXY_HEADER_INVALID.log(LOG, tlsLog, System.nanoTime(),
+                "{}: Connection from a trusted proxy closed: it has no valid PROXY header", connection);
+    }
+
     void tlsFailed(String connection, Throwable cause) {
         String certificate = certificateError(cause);
         // Separate rate limits keep non-TLS clients from suppressing certificate errors.

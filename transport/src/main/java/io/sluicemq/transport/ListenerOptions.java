@@ -30,7 +30,8 @@ public record ListenerOptions(
         int lowWaterBytes,
         int highWaterBytes,
         int outputLimitBytes,
-        @Nullable TlsServerContext tls) {
+        @Nullable TlsServerContext tls,
+        ClientPolicy clients) {
 
     public ListenerOptions {
         if (lowWaterBytes <= 0 || highWaterBytes < lowWaterBytes || outputLimitBytes < highWaterBytes) {
@@ -53,7 +54,8 @@ public record ListenerOptions(
                 64 * 1024,
                 256 * 1024,
                 1024 * 1024,
-                null);
+                null,
+                ClientPolicy.DEFAULT);
     }
 
     public ListenerOptions withLimits(int newMaxConnections, int newMaxUnauthenticated) {
@@ -68,7 +70,8 @@ public record ListenerOptions(
                 lowWaterBytes,
                 highWaterBytes,
                 outputLimitBytes,
-                tls);
+                tls,
+                clients);
     }
 
     public ListenerOptions withTimeouts(Duration newDetectionTimeout, Duration newCloseTimeout) {
@@ -83,10 +86,15 @@ public record ListenerOptions(
                 lowWaterBytes,
                 highWaterBytes,
                 outputLimitBytes,
-                tls);
+                tls,
+                clients);
     }
 
     public ListenerOptions withTls(@Nullable TlsServerContext newTls) {
+        return withSecurity(newTls, clients);
+    }
+
+    public ListenerOptions withSecurity(@Nullable TlsServerContext newTls, ClientPolicy newClients) {
         return new ListenerOptions(
                 host,
                 port,
@@ -98,6 +106,7 @@ public record ListenerOptions(
                 lowWaterBytes,
                 highWaterBytes,
                 outputLimitBytes,
-                newTls);
+                newTls,
+                newClients);
     }
 }

@@ -3,6 +3,7 @@ package io.sluicemq.transport;
 import io.netty.channel.Channel;
 import io.netty.channel.ChannelException;
 import io.netty.channel.socket.DuplexChannel;
+import io.netty.handler.codec.haproxy.HAProxyMessageDecoder;
 import io.netty.handler.ssl.SslHandler;
 import io.sluicemq.api.transport.Protocol;
 import java.time.Duration;
@@ -16,6 +17,8 @@ import org.slf4j.LoggerFactory;
 public final class ListenerService {
 
     private static final Logger LOG = LoggerFactory.getLogger(ListenerService.class);
+
+    private static final int MAX_PROXY_EXTENSION_BYTES = 4096;
 
     private final NettyLoopGroup loops;
     private final List<Protocol> protocols;
@@ -63,6 +66,9 @@ public final class ListenerService {
         } catch (ChannelException e) { // the peer may be gone already
             discard(accepted, e);
             return;
+        }
+        if (options.clients().isProxy(accepted.remoteAddress())) {
+            accepted.pipeline().addLast(new HAProxyMessageDecoder(MAX_PROXY_EXTENSION_BYTES));
         }
         SslHandler handler = tls == null ? null : tls.handler(loops.allocator());
         if (handler != null) {

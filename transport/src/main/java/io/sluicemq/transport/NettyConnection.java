@@ -12,9 +12,12 @@ import io.netty.channel.epoll.EpollSocketChannel;
 import io.netty.channel.socket.ChannelInputShutdownEvent;
 import io.netty.channel.socket.DuplexChannel;
 import io.netty.handler.codec.DecoderException;
+import io.netty.handler.codec.haproxy.HAProxyMessage;
+import io.netty.handler.codec.haproxy.HAProxyProxiedProtocol;
 import io.netty.handler.ssl.SslCloseCompletionEvent;
 import io.netty.handler.ssl.SslHandler;
 import io.netty.handler.ssl.SslHandshakeCompletionEvent;
+import io.netty.util.NetUtil;
 import io.sluicemq.api.auth.Authenticator;
 import io.sluicemq.api.bridge.OutboundConnector;
 import io.sluicemq.api.transport.Protocol;
@@ -25,6 +28,8 @@ import io.sluicemq.base.LoopOwned;
 import io.sluicemq.base.TaskFailureHandler;
 import java.io.IOException;
 import java.io.UncheckedIOException;
+import java.net.InetAddress;
+import java.net.InetSocketAddress;
 import java.util.List;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
@@ -93,6 +98,7 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Tran
     private boolean draining;
     private boolean registering;
     private boolean relayHeaderExpected;
+    private boolean proxied;
     private @Nullable EntryPoint relay;
 
     private @Nullable ByteBuf out;
@@ -144,7 +150,7 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Tran
                 + SocketAddressFormatter.format(channel.localAddress());
         peer = new Authenticator.Peer(
                 SocketAddressFormatter.format(channel.remoteAddress()),
-                SocketAddressFormatter.isLoopback(channel.remoteAddress()));
+                SocketAddressFormatter.isLoopback(channel.remoteAddress()), null, options.clients().login());
         timeout = loop.schedule(options.detectionTimeout().toNanos(), this::onDetectionTimeout);
         if (!connections.register(this)) {
             abort();
@@ -155,6 +161,10 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Tran
 
     @Override
     public void channelRead(ChannelHandlerContext reading, Object message) {
+        if (message instanceof HAProxyMessage header) {
+            onProxyHeader(header);
+            return;
+        }
         ByteBuf in = (ByteBuf) message;
         connections.read(in.readableBytes());
         receivedBytes += in.readableBytes();
@@ -164,6 +174,21 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Tran
         }
         input = input == null ? in : InputCumulator.join(input, in);
         deliver();
+    }
+
+    /** A client is local only if its proxy is too. One whose address the proxy withholds is never local. */
+    private void onProxyHeader(HAProxyMessage header) {
+        String source = header.proxiedProtocol() == HAProxyProxiedProtocol.TCP4
+                || header.proxiedProtocol() == HAProxyProxiedProtocol.TCP6 ? header.sourceAddress() : null;
+        int port = header.sourcePort();
+        header.release();
+        proxied = true;
+        InetAddress host = source == null ? null : NetUtil.createInetAddressFromIpAddressString(source);
+        String address =
+                host == null ? peer().address() : SocketAddressFormatter.format(new InetSocketAddress(host, port));
+        name = address + " -> " + SocketAddressFormatter.format(channel.localAddress());
+        peer = new Authenticator.Peer(
+                address, host != null && host.isLoopbackAddress() && peer().loopback(), null, peer().policy());
     }
 
     @Override
@@ -300,7 +325,8 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Tran
             endInput();
         } else if (event instanceof SslHandshakeCompletionEvent handshake && handshake.isSuccess()) {
             peer = new Authenticator.Peer(
-                    peer().address(), peer().loopback(), TlsServerContext.clientSubject(requireNonNull(tls)));
+                    peer().address(), peer().loopback(), TlsServerContext.clientSubject(requireNonNull(tls)),
+                    peer().policy());
         }
     }
 
@@ -664,7 +690,11 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Tran
         if (protocols.isEmpty() && (cause instanceof DecoderException || cause instanceof IOException)) {
             failure = failure == null ? TcpConnector.describe(cause) : failure; // the link logs it
             abort();
-        } else if (cause instanceof DecoderException) { // TLS is the only decoder in the pipeline
+        } else if (cause instanceof DecoderException && !proxied
+                && options.clients().isProxy(channel.remoteAddress())) {
+            connections.proxyHeaderFailed(name);
+            abort();
+        } else if (cause instanceof DecoderException) { // TLS is the only other decoder in the pipeline
             if (!lastBytesSent) {
                 Throwable reason = cause.getCause() == null ? cause : cause.getCause();
                 connections.tlsFailed(name, reason);

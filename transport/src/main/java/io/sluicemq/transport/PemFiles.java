@@ -19,12 +19,17 @@ import java.security.spec.PKCS8EncodedKeySpec;
 import java.util.Base64;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
+import javax.crypto.Cipher;
+import javax.crypto.EncryptedPrivateKeyInfo;
+import javax.crypto.SecretKeyFactory;
+import javax.crypto.spec.PBEKeySpec;
+import org.jspecify.annotations.Nullable;
 
 /** Reads certificates and private keys in PEM format (RFC 7468). */
 public final class PemFiles {
 
     private static final Pattern KEY =
-            Pattern.compile("-----BEGIN PRIVATE KEY-----([A-Za-z0-9+/=\\s]+)-----END PRIVATE KEY-----");
+            Pattern.compile("-----BEGIN (ENCRYPTED )?PRIVATE KEY-----([A-Za-z0-9+/=\\s]+)-----END ");
 
     private static final Pattern OTHER_KEY = Pattern.compile("-----BEGIN ([A-Z0-9 ]+ PRIVATE KEY)-----");
 
@@ -46,8 +51,9 @@ public final class PemFiles {
         }
     }
 
-    /** Reads an unencrypted PKCS#8 key and checks that it belongs to {@code publicKey}. */
-    public static PrivateKey privateKey(Path file, PublicKey publicKey) throws TlsFileException {
+    /** Reads a PKCS#8 key, which may be encrypted, and checks that it belongs to {@code publicKey}. */
+    public static PrivateKey privateKey(Path file, PublicKey publicKey, @Nullable String password)
+            throws TlsFileException {
         String text = new String(bytes(Part.KEY, file), StandardCharsets.US_ASCII);
         Matcher matcher = KEY.matcher(text);
         if (!matcher.find()) {
@@ -62,8 +68,9 @@ public final class PemFiles {
         }
         PrivateKey key;
         try {
-            byte[] encoded = Base64.getMimeDecoder().decode(matcher.group(1));
-            key = KeyFactory.getInstance(publicKey.getAlgorithm()).generatePrivate(new PKCS8EncodedKeySpec(encoded));
+            byte[] encoded = Base64.getMimeDecoder().decode(matcher.group(2));
+            key = KeyFactory.getInstance(publicKey.getAlgorithm()).generatePrivate(
+                    matcher.group(1) == null ? new PKCS8EncodedKeySpec(encoded) : decrypt(encoded, password));
         } catch (GeneralSecurityException | IllegalArgumentException e) {
             throw new TlsFileException(
                     Part.KEY, "certificate requires a valid " + publicKey.getAlgorithm() + " private key", e);
@@ -72,6 +79,23 @@ public final class PemFiles {
             throw new TlsFileException(Part.KEY, "private key does not match the certificate", null);
         }
         return key;
+    }
+
+    private static PKCS8EncodedKeySpec decrypt(byte[] encoded, @Nullable String password) throws TlsFileException {
+        if (password == null) {
+            throw new TlsFileException(Part.KEY, "private key is encrypted; set key-password", null);
+        }
+        try {
+            var info = new EncryptedPrivateKeyInfo(encoded);
+            Cipher cipher = Cipher.getInstance(info.getAlgName());
+            cipher.init(Cipher.DECRYPT_MODE,
+                    SecretKeyFactory.getInstance("PBE").generateSecret(new PBEKeySpec(password.toCharArray())),
+                    info.getAlgParameters());
+            return info.getKeySpec(cipher);
+        } catch (GeneralSecurityException | IOException e) {
+            throw new TlsFileException(Part.KEY, "cannot decrypt the private key; check key-password, or encrypt the"
+                    + " key again with 'openssl pkcs8 -topk8 -v2 aes-256-cbc'", e);
+        }
     }
 
     private static boolean isKeyPair(PrivateKey key, PublicKey publicKey) {

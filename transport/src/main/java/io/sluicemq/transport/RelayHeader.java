@@ -3,16 +3,19 @@ package io.sluicemq.transport;
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.ByteBufUtil;
 import io.sluicemq.api.auth.Authenticator;
+import io.sluicemq.api.auth.LoginPolicy;
 import io.sluicemq.api.transport.TransportConnection.EntryPoint;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
+import java.util.List;
+import java.util.Objects;
 import javax.security.auth.x500.X500Principal;
 import org.jspecify.annotations.Nullable;
 
 /**
  * Identifies a relayed client to the leader, which responds with {@link #ACCEPTED}. The encoding is {@code SMR2}, a
  * 32-bit length, the loopback and TLS flags, and four length-prefixed fields: connection name, address, certificate
- * subject and the relaying node.
+ * subject and the relaying node. Two more, which earlier releases omit and skip, hold the listener's {@link LoginPolicy}.
  *
  * @param connection the name of the client's connection to the follower
  */
@@ -32,6 +35,9 @@ record RelayHeader(String connection, Authenticator.Peer client, EntryPoint entr
         writeField(out, client.address().getBytes(StandardCharsets.UTF_8));
         writeField(out, client.certificate() == null ? new byte[0] : client.certificate().getEncoded());
         writeField(out, entryPoint.node().getBytes(StandardCharsets.UTF_8));
+        LoginPolicy policy = client.policy();
+        writeField(out, Objects.requireNonNullElse(policy.anonymousUser(), "").getBytes(StandardCharsets.UTF_8));
+        writeField(out, String.join(" ", policy.mechanisms()).getBytes(StandardCharsets.UTF_8));
         out.setInt(start - Integer.BYTES, out.writerIndex() - start);
     }
 
@@ -60,10 +66,19 @@ record RelayHeader(String connection, Authenticator.Peer client, EntryPoint entr
             ByteBuf subject = readField(fields);
             X500Principal certificate = subject.isReadable() ? new X500Principal(ByteBufUtil.getBytes(subject)) : null;
             var entryPoint = new EntryPoint(readField(fields).toString(StandardCharsets.UTF_8), tls);
-            return new RelayHeader(connection, new Authenticator.Peer(address, loopback, certificate), entryPoint);
+            LoginPolicy policy = fields.isReadable() ? readPolicy(fields) : LoginPolicy.DEFAULT;
+            return new RelayHeader(
+                    connection, new Authenticator.Peer(address, loopback, certificate, policy), entryPoint);
         } catch (IndexOutOfBoundsException | IllegalArgumentException e) {
             throw new IOException("malformed field", e);
         }
+    }
+
+    private static LoginPolicy readPolicy(ByteBuf fields) {
+        String user = readField(fields).toString(StandardCharsets.UTF_8);
+        String mechanisms = readField(fields).toString(StandardCharsets.UTF_8);
+        return new LoginPolicy(
+                user.isEmpty() ? null : user, mechanisms.isEmpty() ? List.of() : List.of(mechanisms.split(" ")));
     }
 
     private static ByteBuf readField(ByteBuf in) {

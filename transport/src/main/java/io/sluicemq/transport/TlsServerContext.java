@@ -11,7 +11,6 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.security.GeneralSecurityException;
 import java.security.MessageDigest;
-import java.security.PrivateKey;
 import java.security.cert.X509Certificate;
 import java.time.Instant;
 import java.util.Arrays;
@@ -68,28 +67,35 @@ public final class TlsServerContext {
         this.fingerprint = fingerprint;
     }
 
+    /** Loads a context from files that need no passwords. */
+    public static TlsServerContext read(Path certificate, Path key, @Nullable Path clientCa, ClientAuth clientAuth,
+            Version minVersion) throws TlsFileException {
+        return read(certificate, key, clientCa, clientAuth, minVersion, KeyPasswords.NONE);
+    }
+
     /**
-     * Loads a context from PEM files.
+     * Loads a context from {@link TlsFiles}.
      *
      * @param certificate the server certificate, followed by any intermediate certificates
-     * @param key the unencrypted PKCS#8 private key
+     * @param key the private key
      * @param clientCa the CAs trusted to issue client certificates; null if client authentication is disabled
      * @throws TlsFileException if a file is unreadable or invalid
      */
     public static TlsServerContext read(Path certificate, Path key, @Nullable Path clientCa, ClientAuth clientAuth,
-            Version minVersion)
+            Version minVersion, KeyPasswords passwords)
             throws TlsFileException {
         if ((clientCa == null) != (clientAuth == ClientAuth.NONE)) {
             throw new IllegalArgumentException("a client CA must be set if and only if client authentication is on");
         }
-        X509Certificate[] chain = PemFiles.certificates(Part.CERTIFICATE, certificate);
-        PrivateKey privateKey = PemFiles.privateKey(key, chain[0].getPublicKey());
-        SslContextBuilder builder = SslContextBuilder.forServer(privateKey, chain)
+        TlsFiles.Identity identity = TlsFiles.identity(certificate, key, passwords);
+        X509Certificate[] chain = identity.chain().toArray(X509Certificate[]::new);
+        SslContextBuilder builder = SslContextBuilder.forServer(identity.key(), chain)
                 .sslProvider(SslProvider.JDK)
                 .protocols(minVersion.protocols)
                 .clientAuth(clientAuth.netty);
-        X509Certificate[] issuers =
-                clientCa == null ? new X509Certificate[0] : PemFiles.certificates(Part.CLIENT_CA, clientCa);
+        X509Certificate[] issuers = clientCa == null
+                ? new X509Certificate[0]
+                : TlsFiles.trusted(clientCa, passwords.ca()).toArray(X509Certificate[]::new);
         if (clientCa != null) {
             builder.trustManager(issuers);
         }

@@ -101,7 +101,7 @@ class TcpConnectorIT {
                 List.of(chain.getLast()),
                 withCertificate ? chain : List.of(),
                 withCertificate
-                        ? PemFiles.privateKey(certificates.key("server"), chain.getFirst().getPublicKey())
+                        ? PemFiles.privateKey(certificates.key("server"), chain.getFirst().getPublicKey(), null)
                         : null,
                 List.of("TLSv1.3"));
     }

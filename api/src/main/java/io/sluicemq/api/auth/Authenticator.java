@@ -29,7 +29,11 @@ public interface Authenticator {
      * @param address the human-readable remote address and port
      * @param certificate the subject of the verified TLS client certificate, or null
      */
-    record Peer(String address, boolean loopback, @Nullable X500Principal certificate) {
+    record Peer(String address, boolean loopback, @Nullable X500Principal certificate, LoginPolicy policy) {
+
+        public Peer(String address, boolean loopback, @Nullable X500Principal certificate) {
+            this(address, loopback, certificate, LoginPolicy.DEFAULT);
+        }
 
         public Peer(String address, boolean loopback) {
             this(address, loopback, null);

@@ -160,19 +160,20 @@ final class BridgeConfigKeys {
     static final Option<Path> TLS_CERTIFICATE = Option.of(
             "certificate",
             OptionType.PATH,
-            "PEM file with the client certificate, followed by any intermediate certificates.")
+            "PEM file with the client certificate, followed by any intermediate certificates, or a key store.")
             .example("link.pem");
 
     static final Option<Path> TLS_KEY = Option.of(
             "key",
             OptionType.PATH,
-            "PEM file with the private key, in unencrypted PKCS#8 format.")
+            "PEM file with the private key, in PKCS#8 format. If unset, the key is in the file of `certificate`.")
             .example("link.key");
 
     static final ConfigSection TLS = new ConfigSection(
             "tls",
             "Settings for `amqps` URLs. The peer's certificate must always match the host in the URL.",
-            TLS_CA, TLS_CERTIFICATE, TLS_KEY, ListenerConfigKeys.TLS_MIN_VERSION);
+            TLS_CA, TLS_CERTIFICATE, TLS_KEY, ListenerConfigKeys.TLS_STORE_PASSWORD, ListenerConfigKeys.TLS_KEY_PASSWORD,
+            ListenerConfigKeys.TLS_KEY_ALIAS, ListenerConfigKeys.TLS_CA_PASSWORD, ListenerConfigKeys.TLS_MIN_VERSION);
 
     static final ConfigSectionList BRIDGES = list(
             "bridges",

@@ -13,15 +13,15 @@ import io.sluicemq.base.option.InvalidOptionValueException;
 import io.sluicemq.base.option.Option;
 import io.sluicemq.server.config.format.ConfigException;
 import io.sluicemq.server.config.listener.TlsConfig;
-import io.sluicemq.transport.PemFiles;
+import io.sluicemq.transport.KeyPasswords;
 import io.sluicemq.transport.TlsFileException;
+import io.sluicemq.transport.TlsFiles;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
-import java.security.PrivateKey;
 import java.security.cert.X509Certificate;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -161,33 +161,37 @@ public final class BridgeConfigReader {
     }
 
     private BridgeTlsConfig tls(ConfigValues tls) {
-        if (tls.has(BridgeConfigKeys.TLS_CERTIFICATE) != tls.has(BridgeConfigKeys.TLS_KEY)) {
+        Path certificate = tls.find(BridgeConfigKeys.TLS_CERTIFICATE).orElse(null);
+        if (certificate == null && tls.has(BridgeConfigKeys.TLS_KEY)) {
             report(BridgeConfigKeys.TLS, "has only one of tls.certificate and tls.key: expected both or none");
             return BridgeTlsConfig.DEFAULT;
         }
-        List<X509Certificate> trusted = certificates(tls, BridgeConfigKeys.TLS_CA);
-        List<X509Certificate> chain = certificates(tls, BridgeConfigKeys.TLS_CERTIFICATE);
+        KeyPasswords passwords = TlsConfig.passwords(tls, true);
+        List<X509Certificate> trusted = List.of();
         try {
-            PrivateKey key =
-                    chain.isEmpty()
-                            ? null
-                            : PemFiles.privateKey(tls.get(BridgeConfigKeys.TLS_KEY), chain.getFirst().getPublicKey());
-            return new BridgeTlsConfig(trusted, chain, key, TlsConfig.minVersion(tls).protocols());
+            if (tls.has(BridgeConfigKeys.TLS_CA)) {
+                trusted = TlsFiles.trusted(tls.get(BridgeConfigKeys.TLS_CA), passwords.ca());
+            }
         } catch (TlsFileException e) {
-            reportFile(tls, "tls.", BridgeConfigKeys.TLS_KEY,
-                    "a file with the certificate's private key (" + e.getMessage() + ")");
-            return BridgeTlsConfig.DEFAULT;
+            reportFile(tls, "tls.", BridgeConfigKeys.TLS_CA, "a file with certificates (" + e.getMessage() + ")");
         }
-    }
-
-    private List<X509Certificate> certificates(ConfigValues tls, Option<Path> option) {
+        List<String> protocols = TlsConfig.minVersion(tls).protocols();
+        if (certificate == null) {
+            return new BridgeTlsConfig(trusted, List.of(), null, protocols);
+        }
         try {
-            return tls.has(option)
-                    ? List.of(PemFiles.certificates(TlsFileException.Part.CERTIFICATE, tls.get(option)))
-                    : List.of();
+            TlsFiles.Identity identity =
+                    TlsFiles.identity(certificate, tls.find(BridgeConfigKeys.TLS_KEY).orElse(certificate), passwords);
+            return new BridgeTlsConfig(trusted, identity.chain(), identity.key(), protocols);
         } catch (TlsFileException e) {
-            reportFile(tls, "tls.", option, "a file with certificates (" + e.getMessage() + ")");
-            return List.of();
+            boolean ofKey = e.part() == TlsFileException.Part.KEY;
+            reportFile(tls, "tls.",
+                    ofKey && tls.has(BridgeConfigKeys.TLS_KEY)
+                            ? BridgeConfigKeys.TLS_KEY
+                            : BridgeConfigKeys.TLS_CERTIFICATE,
+                    "a file with " + (ofKey ? "the certificate's private key" : "certificates") + " (" + e.getMessage()
+                            + ")");
+            return BridgeTlsConfig.DEFAULT;
         }
     }
 

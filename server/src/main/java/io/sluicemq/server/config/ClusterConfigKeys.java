@@ -80,7 +80,7 @@ public final class ClusterConfigKeys {
     static final Option<Path> TLS_CERTIFICATE = Option.of(
             "certificate",
             OptionType.PATH,
-            "PEM file with this node's certificate, valid for both server and client"
+            "PEM file or key store with this node's certificate, valid for both server and client"
                     + " authentication.")
             .required()
             .example("node.pem");
@@ -95,7 +95,8 @@ public final class ClusterConfigKeys {
 
     static final ConfigSection TLS = new ConfigSection(
             "tls", "If present, nodes communicate over mutual TLS.", TLS_CERTIFICATE, ListenerConfigKeys.TLS_KEY,
-            TLS_CA);
+            TLS_CA, ListenerConfigKeys.TLS_STORE_PASSWORD, ListenerConfigKeys.TLS_KEY_PASSWORD,
+            ListenerConfigKeys.TLS_KEY_ALIAS, ListenerConfigKeys.TLS_CA_PASSWORD);
 
     static final Option<Duration> ELECTION_TIMEOUT = Option.of(
             "election-timeout",

@@ -13,11 +13,12 @@ import io.sluicemq.security.HashedPassword;
 import io.sluicemq.server.config.ClusterConfigKeys.FollowerClients;
 import io.sluicemq.server.config.format.ConfigException;
 import io.sluicemq.server.config.listener.ListenerConfigKeys;
+import io.sluicemq.server.config.listener.TlsConfig;
 import io.sluicemq.server.config.user.UserConfigKeys;
 import io.sluicemq.store.disk.RecordVersion;
-import io.sluicemq.transport.PemFiles;
+import io.sluicemq.transport.KeyPasswords;
 import io.sluicemq.transport.TlsFileException;
-import io.sluicemq.transport.TlsFileException.Part;
+import io.sluicemq.transport.TlsFiles;
 import io.sluicemq.transport.TlsServerContext;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -152,26 +153,25 @@ public final class ClusterConfigReader {
 
     private void readTls(ConfigValues tls) {
         Path certificate = tls.get(ClusterConfigKeys.TLS_CERTIFICATE);
-        Path key = tls.get(ListenerConfigKeys.TLS_KEY);
+        Path key = tls.find(ListenerConfigKeys.TLS_KEY).orElse(certificate);
+        KeyPasswords passwords = TlsConfig.passwords(tls, true);
         Path ca = tls.get(ClusterConfigKeys.TLS_CA);
         try {
             serverTls = TlsServerContext.read(
-                    certificate, key, ca, TlsServerContext.ClientAuth.REQUIRED, TlsServerContext.Version.V1_3);
-            X509Certificate[] chain = PemFiles.certificates(Part.CERTIFICATE, certificate);
+                    certificate, key, ca, TlsServerContext.ClientAuth.REQUIRED, TlsServerContext.Version.V1_3,
+                    passwords);
+            TlsFiles.Identity identity = TlsFiles.identity(certificate, key, passwords);
             clientTls = new BridgeTlsConfig(
-                    List.of(PemFiles.certificates(Part.CLIENT_CA, ca)),
-                    List.of(chain),
-                    PemFiles.privateKey(key, chain[0].getPublicKey()),
-                    serverTls.versions());
+                    TlsFiles.trusted(ca, passwords.ca()), identity.chain(), identity.key(), serverTls.versions());
             mutualTls = managers(clientTls);
         } catch (TlsFileException e) {
             Option<Path> option = switch (e.part()) {
                 case CERTIFICATE -> ClusterConfigKeys.TLS_CERTIFICATE;
-                case KEY -> ListenerConfigKeys.TLS_KEY;
+                case KEY -> key.equals(certificate) ? ClusterConfigKeys.TLS_CERTIFICATE : ListenerConfigKeys.TLS_KEY;
                 case CLIENT_CA -> ClusterConfigKeys.TLS_CA;
             };
             report(tls.location(option), "cluster.tls." + option.key(),
-                    "is '" + tls.get(option) + "': expected a valid PEM file (" + e.getMessage() + ")");
+                    "is '" + tls.get(option) + "': expected a valid PEM file or key store (" + e.getMessage() + ")");
         } catch (GeneralSecurityException | IOException e) {
             report(tls.location(), "cluster.tls", "is invalid: " + e.getMessage());
         }

@@ -198,7 +198,7 @@ public record ServerConfig(
                     : section.get(ListenerConfigKeys.LISTENER_PORT);
             HostPort address = new HostPort(section.get(ListenerConfigKeys.LISTENER_HOST), port);
             TlsConfig tls = secure ? tls(name, section.section(ListenerConfigKeys.LISTENER_TLS), problems) : null;
-            listeners.add(new ListenerConfig(name, address, tls));
+            listeners.add(ListenerConfig.of(name, address, tls, section));
             String other = address.port() == 0 ? null : taken.putIfAbsent(address, name);
             if (other != null) {
                 problems.add(ConfigProblem.of(

@@ -78,6 +78,9 @@ public record UsersFileContents(byte[] decoySecret, List<StoredUser> users, List
                 .anyMatch(grant -> !grant.topics().isEmpty())) {
             used.add("topic permissions");
         }
+        if (users.stream().anyMatch(user -> user.password() != null && user.password().isGenerated())) {
+            used.add("generated passwords");
+        }
         return used;
     }
 

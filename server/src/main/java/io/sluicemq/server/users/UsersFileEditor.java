@@ -16,6 +16,7 @@ import io.sluicemq.cluster.ClusterDirectory;
 import io.sluicemq.management.AdminSocket;
 import io.sluicemq.management.AdminSocketClient;
 import io.sluicemq.management.AdminSocketUnreachableException;
+import io.sluicemq.security.HashedPassword;
 import io.sluicemq.server.config.ServerConfig;
 import io.sluicemq.server.config.ServerConfigKeys;
 import io.sluicemq.server.config.format.ConfigException;
@@ -31,6 +32,7 @@ import java.util.EnumMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.function.ToIntFunction;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
@@ -105,6 +107,18 @@ public final class UsersFileEditor {
                         new PermissionPatterns(all, all, all), null));
     }
 
+    /** Adds or updates a user with a new random password, and prints that password as the last line. */
+    public int withGeneratedPassword(UserChange change, ToIntFunction<UserChange> edit) {
+        String password = HashedPassword.generate();
+        int status = edit.applyAsInt(new UserChange(null, change.role(), change.loopbackOnly(), change.limits(),
+                change.link(), HashedPassword.ofGenerated(password).exported(), change.tags(), change.groups()));
+        if (status == 0) {
+            out.println(password);
+            out.flush();
+        }
+        return status;
+    }
+
     /** Updates an existing user. A limit of {@code none} or {@code -1} removes that limit. */
     public int alter(String name, UserChange change, Map<UserLimit, String> limits) {
         Map<UserLimit, Long> read = new EnumMap<>(UserLimit.class);
@@ -114,8 +128,8 @@ public final class UsersFileEditor {
             return rejected(e);
         }
         return change(subject(name) + " updated", UserEdit.of(UserEdit.Kind.UPDATE, kind, name,
-                new UserChange(change.password(), change.role(), change.loopbackOnly(), read).withLink(change.link())
-                        .withGroups(change.groups())));
+                new UserChange(change.password(), change.role(), change.loopbackOnly(), read, change.link(),
+                        change.importedHash(), null, change.groups())));
     }
 
     private static long limit(UserLimit limit, String text) {

@@ -29,6 +29,8 @@ import io.sluicemq.server.config.format.YamlConfigReader;
 import io.sluicemq.server.config.listener.ListenerConfig;
 import io.sluicemq.server.config.listener.TlsConfig;
 import io.sluicemq.server.config.user.UserConfig;
+import io.sluicemq.transport.ClientPolicy;
+import io.sluicemq.transport.KeyPasswords;
 import io.sluicemq.transport.TlsServerContext;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
@@ -74,7 +76,7 @@ class ServerConfigTest {
         assertThat(config.ioThreads()).isEqualTo(Runtime.getRuntime().availableProcessors());
         assertThat(config.anonymousLogin()).isFalse();
         assertThat(config.listeners())
-                .containsExactly(new ListenerConfig("amqp", new HostPort("127.0.0.1", 5672), null));
+                .containsExactly(new ListenerConfig("amqp", new HostPort("127.0.0.1", 5672), null, ClientPolicy.DEFAULT));
         assertThat(config.virtualHosts()).containsExactly("/");
         assertThat(config.users()).isEmpty();
         assertThat(config.usersFile()).isNull();
@@ -125,8 +127,8 @@ class ServerConfigTest {
         assertThat(config.anonymousLogin()).isTrue();
         assertThat(config.listeners())
                 .containsExactly(
-                        new ListenerConfig("amqp", new HostPort("0.0.0.0", 0), null),
-                        new ListenerConfig("inside", new HostPort("::1", 5673), null));
+                        new ListenerConfig("amqp", new HostPort("0.0.0.0", 0), null, ClientPolicy.DEFAULT),
+                        new ListenerConfig("inside", new HostPort("::1", 5673), null, ClientPolicy.DEFAULT));
         assertThat(config.virtualHosts()).containsExactly("/", "orders", "a b");
         assertThat(config.users())
                 .containsExactly(
@@ -162,20 +164,20 @@ class ServerConfigTest {
 
         assertThat(config.listeners())
                 .containsExactly(
-                        new ListenerConfig("amqp", new HostPort("127.0.0.1", 5672), null),
+                        new ListenerConfig("amqp", new HostPort("127.0.0.1", 5672), null, ClientPolicy.DEFAULT),
                         new ListenerConfig(
                                 "plain-tls",
                                 new HostPort("127.0.0.1", 5671),
                                 new TlsConfig(
                                         Path.of("server.pem"), Path.of("/etc/server.key"), null,
                                         TlsServerContext.ClientAuth.NONE,
-                                        TlsServerContext.Version.V1_2)),
+                                        TlsServerContext.Version.V1_2, KeyPasswords.NONE), ClientPolicy.DEFAULT),
                         new ListenerConfig(
                                 "asking",
                                 new HostPort("127.0.0.1", 1),
                                 new TlsConfig(Path.of("c"), Path.of("k"), Path.of("i"),
                                         TlsServerContext.ClientAuth.OPTIONAL,
-                                        TlsServerContext.Version.V1_2)));
+                                        TlsServerContext.Version.V1_2, KeyPasswords.NONE), ClientPolicy.DEFAULT));
         assertThat(config.listeners()).extracting(ListenerConfig::scheme).containsExactly("amqp", "amqps", "amqps");
     }
 

@@ -203,6 +203,9 @@ final class Amqp091Connection extends ProtocolConnection implements FrameHandler
                     method,
                     ReplyCode.ACCESS_REFUSED,
                     "Login was refused using authentication mechanism " + mechanism
+                            + (error.equals(BrokerError.LoginRefused.MISSING_CREDENTIALS)
+                                    ? ": " + BrokerError.LoginRefused.MISSING_CREDENTIALS.reason()
+                                    : "")
                             + ". For details see the broker logfile."));
         } else {
             close();

@@ -79,6 +79,8 @@ public final class HttpConfigKeys {
             "If present, the port accepts only TLS 1.2 or 1.3. Client certificates are not requested.",
             ListenerConfigKeys.TLS_CERTIFICATE,
             ListenerConfigKeys.TLS_KEY,
+            ListenerConfigKeys.TLS_STORE_PASSWORD, ListenerConfigKeys.TLS_KEY_PASSWORD,
+            ListenerConfigKeys.TLS_KEY_ALIAS,
             ListenerConfigKeys.TLS_MIN_VERSION);
 
     public static final ConfigSection HTTP = new ConfigSection(

@@ -5,8 +5,10 @@ import io.sluicemq.base.option.ConfigSectionMap;
 import io.sluicemq.base.option.NameOptionType;
 import io.sluicemq.base.option.Option;
 import io.sluicemq.base.option.OptionType;
+import io.sluicemq.transport.ClientPolicy;
 import io.sluicemq.transport.TlsServerContext;
 import java.nio.file.Path;
+import java.util.List;
 import java.util.Set;
 
 /** Declares the {@code listeners} options and the TLS options shared with {@code http}. */
@@ -32,22 +34,34 @@ public final class ListenerConfigKeys {
     public static final Option<Path> TLS_CERTIFICATE = Option.of(
             "certificate",
             OptionType.PATH,
-            "PEM file with the server certificate, followed by any intermediate certificates."
-                    + " A relative path is resolved against the working directory.")
+            "PEM file with the server certificate, followed by any intermediate certificates, or a PKCS#12 or JKS"
+                    + " key store. A relative path is resolved against the working directory.")
             .required()
             .example("server.pem");
 
     public static final Option<Path> TLS_KEY = Option.of(
             "key",
             OptionType.PATH,
-            "PEM file with the private key, in unencrypted PKCS#8 format.")
-            .required()
+            "PEM file with the private key, in PKCS#8 format. If unset, the key is in the file of `certificate`.")
             .example("server.key");
+
+    public static final Option<String> TLS_STORE_PASSWORD =
+            Option.of("store-password", OptionType.STRING, "Password of the key store in `certificate`.").secret();
+
+    public static final Option<String> TLS_KEY_PASSWORD = Option.of(
+            "key-password", OptionType.STRING, "Password of an encrypted key. If unset, `store-password`.").secret();
+
+    public static final Option<String> TLS_KEY_ALIAS =
+            Option.of("key-alias", OptionType.STRING, "Entry to use if the key store has several keys.");
+
+    public static final Option<String> TLS_CA_PASSWORD = Option.of(
+            "ca-password", OptionType.STRING, "Password of the CA file if it is a PKCS#12 or JKS trust store.")
+            .secret();
 
     public static final Option<Path> TLS_CLIENT_CA = Option.of(
             "client-ca",
             OptionType.PATH,
-            "PEM file with the CA certificates trusted to issue client certificates.")
+            "PEM file or trust store with the CA certificates trusted to issue client certificates.")
             .example("clients.pem");
 
     public static final Option<TlsServerContext.ClientAuth> TLS_CLIENT_AUTH = Option.of(
@@ -69,9 +83,34 @@ public final class ListenerConfigKeys {
             "If present, the port accepts only TLS 1.2 or 1.3.",
             TLS_CERTIFICATE,
             TLS_KEY,
+            TLS_STORE_PASSWORD,
+            TLS_KEY_PASSWORD,
+            TLS_KEY_ALIAS,
+            TLS_CA_PASSWORD,
             TLS_CLIENT_CA,
             TLS_CLIENT_AUTH,
             TLS_MIN_VERSION);
+
+    public static final Option<String> ANONYMOUS_USER = Option.of(
+            "anonymous-user",
+            NameOptionType.NAME,
+            "User for [clients without credentials](../guides/security.md#clients-without-credentials). If unset,"
+                    + " they are refused.");
+
+    public static final Option<List<String>> SASL_MECHANISMS = Option.of(
+            "sasl-mechanisms",
+            OptionType.listOf(OptionType.oneOf(
+                    List.of("EXTERNAL", "SCRAM-SHA-512", "SCRAM-SHA-256", "PLAIN", "AMQPLAIN", "XOAUTH2"))),
+            "SASL mechanisms for clients with credentials. Protocols without SASL need `PLAIN` for passwords. If empty,"
+                    + " all.")
+            .defaultsTo(List.of());
+
+    public static final Option<List<String>> TRUSTED_PROXIES = Option.of(
+            "trusted-proxies",
+            OptionType.listOf(
+                    OptionType.STRING.where("an IP address or a network such as 10.0.0.0/8", ClientPolicy::isNetwork)),
+            "Addresses or networks whose connections must start with a [PROXY header](../guides/security.md#proxies).")
+            .defaultsTo(List.of());
 
     /** The name of the listener created when none is configured. */
     public static final String DEFAULT_LISTENER = "amqp";
@@ -80,7 +119,8 @@ public final class ListenerConfigKeys {
             "listeners",
             "Listeners for client connections, by a name that appears in logs. Defaults to one listener, `amqp`.",
             NameOptionType.NAME,
-            new ConfigSection("NAME", "One listener.", LISTENER_HOST, LISTENER_PORT, LISTENER_TLS));
+            new ConfigSection("NAME", "One listener.", LISTENER_HOST, LISTENER_PORT, LISTENER_TLS,
+                    ANONYMOUS_USER, SASL_MECHANISMS, TRUSTED_PROXIES));
 
     private ListenerConfigKeys() {}
 }

@@ -43,6 +43,8 @@ public record StoredSettings(
     private static final Set<String> VERSION_2_SETTINGS = Set.of(
             "diverts",
             "groups",
+            "generated",
+            "no-password",
             "virtual-topics",
             "auto-delete-delay",
             "default-consumer-window-size",
@@ -114,7 +116,10 @@ public record StoredSettings(
             declared.path("addresses").forEach(address -> used.addAll(address.propertyNames()));
             declared.path("exchanges").forEach(exchange -> used.add(exchange.path("type").asString("")));
         }
-        configuration.path("users").forEach(user -> used.addAll(user.propertyNames()));
+        configuration.path("users").forEach(user -> {
+            used.addAll(user.propertyNames());
+            used.add(user.path("hashing-algorithm").asString(""));
+        });
         used.retainAll(VERSION_2_SETTINGS);
         if (configuration.path("users").findValue("topics") != null) {
             used.add("topic permissions");

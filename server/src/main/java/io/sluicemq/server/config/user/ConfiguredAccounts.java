@@ -12,6 +12,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /** The users and groups of the configuration file. Names are unique within each list. */
@@ -59,13 +60,14 @@ public record ConfiguredAccounts(List<UserConfig> users, List<UserConfig> groups
                 }
             }
             boolean inGroups = section.has(UserConfigKeys.USER_GROUPS);
-            if (inGroups && allowed.isPresent()) {
+            if (!section.get(UserConfigKeys.USER_GROUPS).isEmpty() && allowed.isPresent()) {
                 problems.add(ConfigProblem.of(location, UserConfigKeys.USERS.key(), "user " + name.orElse("")
                         + " has both groups and virtual-hosts: expected permissions to name the virtual hosts"));
             }
             HashedPassword hash = passwordHash(section, problems);
+            boolean noPassword = section.get(UserConfigKeys.USER_NO_PASSWORD);
             // A missing name was already reported by the YAML reader.
-            if (name.isPresent() && (password.isPresent() || hash != null)) {
+            if (name.isPresent() && (password.isPresent() || hash != null || noPassword)) {
                 users.add(new UserConfig(
                         name.get(),
                         password.orElse(null),
@@ -89,11 +91,12 @@ public record ConfiguredAccounts(List<UserConfig> users, List<UserConfig> groups
     private static @Nullable HashedPassword passwordHash(ConfigValues user, List<ConfigProblem> problems) {
         String key = UserConfigKeys.USERS.key();
         String subject = "user " + user.find(UserConfigKeys.USER_NAME).orElse("");
-        if (user.has(UserConfigKeys.USER_PASSWORD) == user.has(UserConfigKeys.USER_PASSWORD_HASH)) {
+        if (Stream.of(user.has(UserConfigKeys.USER_PASSWORD), user.has(UserConfigKeys.USER_PASSWORD_HASH),
+                user.get(UserConfigKeys.USER_NO_PASSWORD)).filter(set -> set).count() != 1) {
             // An invalid password is unset, and has been reported.
             if (problems.stream().noneMatch(each -> each.key().contains("password"))) {
                 problems.add(ConfigProblem.of(user.location(), key,
-                        subject + " needs either 'password' or 'password-hash'"));
+                        subject + " needs either 'password' or 'password-hash', or 'no-password: true'"));
             }
             return null;
         }

@@ -37,9 +37,16 @@ public final class UserConfigKeys {
 
     public static final Option<String> USER_HASHING_ALGORITHM = Option.of(
             "hashing-algorithm",
-            OptionType.oneOf(List.of("sha256", "sha512", "md5", "scram")),
-            "Algorithm of `password-hash`: one of RabbitMQ's, or `scram` for a hash that SluiceMQ exported.")
+            OptionType.oneOf(List.of("sha256", "sha512", "md5", "scram", "generated")),
+            "Algorithm of `password-hash`: one of RabbitMQ's, `scram` for a hash that SluiceMQ exported, or"
+                    + " `generated` for a [random secret](../guides/security.md#generated-passwords).")
             .defaultsTo("sha256");
+
+    public static final Option<Boolean> USER_NO_PASSWORD = Option.of(
+            "no-password",
+            OptionType.BOOLEAN,
+            "Instead of `password`: the user logs in with a certificate, or is a listener's `anonymous-user`.")
+            .defaultsTo(false);
 
     public static final Option<List<String>> USER_VIRTUAL_HOSTS = Option.of(
             "virtual-hosts",
@@ -175,6 +182,7 @@ public final class UserConfigKeys {
                     + " users file, `guest` can log in from loopback with the password `guest`.",
             USER_NAME,
             new ConfigSection("USER", "One user.", USER_NAME, USER_PASSWORD, USER_PASSWORD_HASH, USER_HASHING_ALGORITHM,
+                    USER_NO_PASSWORD,
                     USER_VIRTUAL_HOSTS, USER_LOOPBACK_ONLY, USER_LINK, USER_GROUPS,
                     USER_ROLE, USER_PERMISSIONS, USER_MAX_CONNECTIONS, USER_MAX_CHANNELS, USER_MAX_QUEUES,
                     USER_MAX_MESSAGE_SIZE, USER_MAX_SUSPENDED_LINKS));

@@ -17,11 +17,13 @@ final class ContractBroker implements AutoCloseable {
 
     private static final String CONFIGURATION = """
             storage: {segment-size: 4MiB}
+            listeners: {amqp: {anonymous-user: restricted}}
+            groups:
+              - name: limited
+                permissions: [{virtual-host: /, configure: [], write: ['writable.#'], read: ['readable.#']}]
             users:
               - {name: app, password: secret}
-              - name: restricted
-                password: secret
-                permissions: [{virtual-host: /, configure: [], write: ['writable.#'], read: ['readable.#']}]
+              - {name: restricted, password: secret, groups: [limited]}
             """;
 
     private final Path directory;

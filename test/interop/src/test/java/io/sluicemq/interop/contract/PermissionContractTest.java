@@ -19,6 +19,17 @@ class PermissionContractTest {
     }
 
     @Contract(ContractFeature.PERMISSIONS)
+    void shouldActAsTheUserOfTheListenerWithoutCredentials(ContractFixture fixture) throws Exception {
+        ContractDestination queue = fixture.queue("writable.queue", Map.of());
+        ContractSession session = fixture.login("", "").expectFailure().session();
+
+        session.send(queue, "allowed");
+
+        assertThatThrownBy(() -> session.consume(queue)).hasStackTraceContaining("refused for user 'restricted'");
+        fixture.session().consume(queue).expect("allowed");
+    }
+
+    @Contract(ContractFeature.PERMISSIONS)
     void shouldSendButNotConsumeWithWritePermission(ContractFixture fixture) throws Exception {
         ContractDestination queue = fixture.queue("writable.queue", Map.of());
         ContractSession session = restrictedSession(fixture);

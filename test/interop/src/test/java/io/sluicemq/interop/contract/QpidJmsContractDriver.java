@@ -14,7 +14,10 @@ final class QpidJmsContractDriver implements JmsContractDriver {
     public Connection open(Settings settings) throws JMSException {
         // PLAIN avoids a SCRAM key derivation per connection.
         String uri = "amqp://127.0.0.1:" + settings.port() + "?amqp.saslMechanisms=PLAIN&jms.populateJMSXUserID=true";
-        return new JmsConnectionFactory(uri).createConnection(settings.user(), settings.password());
+        var factory = new JmsConnectionFactory(uri);
+        return settings.user().isEmpty()
+                ? factory.createConnection()
+                : factory.createConnection(settings.user(), settings.password());
     }
 
     /** The client calls the ExceptionListener only for a consumer that has a MessageListener. */

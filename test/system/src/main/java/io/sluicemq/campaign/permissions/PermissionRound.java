@@ -13,7 +13,7 @@ import java.util.Map;
 import java.util.Random;
 import java.util.Set;
 import java.util.SplittableRandom;
-import java.util.stream.Collectors;
+import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.apache.activemq.artemis.api.core.RoutingType;
 import tools.jackson.databind.JsonNode;
@@ -38,6 +38,7 @@ final class PermissionRound {
 
     private static final List<String> QUEUES = List.of("orders", "bank.in", "archive");
     private static final List<String> UNUSED = List.of("spare", "spare.a", VIRTUAL_QUEUE);
+    private static final List<String> HOMES = List.of("home.ann", "home.bob", "home.eve");
     private static final List<String> HOSTILE = List.of(
             "temporary-topic-x", "amq.gen-x", "amq.link.x", "amq.deferred.queue.orders", "subscription:victim:s",
             "global-subscription:s", "victim.s", "s", "news::archive", "news::orders", "prices::spare");
@@ -50,7 +51,8 @@ final class PermissionRound {
     private final PermissionResults results;
     private final ModelUser victim = ModelUser.unrestricted(VICTIM);
     private final List<ModelUser> users = new ArrayList<>();
-    private final List<String> plainNames = Stream.of(TOPICS, QUEUES, UNUSED).flatMap(List::stream).toList();
+    private final List<String> plainNames = Stream.of(TOPICS, QUEUES, UNUSED, HOMES)
+            .flatMap(List::stream).toList();
     private final List<String> generatedNames = new ArrayList<>();
     private final Set<String> temporaryNames = new HashSet<>();
     private final Set<PermissionClient> connected = new LinkedHashSet<>();
@@ -64,7 +66,7 @@ final class PermissionRound {
         this.model = new PermissionModel((kind, text) -> results.violation(
                 kind + " (" + current + ")", text + "\n    seed " + seed + ", " + users));
         for (String name : List.of("ann", "bob", "eve")) {
-            List<String> own = List.of(pick(plainNames), pick(UNUSED));
+            List<String> own = List.of(pick(plainNames), pick(UNUSED), "home." + name);
             users.add(new ModelUser(name, patterns(own), patterns(own), patterns(own), name.equals("ann")));
             model.addVirtualTopic(users.getLast(), VIRTUAL_TOPIC, VIRTUAL_QUEUE);
         }
@@ -76,6 +78,7 @@ final class PermissionRound {
             case 0 -> List.of();
             case 1 -> List.of("#");
             default -> Stream.concat(plainNames.stream(), Stream.of("spare.#", "bank.#"))
+                    .filter(name -> !HOMES.contains(name) || name.equals(own.getLast()))
                     .filter(name -> own.contains(name) || random.nextInt(4) == 0)
                     .toList();
         };
@@ -172,13 +175,36 @@ final class PermissionRound {
         }
     }
 
+    /** Spreads each user's patterns over the user and two groups, and adds patterns whose variables grant nothing. */
     private String configuration() {
-        return Stream.concat(Stream.of(victim), users.stream())
-                .map(user -> "  - {name: %s, password: %s, %spermissions: [%s]}\n".formatted(
-                        user.name(), PASSWORD, user.operator() ? "role: operator, " : "",
-                        "{virtual-host: /, configure: %s, write: %s, read: %s}"
-                                .formatted(yaml(user.configure()), yaml(user.write()), yaml(user.read()))))
-                .collect(Collectors.joining("", "users:\n", ""));
+        StringBuilder accounts = new StringBuilder("users:\n");
+        StringBuilder groups = new StringBuilder("groups:\n");
+        List<String> traps = List.of("unused.{client-id}.#", "{client-id}.unused", "{user}.unused.#");
+        groups.append("  - {name: all, %s}\n".formatted(permissions(traps, traps, traps)));
+        groups.append("  - {name: operators, role: operator}\n");
+        for (ModelUser user : Stream.concat(Stream.of(victim), users.stream()).toList()) {
+            int salt = random.nextInt();
+            List<String> parts = IntStream.range(0, 3).mapToObj(part -> permissions(
+                    share(user.configure(), salt, part), share(user.write(), salt + 1, part),
+                    share(user.read(), salt + 2, part))).toList();
+            groups.append("  - {name: %s-1, %s}\n".formatted(user.name(), parts.get(1)));
+            groups.append("  - {name: %s-2, %s}\n".formatted(user.name(), parts.get(2)));
+            accounts.append("  - {name: %1$s, password: %2$s, groups: [all, %1$s-1, %1$s-2%3$s], %4$s}\n"
+                    .formatted(user.name(), PASSWORD, user.operator() ? ", operators" : "", parts.getFirst()));
+        }
+        return accounts.append(groups).toString();
+    }
+
+    /** Returns one of three parts of the patterns, in which a user's own name is written as a variable. */
+    private static List<String> share(List<String> patterns, int salt, int part) {
+        return patterns.stream().filter(pattern -> Math.floorMod(pattern.hashCode() + salt, 3) == part)
+                .map(pattern -> pattern.replaceFirst("^home\\.\\w+", "home.{user}"))
+                .toList();
+    }
+
+    private static String permissions(List<String> configure, List<String> write, List<String> read) {
+        return "permissions: [{virtual-host: /, configure: %s, write: %s, read: %s}]"
+                .formatted(yaml(configure), yaml(write), yaml(read));
     }
 
     private static String yaml(List<String> patterns) {
@@ -204,7 +230,7 @@ final class PermissionRound {
                 clients.add(new HttpPermissionClient(this, user));
             }
             for (Library library : Library.values()) {
-                clients.add(new JmsPermissionClient(this, user, library, pick(List.of(VICTIM, "a", "b", "c", "d"))));
+                clients.add(new JmsPermissionClient(this, user, library, pick(List.of(VICTIM, "a", "b", "c", "#"))));
             }
         }
         // An anonymous user has all permissions, so only the user ID of its messages is of interest.

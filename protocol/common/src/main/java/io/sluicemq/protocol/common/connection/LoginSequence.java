@@ -86,7 +86,12 @@ public final class LoginSequence {
     }
 
     private void evaluate(SaslExchange exchange, byte @Nullable [] response, Listener listener) {
-        exchange.respond(response, pausing(step -> onStep(exchange, step, listener), late -> {}, error -> {
+        Runnable resumeTimeout = connection.suspendHandshakeTimeout();
+        exchange.respond(response, pausing(step -> {
+            resumeTimeout.run();
+            onStep(exchange, step, listener);
+        }, late -> {}, error -> {
+            resumeTimeout.run();
             broker.onLoginFailed(connection.loop(), connection.transport().name());
             listener.onRefused(error);
         }));

@@ -50,6 +50,8 @@ public abstract class ProtocolConnection implements ProtocolEngine, SessionListe
 
     private static final long MAX_DRAIN_NANOS = TimeUnit.SECONDS.toNanos(60);
 
+    private static final int MAX_EXCUSED_WAITS = 4;
+
     private final TransportConnection transport;
     private final Loop loop;
     private final ConnectionLogger log;
@@ -65,6 +67,8 @@ public abstract class ProtocolConnection implements ProtocolEngine, SessionListe
 
     private Phase phase = Phase.HANDSHAKE;
     private Loop.Timer timeout;
+    private long handshakeDeadline;
+    private int excusedWaits;
     private @Nullable BrokerSession session;
     private long sentBodyBytes;
     private int unreleasedChannels;
@@ -97,6 +101,7 @@ public abstract class ProtocolConnection implements ProtocolEngine, SessionListe
         this.output = new OutputScheduler(transport);
         this.framed = new FramedOutput(this);
         this.lateSettlements = new DeferredSettlementQueue(loop, this::closeSessionIfReleased);
+        this.handshakeDeadline = loop.nanoTime() + limits.handshakeTimeout().toNanos();
         this.timeout = loop.schedule(limits.handshakeTimeout().toNanos(), this::onHandshakeTimeout);
     }
 
@@ -152,6 +157,24 @@ public abstract class ProtocolConnection implements ProtocolEngine, SessionListe
     /** Returns whether the client is well-formed so far, and of a kind that logs in only when it is first used. */
     protected boolean mayLogInLater() {
         return false;
+    }
+
+    /**
+     * Stops the handshake timeout while the broker verifies credentials, until the result is run. Only the responses of
+     * one login are excused, or a client could stay connected by repeating a wrong password.
+     */
+    final Runnable suspendHandshakeTimeout() {
+        if (phase != Phase.HANDSHAKE || loginDeferred || ++excusedWaits > MAX_EXCUSED_WAITS) {
+            return () -> {};
+        }
+        timeout.cancel();
+        long remaining = Math.max(0, handshakeDeadline - loop.nanoTime());
+        return () -> {
+            if (phase == Phase.HANDSHAKE) {
+                handshakeDeadline = loop.nanoTime() + remaining;
+                timeout = loop.schedule(remaining, this::onHandshakeTimeout);
+            }
+        };
     }
 
     protected void onHandshakeTimeout() {
