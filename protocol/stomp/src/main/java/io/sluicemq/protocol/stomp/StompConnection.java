@@ -17,7 +17,7 @@ import io.sluicemq.protocol.common.connection.LoginSequence;
 import io.sluicemq.protocol.common.connection.ProtocolConnection;
 import java.util.Comparator;
 import java.util.List;
-import java.util.concurrent.ThreadLocalRandom;
+import java.util.SplittableRandom;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import java.util.regex.Matcher;
@@ -47,7 +47,7 @@ final class StompConnection extends ProtocolConnection {
     private final StompInput input;
 
     /** Makes this connection's message IDs unique. */
-    private final String id = "ID:" + Long.toHexString(ThreadLocalRandom.current().nextLong());
+    private final String id = "ID:" + Long.toHexString(new SplittableRandom().nextLong());
 
     private long lastMessageId;
     private StompVersion version = StompVersion.V1_0;
