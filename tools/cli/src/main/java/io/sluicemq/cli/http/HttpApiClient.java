@@ -44,6 +44,7 @@ public final class HttpApiClient implements AutoCloseable {
     /** Longer than the broker's own response timeout. */
     private static final Duration RESPONSE_TIMEOUT = Duration.ofSeconds(75);
     private static final int CREATED = 201;
+    private static final int UPGRADE_REQUIRED = 426;
 
     private static final int MAX_PAGE_SIZE = 500;
 
@@ -242,7 +243,11 @@ public final class HttpApiClient implements AutoCloseable {
 
     private <T> HttpResponse<T> exchange(HttpRequest request, HttpResponse.BodyHandler<T> handler) {
         try {
-            return Objects.requireNonNull(client).send(request, handler);
+            HttpResponse<T> response = Objects.requireNonNull(client).send(request, handler);
+            if (response.statusCode() == UPGRADE_REQUIRED) {
+                throw new IOException("the port is a messaging listener, which accepts only a WebSocket");
+            }
+            return response;
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
             throw new BrokerUnreachableException("interrupted during a request to " + config().url(), List.of());
