@@ -28,6 +28,9 @@ final class ActiveMqTranslator {
     private static final Pattern COMPOSITE_URI = Pattern.compile("(?s)(\\w+):/{0,2}\\((.*)\\)(?:\\?(.*))?");
     private static final Set<String> TRANSPORTS = Set.of("tcp", "nio", "ssl", "amqp", "auto");
 
+    /** A listener also serves these, but a link cannot use them. */
+    private static final Set<String> CLIENT_TRANSPORTS = Set.of("stomp", "mqtt", "ws", "wss");
+
     private static final List<SettingMapping> TRANSPORT = List.of(
             SettingMapping.of("maximumConnections", "limits.max-connections", SettingMapping::count)
                     .but("the limit applies to each listener"),
@@ -135,21 +138,24 @@ final class ActiveMqTranslator {
                 .toList();
     }
 
-    private static boolean isTls(SourceNode source, SourceUri uri) {
+    private static boolean isTls(SourceNode source, SourceUri uri, Set<String> otherTransports) {
         List<String> layers = List.of(uri.scheme().split("\\+"));
-        if (!TRANSPORTS.containsAll(layers)) {
+        if (!layers.stream().allMatch(layer -> TRANSPORTS.contains(layer) || otherTransports.contains(layer))) {
             throw source.unsupported("the transport " + uri.scheme() + " is not supported");
         }
-        return layers.contains("ssl");
+        return layers.contains("ssl") || layers.contains("wss");
     }
 
     private void transportConnector(SourceNode connector) {
         SourceUri uri = SourceUri.parse(connector, connector.get("uri").text());
-        String clientAuth = isTls(connector, uri)
+        String clientAuth = isTls(connector, uri, CLIENT_TRANSPORTS)
                 ? ImportedConfig.clientAuth(
                         connector.flag("needClientAuth", false) || connector.flag("transport.needClientAuth", false),
                         connector.flag("wantClientAuth", false) || connector.flag("transport.wantClientAuth", false))
                 : null;
+        if (uri.scheme().startsWith("ws")) {
+            connector.approximated("list the origins of your web pages in websocket-origins");
+        }
         int port = uri.portOr(61616);
         config.listener(connector, connector.text("name", "port-" + port), uri.host(), port, clientAuth);
         SettingMapping.apply(TRANSPORT, connector, config.root);
@@ -242,7 +248,7 @@ final class ActiveMqTranslator {
             return alternatives(source, "failover:(" + text.replaceFirst("failover:/*", "") + ")");
         }
         SourceUri uri = SourceUri.parse(source, text);
-        return List.of(uri.linkUrl(isTls(source, uri), 61616));
+        return List.of(uri.linkUrl(isTls(source, uri, Set.of()), 61616));
     }
 
     private static ImportedBridge link(SourceNode connector, List<String> urls, String suffix) {

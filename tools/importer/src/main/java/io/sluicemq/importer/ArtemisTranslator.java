@@ -185,10 +185,10 @@ final class ArtemisTranslator {
         }
         acceptor.find("protocols", "protocol").ifPresent(protocols -> {
             List<String> names = protocols.words().stream().map(name -> name.toUpperCase(Locale.ROOT)).toList();
-            if (names.stream().noneMatch(List.of("CORE", "HORNETQ", "AMQP", "OPENWIRE")::contains)) {
-                throw acceptor.unsupported("STOMP and MQTT are not supported");
+            if (names.stream().anyMatch(name -> name.startsWith("STOMP"))) {
+                config.root.at("stomp").put("bare-names", "topic");
             }
-            protocols.approximated("every listener accepts AMQP, Core, HornetQ and OpenWire, but not STOMP or MQTT");
+            protocols.approximated("every listener accepts all protocols");
         });
         String clientAuth = isSet(acceptor, "sslEnabled", "ssl-enabled")
                 ? ImportedConfig.clientAuth(isSet(acceptor, "needClientAuth", "need-client-auth"),

@@ -30,8 +30,8 @@ final class ImportedConfig {
 
     ImportedConfig() {
         // Fixes the order of the output.
-        List.of("listeners", "virtual-hosts", "users", "limits", "storage", "amqp10", "address-settings", "topics",
-                "virtual-host-limits", "declarations", "diverts", "virtual-topics", "bridges", "federations")
+        List.of("listeners", "virtual-hosts", "users", "limits", "storage", "amqp10", "stomp", "address-settings",
+                "topics", "virtual-host-limits", "declarations", "diverts", "virtual-topics", "bridges", "federations")
                 .forEach(root::at);
     }
 

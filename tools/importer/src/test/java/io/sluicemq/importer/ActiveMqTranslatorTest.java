@@ -30,7 +30,7 @@ class ActiveMqTranslatorTest extends ImportFixture {
                 """);
 
         assertOutput("""
-                listeners: {openwire: {host: 0.0.0.0, port: 61616}}
+                listeners: {openwire: {host: 0.0.0.0, port: 61616}, stomp: {host: 0.0.0.0, port: 61613}}
                 limits: {max-connections: 1000, message-memory: 55%}
                 storage: {max-size: 100GiB}
                 address-settings:
@@ -39,7 +39,7 @@ class ActiveMqTranslatorTest extends ImportFixture {
                   - {match: jms.queue.#, dead-letter-address: ActiveMQ.DLQ}
                 declarations: [{virtual-host: /, queues: [{name: a, max-priority: 9}, {name: b, max-priority: 9}]}]
                 """);
-        assertReported("activemq.xml:2: unsupported", "activemq.xml:14: unsupported",
+        assertReported("activemq.xml:2: unsupported",
                 "activemq.xml:15: unsupported: transportConnector[tls]: commented out", "activemq.xml:18: unsupported");
     }
 

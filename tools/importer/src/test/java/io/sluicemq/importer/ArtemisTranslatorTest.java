@@ -94,7 +94,8 @@ class ArtemisTranslatorTest extends ImportFixture {
                 """);
 
         assertOutput("""
-                listeners: {all: {host: 0.0.0.0, port: 61616}}
+                listeners: {all: {host: 0.0.0.0, port: 61616}, mqtt: {host: 0.0.0.0, port: 1883}}
+                stomp: {bare-names: topic}
                 amqp10: {auto-create-queues: false}
                 address-settings:
                   - {match: '#', max-size-bytes: none, dead-letter-address: DLQ, expiry-address: Expired, max-delivery-attempts: 10}
@@ -110,7 +111,7 @@ class ArtemisTranslatorTest extends ImportFixture {
                 + " redelivery-delay: 5s"));
         assertThat(result.yaml()).contains("#       client-auth: required");
         assertReported("broker.xml:2: not needed", "broker.xml:4: approximated: no users were imported",
-                "broker.xml:5: unsupported: acceptor[mqtt]", "broker.xml:6: unsupported: acceptor[tls]: commented out");
+                "broker.xml:5: approximated", "broker.xml:6: unsupported: acceptor[tls]: commented out");
     }
 
     @Test
