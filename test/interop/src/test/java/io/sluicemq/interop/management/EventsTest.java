@@ -7,12 +7,18 @@ import static org.awaitility.Awaitility.await;
 import com.rabbitmq.client.Channel;
 import com.rabbitmq.client.Delivery;
 import io.sluicemq.api.admin.Counter;
+import io.sluicemq.broker.settings.SlowConsumerPolicy;
+import io.sluicemq.server.AddressOptions;
+import io.sluicemq.server.SlowConsumerOptions;
+import io.sluicemq.server.SluiceMQ;
 import jakarta.jms.Connection;
 import jakarta.jms.DeliveryMode;
 import jakarta.jms.JMSException;
 import jakarta.jms.Message;
 import jakarta.jms.MessageConsumer;
 import jakarta.jms.Session;
+import java.nio.file.Files;
+import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
@@ -31,6 +37,7 @@ import org.apache.activemq.command.DestinationInfo;
 import org.apache.activemq.command.RemoveInfo;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 
@@ -182,6 +189,39 @@ class EventsTest extends ManagedBroker {
         await().atMost(TIMEOUT).until(() -> broker.counters().get(Counter.EVENTS_DROPPED) == 3);
         assertThat(monitor.basicGet("small", true).getBody()).containsExactly(7);
         assertThat(broker.counters().get(Counter.EVENTS_PUBLISHED)).isZero();
+    }
+
+    @Test
+    void shouldReportASlowSubscriberUnderItsTopic() throws Exception {
+        broker.addressSettings(List.of(AddressOptions.match("prices").slowConsumer(SlowConsumerOptions
+                .policy(SlowConsumerPolicy.NOTIFY).messageCount(1).checkPeriod(Duration.ofMillis(100)))));
+        Session session = session(Client.OPENWIRE, "monitor");
+        MessageConsumer advisories =
+                session.createConsumer(session.createTopic("ActiveMQ.Advisory.SlowConsumer.Topic.prices"));
+        session.createConsumer(session.createTopic("prices?consumer.prefetchSize=1"));
+
+        for (int i = 0; i < 5; i++) {
+            session.createProducer(session.createTopic("prices")).send(session.createMessage());
+        }
+
+        assertThat(next(advisories).getStringProperty("reason")).contains("is too slow");
+    }
+
+    @Test
+    void shouldReportTheStateOfABridge(@TempDir Path directory) throws Exception {
+        Session session = session(Client.CORE, "monitor");
+        MessageConsumer notifications =
+                session.createConsumer(session.createTopic("activemq.notifications"), "_AMQ_NotifType LIKE 'BRIDGE%'");
+        Path file = Files.writeString(directory.resolve("peer.yaml"), """
+                bridges:
+                  - {name: to-b, urls: ["amqp://127.0.0.1:%d"], user: peer, password: secret, queues: [q]}
+                """.formatted(broker.amqpPort()));
+
+        try (SluiceMQ _ = SluiceMQ.builder().config(file).port(0).start()) {
+            assertThat(next(notifications).getStringProperty("_AMQ_NotifType")).isEqualTo("BRIDGE_STARTED");
+        }
+
+        assertThat(next(notifications).getStringProperty("_AMQ_NotifType")).isEqualTo("BRIDGE_STOPPED");
     }
 
     @Test

@@ -36,6 +36,7 @@ abstract class ManagedBroker {
               - {name: operator, password: secret, role: operator}
               - {name: monitor, password: secret, role: monitor}
               - {name: app, password: secret}
+              - {name: peer, password: secret, link: true}
               - name: limited
                 password: secret
                 role: operator
