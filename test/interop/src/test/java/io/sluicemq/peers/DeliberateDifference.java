@@ -5,6 +5,7 @@ import static io.sluicemq.peers.ComparedBroker.ARTEMIS;
 import static io.sluicemq.peers.ComparedBroker.BROKER_J;
 
 import io.sluicemq.peers.JmsProgram.Action;
+import io.sluicemq.peers.JmsProgram.Mode;
 import io.sluicemq.peers.JmsProgram.Step;
 import io.sluicemq.peers.JmsProgram.Target;
 import io.sluicemq.peers.JmsProgram.Trait;
@@ -15,6 +16,7 @@ import java.util.List;
 import java.util.Optional;
 import java.util.function.BiPredicate;
 import java.util.function.UnaryOperator;
+import java.util.stream.IntStream;
 
 /**
  * A difference that SluiceMQ has on purpose. It explains a program if it is recognized in the outcomes, or if the brokers
@@ -41,7 +43,11 @@ record DeliberateDifference(ComparedBroker broker, String area, UnaryOperator<Jm
             recognized(ACTIVEMQ, "Message order", DeliberateDifference::isOvertaken),
             avoided(BROKER_J, "Expired messages",
                     program -> program.configured() ? program.map(step -> step.without(Trait.EXPIRING)) : program),
-            avoided(BROKER_J, "Delivery attempts over AMQP 0-9-1", DeliberateDifference::withoutDeliveryLimit));
+            avoided(BROKER_J, "Delivery attempts over AMQP 0-9-1", DeliberateDifference::withoutDeliveryLimit),
+            avoided(BROKER_J, "Rollback without a receive over AMQP 0-10", DeliberateDifference::withoutIdleRollbacks),
+            avoided(BROKER_J, "Message group of a closed consumer", program -> program.modes().contains(Mode.DUPS_OK)
+                    ? program.map(step -> step.without(Trait.GROUPED))
+                    : program));
 
     static List<DeliberateDifference> of(ComparedBroker broker) {
         return ALL.stream().filter(difference -> difference.broker == broker).toList();
@@ -83,6 +89,20 @@ record DeliberateDifference(ComparedBroker broker, String area, UnaryOperator<Jm
         return program.map(step -> step.target() == Target.QUEUE_A
                 ? new Step(step.action(), step.session(), Target.QUEUE_B, step.number(), step.traits())
                 : step);
+    }
+
+    /** Removes the rollbacks that do not follow a receive from the queue with the delivery limit. */
+    private static JmsProgram withoutIdleRollbacks(JmsProgram program) {
+        if (program.client() != ComparedClient.AMQP010 || !program.configured()) {
+            return program;
+        }
+        List<Step> steps = program.steps();
+        return program.withSteps(IntStream.range(0, steps.size())
+                .filter(i -> steps.get(i).action() != Action.ROLL_BACK
+                        || (i > 0 && steps.get(i - 1).action() == Action.RECEIVE
+                                && steps.get(i - 1).target() == Target.QUEUE_A
+                                && steps.get(i - 1).session() == steps.get(i).session()))
+                .mapToObj(steps::get).toList());
     }
 
     private static boolean keepsMoreDeadLetters(Outcome actual, Outcome expected) {

@@ -19,7 +19,7 @@ final class ProgramComparison {
         DELIBERATE,
         /** A broker disagrees with itself, and the two brokers have an outcome in common. */
         TIMING,
-        /** The other broker fails or duplicates a message, so there is nothing to compare with. */
+        /** The client or the other broker fails, or that broker duplicates a message, so there is nothing to compare with. */
         PEER_FAILED,
         DIFFERENT,
         LOST;
@@ -95,7 +95,7 @@ final class ProgramComparison {
                     ? !actual.lost().isEmpty() && expected.lost().isEmpty()
                     : !expected.lost().containsAll(actual.lost())) {
                 verdict = Verdict.LOST;
-            } else if (!expected.failure().isEmpty()) {
+            } else if (!expected.failure().isEmpty() || isClientRace(program, actual)) {
                 verdict = Verdict.PEER_FAILED;
             } else {
                 verdict = actuals.stream().anyMatch(a -> expectations.stream().anyMatch(e -> agree(program, a, e)))
@@ -117,6 +117,12 @@ final class ProgramComparison {
                 return new Result(verdict, "", program, actual, expected);
             }
         }
+    }
+
+    /** Qpid JMS sometimes fails in its own {@code recover()}, with Artemis as well. */
+    private static boolean isClientRace(JmsProgram program, Outcome outcome) {
+        return program.client() == ComparedClient.AMQP10
+                && outcome.failure().endsWith("java.util.ConcurrentModificationException");
     }
 
     /** SluiceMQ may mark a redelivery that the other broker fails to mark. */
