@@ -34,8 +34,10 @@ public final class SubscriptionQueueName {
 
     /** Returns the client ID and the name in a queue name, only the name of a global subscription, or nothing. */
     public static List<String> parse(String queue) {
-        return Stream.of(queue.split(":", 3)).skip(1).map(part -> part.replace("%3A", ":").replace("%25", "%"))
-                .toList();
+        String[] parts = queue.split(":", 3);
+        return parts[0].contains(".") // not a kind, so a colon is part of the name
+                ? List.of()
+                : Stream.of(parts).skip(1).map(part -> part.replace("%3A", ":").replace("%25", "%")).toList();
     }
 
     private static String queue(String kind, @Nullable String clientId, String name) {
