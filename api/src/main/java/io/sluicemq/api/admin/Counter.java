@@ -35,6 +35,11 @@ public enum Counter {
     REFUSED_BY_USER_LIMIT("sluicemq_limit_refusals_total",
             "Requests refused by a user, virtual host, topology, connection or matching limit, and"
                     + " consumer and transaction timeouts."),
+    RESUMABLE_SESSIONS("sluicemq_mqtt_sessions", "MQTT sessions, with or without a connection."),
+    EXPIRED_SESSIONS("sluicemq_mqtt_sessions_expired_total", "MQTT sessions that expired without a connection."),
+    DROPPED_WILLS("sluicemq_mqtt_wills_dropped_total", "MQTT wills that were denied or rejected."),
+    DROPPED_WHILE_BLOCKED("sluicemq_mqtt_blocked_publishes_dropped_total",
+            "MQTT publishes with QoS 0 that were dropped because their connection had too many blocked ones."),
     FAILED_CHECKS("sluicemq_failed_checks_total", "Periodic checks that failed with an internal error."),
 
     // ---- messages

@@ -11,6 +11,11 @@ public interface SessionListener {
         onCloseRequested(reason);
     }
 
+    /** Asks the protocol to close the connection, because another one has requested its {@link ResumableSession}. */
+    default void onTakenOver() {
+        onCloseRequested("another connection has taken over the session");
+    }
+
     /** Signals that a resource alarm blocks this session. Not repeated before {@link #onResourceAlarmCleared}. */
     void onResourceAlarm(String reason);
 

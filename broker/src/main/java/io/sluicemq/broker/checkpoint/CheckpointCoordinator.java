@@ -289,6 +289,7 @@ public final class CheckpointCoordinator {
             chunks.add(chunk.flip());
         }
         host.xa().records().forEach(branch -> chunks.add(chunk(CheckpointChunkType.XA, branch.encode())));
+        host.clientSessions().forEachRecord(each -> chunks.add(chunk(CheckpointChunkType.SESSION, each.encode())));
         host.streamMarks().records().forEach(mark -> chunks.add(chunk(CheckpointChunkType.LINK, mark.encode())));
         return chunks;
     }

@@ -47,6 +47,7 @@ import io.sluicemq.broker.notification.EventPublisher;
 import io.sluicemq.broker.recovery.RecoveredBrokerState;
 import io.sluicemq.broker.session.ServerSession;
 import io.sluicemq.broker.session.SessionRegistry;
+import io.sluicemq.broker.session.WillPublisher;
 import io.sluicemq.broker.settings.AddressLimits;
 import io.sluicemq.broker.settings.AddressSettings;
 import io.sluicemq.broker.vhost.MulticastAccountRecovery;
@@ -134,7 +135,9 @@ public final class BrokerEngine implements BridgeBroker {
 
     private VirtualHost newHost(String name, BrokerConfig settings) {
         LoopContext home = contexts[hosts.size() % contexts.length];
-        return new VirtualHost(brokerId, name, home, contexts, credits, settings, queueIds, queuesByUser);
+        VirtualHost host = new VirtualHost(brokerId, name, home, contexts, credits, settings, queueIds, queuesByUser);
+        host.clientSessions().publishWillsWith(new WillPublisher(sessions[home.loop.index()], host));
+        return host;
     }
 
     private void register(VirtualHost host) {
@@ -248,6 +251,7 @@ public final class BrokerEngine implements BridgeBroker {
         Map<VirtualHost, List<QueueProxy>> queues = new LinkedHashMap<>();
         hosts.forEach((name, host) -> queues.put(host, host.topology().restore(store.recovery().of(name), accounts)));
         hosts.forEach((name, host) -> store.recovery().marks(name).forEach(host.streamMarks()::restore));
+        hosts.forEach((name, host) -> host.clientSessions().restore(store.recovery().sessions(name)));
         store.recovery().duplicateIds().forEach(contexts[0].duplicateIds::restore);
         CompactionHandler compaction = new CompactionHandler(contexts);
         checkpoints = new CheckpointCoordinator(contexts, hosts.values(), store.journal(), compaction);
@@ -256,6 +260,7 @@ public final class BrokerEngine implements BridgeBroker {
         // Starting a queue dead-letters its expired messages, which needs a running journal and all other queues.
         queues.forEach(VirtualHost::start);
         queues.forEach((host, restored) -> host.xa().restore(store.recovery(), restored));
+        hosts.values().forEach(host -> host.home().loop.execute(host.clientSessions()::start));
         contexts[0].loop.execute(checkpoints::start);
         store.recovery().clear();
     }

@@ -49,7 +49,7 @@ public final class LoopContext {
     /** The same queues by id; empty if there is no journal. */
     public final Map<Long, Queue> queuesById = new HashMap<>();
 
-    final List<? extends Loop> loops;
+    public final List<? extends Loop> loops;
 
     /** The tasks that have yielded. */
     final Set<SlicedTask> slicedTasks = new LinkedHashSet<>();

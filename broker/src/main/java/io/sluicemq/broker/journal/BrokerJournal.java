@@ -512,6 +512,11 @@ public final class BrokerJournal implements JournalListener {
         append(new EncodedRecord(JournalRecordType.XA, record.encode()));
     }
 
+    /** Appends a change of a resumable session, buffering it if there is no capacity. */
+    public void append(SessionRecord record) {
+        append(new EncodedRecord(JournalRecordType.SESSION, record.encode()));
+    }
+
     public boolean hasBufferedRecords() {
         return !pending.isEmpty();
     }

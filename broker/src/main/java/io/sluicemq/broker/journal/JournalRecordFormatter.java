@@ -27,6 +27,7 @@ public final class JournalRecordFormatter {
                 case JournalRecordType.DUPLICATE_IDS -> "duplicate ID";
                 case JournalRecordType.TOPOLOGY -> topology(TopologyRecord.decode(payload));
                 case JournalRecordType.LINK -> link(BridgeRecord.decode(payload));
+                case JournalRecordType.SESSION -> "state of session " + SessionRecord.decode(payload).id();
                 case JournalRecordType.XA -> "XA, " + XaRecord.decode(payload);
                 default -> "unknown";
             };

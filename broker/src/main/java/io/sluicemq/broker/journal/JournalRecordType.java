@@ -28,6 +28,9 @@ public final class JournalRecordType {
     /** A part of a large body; see {@link io.sluicemq.store.ChunkSequence}. */
     public static final int CHUNK = 13;
 
+    /** A {@link SessionRecord}. */
+    public static final int SESSION = 14;
+
     private JournalRecordType() {}
 
     /** Returns the version that introduced a type. */

@@ -1,5 +1,7 @@
 package io.sluicemq.broker.queue;
 
+import static java.util.Objects.requireNonNull;
+
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.BrokerError.Kind;
 import io.sluicemq.api.admin.MessageSelection;
@@ -7,6 +9,7 @@ import io.sluicemq.api.message.ConnectionIdentity;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.message.MessageFilter;
 import io.sluicemq.api.producer.Producer;
+import io.sluicemq.api.session.RetainedMessages;
 import io.sluicemq.api.topology.TopologyOperations.QueueLocks;
 import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
 import io.sluicemq.api.topology.TopologyOperations.QueueStatus;
@@ -30,6 +33,7 @@ import io.sluicemq.broker.settings.AddressSettings;
 import io.sluicemq.broker.settings.QueueSettings;
 import io.sluicemq.broker.settings.SlowConsumerSettings;
 import java.util.List;
+import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -244,6 +248,11 @@ public final class Queue {
     /** May be called on any loop. */
     public QueueAlarmState alarm() {
         return alarm;
+    }
+
+    /** See {@link RetainedMessages#find}. */
+    public void findRetained(String bindingKey, String from, Consumer<RetainedMessages.Batch> callback) {
+        requireNonNull(parts.lastValues).findRetained(bindingKey, from, callback);
     }
 
     /** Restarts the {@code x-expires} timer. */

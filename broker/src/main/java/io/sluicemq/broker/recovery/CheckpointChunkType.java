@@ -10,6 +10,7 @@ package io.sluicemq.broker.recovery;
  *  xa             = 16 (u8) XA record                         a branch, or messages that a queue holds for one
  *  duplicate IDs  = 12 (u8) { id }                            recent IDs of durable messages, oldest first
  *  bodies         = 13 (u8) { entry }                         chunked bodies; see {@link io.sluicemq.store.ChunkIndex}
+ *  session        = 14 (u8) session record                    a resumable session, or one of its values
  *  repair         = 32 (u8) record type (u8) payload          a correction by journal repair, replayed as a record
  * </pre>
  */
@@ -22,6 +23,7 @@ public final class CheckpointChunkType {
     public static final byte XA = 16;
     public static final byte DUPLICATE_IDS = 12;
     public static final byte BODIES = 13;
+    public static final byte SESSION = 14;
     public static final byte REPAIR = 32;
 
     private CheckpointChunkType() {}

@@ -10,6 +10,7 @@ import io.sluicemq.broker.journal.JournalRecordType;
 import io.sluicemq.broker.journal.MalformedRecordException;
 import io.sluicemq.broker.journal.MessageRecord;
 import io.sluicemq.broker.journal.QueueUpdateRecord;
+import io.sluicemq.broker.journal.SessionRecord;
 import io.sluicemq.broker.journal.StreamSequence;
 import io.sluicemq.broker.journal.TopologyRecord;
 import io.sluicemq.broker.journal.XaRecord;
@@ -47,6 +48,7 @@ public final class JournalReplayer implements JournalReplayVisitor {
     private final Long2LongHashMap bodyHeaders = new Long2LongHashMap(MISSING);
     private final RecoveredChunks chunks = new RecoveredChunks();
     private final Map<Long, BridgeRecord.Mark> marks = new TreeMap<>();
+    private final Map<Long, RecoveredSession> sessions = new TreeMap<>();
     private final Map<Long, XaRecord.Branch> branches = new TreeMap<>();
     private DuplicateIdStore duplicateIds = DuplicateIdStore.forReplay(
             new MessageMemoryLimits(Runtime.getRuntime().maxMemory(), true).duplicateIdCacheBytes());
@@ -96,6 +98,7 @@ public final class JournalReplayer implements JournalReplayVisitor {
                 }
                 case CheckpointChunkType.LINK -> link(BridgeRecord.decode(chunk));
                 case CheckpointChunkType.HIGHEST_QUEUE -> highestQueueId = Math.max(highestQueueId, chunk.getLong());
+                case CheckpointChunkType.SESSION -> session(SessionRecord.decode(chunk));
                 case CheckpointChunkType.XA -> xa(XaRecord.decode(chunk));
                 case CheckpointChunkType.REPAIR -> {
                     int type = chunk.get();
@@ -122,6 +125,7 @@ public final class JournalReplayer implements JournalReplayVisitor {
                 case JournalRecordType.COMMIT -> CommitRecord.read(payload, updates);
                 case JournalRecordType.QUEUE_UPDATE -> QueueUpdateRecord.read(payload, updates);
                 case JournalRecordType.LINK -> link(BridgeRecord.decode(payload));
+                case JournalRecordType.SESSION -> session(SessionRecord.decode(payload));
                 case JournalRecordType.XA -> xa(XaRecord.decode(payload));
                 case JournalRecordType.TOPOLOGY -> topology(TopologyRecord.decode(payload));
                 default -> throw new MalformedRecordException("unknown record type " + type);
@@ -169,6 +173,7 @@ public final class JournalReplayer implements JournalReplayVisitor {
         StreamSequence sequence = MessageRecord.sequence(payload);
         if (sequence != null) {
             marks.computeIfPresent(sequence.streamId(), (id, mark) -> mark.raisedTo(sequence.number()));
+            valuesOf(sequence.streamId()).put(SessionRecord.received(sequence.number()), 0L);
         }
         int count = MessageRecord.queueCount(payload);
         int share = BrokerJournal.share(payload.remaining(), count);
@@ -260,6 +265,29 @@ public final class JournalReplayer implements JournalReplayVisitor {
     /** Returns the high-water marks of a virtual host's inbound streams, oldest stream first. */
     public List<BridgeRecord.Mark> marks(String virtualHost) {
         return marks.values().stream().filter(mark -> mark.host().equals(virtualHost)).toList();
+    }
+
+    private void session(SessionRecord record) {
+        highestQueueId = Math.max(highestQueueId, record.id());
+        Map<String, Long> values = valuesOf(record.id());
+        switch (record) {
+            case SessionRecord.State state -> sessions.put(state.id(), new RecoveredSession(state, values));
+            case SessionRecord.Value value -> {
+                values.put(value.name(), value.value());
+                updates.removed(value.queueId(), value.position());
+            }
+            case SessionRecord.Removed removed -> values.remove(removed.name());
+            case SessionRecord.Ended ended -> sessions.remove(ended.id());
+        }
+    }
+
+    private Map<String, Long> valuesOf(long sessionId) {
+        return sessions.get(sessionId) instanceof RecoveredSession session ? session.values() : new HashMap<>();
+    }
+
+    /** Returns a virtual host's resumable sessions, oldest first. */
+    public List<RecoveredSession> sessions(String virtualHost) {
+        return sessions.values().stream().filter(each -> each.state().host().equals(virtualHost)).toList();
     }
 
     private void xa(XaRecord record) {
@@ -375,6 +403,7 @@ public final class JournalReplayer implements JournalReplayVisitor {
     /** Discards the replayed definitions after the engine has restored them, so that deleting one frees its memory. */
     public void clear() {
         branches.clear();
+        sessions.clear();
         duplicateIds = new DuplicateIdStore();
         hosts.clear();
         queues.clear();

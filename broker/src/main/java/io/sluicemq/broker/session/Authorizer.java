@@ -126,7 +126,8 @@ final class Authorizer {
                 : deny(Permission.WRITE, binding.toExchange() ? Kind.EXCHANGE : Kind.QUEUE, destination);
     }
 
-    private @Nullable BrokerError bindFrom(String exchange, @Nullable String key) {
+    @Nullable
+    BrokerError bindFrom(String exchange, @Nullable String key) {
         return mayReadFrom(exchange, key) ? null : deny(Permission.READ, Kind.EXCHANGE, exchange);
     }
 
@@ -254,9 +255,13 @@ final class Authorizer {
         QueueSpec spec = queue.queue().spec();
         String owner = queue.ownership().user();
         return (owner == null || owner.equals(user.id()) || SubscriptionInfo.of(spec.arguments()).shared())
-                && mayReadTopicOf(spec)
+                && (!spec.arguments().containsKey(QueueSpec.SUBSCRIPTION_TOPIC) || mayReadTopicOf(spec))
                 && host.table().bindingsToQueue(spec.name()).stream()
                         .allMatch(binding -> mayReadFrom(binding.source(), binding.routingKey()));
+    }
+
+    boolean mayReadTopics(String bindingKey) {
+        return mayReadFrom(TOPIC_EXCHANGE, bindingKey);
     }
 
     private boolean mayReadTopicOf(QueueSpec queue) {

@@ -17,6 +17,8 @@ import io.sluicemq.api.session.Broker.SessionSpec;
 import io.sluicemq.api.session.ConnectionDetails;
 import io.sluicemq.api.session.ConnectionMemory;
 import io.sluicemq.api.session.OutputHold;
+import io.sluicemq.api.session.ResumableSession;
+import io.sluicemq.api.session.RetainedMessages;
 import io.sluicemq.api.session.SessionListener;
 import io.sluicemq.api.session.XaSession;
 import io.sluicemq.api.topology.AddressOperations;
@@ -38,6 +40,7 @@ import io.sluicemq.broker.metrics.ProtocolCounters;
 import io.sluicemq.broker.queue.Queue;
 import io.sluicemq.broker.transaction.LocalTransaction;
 import io.sluicemq.broker.transaction.ServerXaSession;
+import io.sluicemq.broker.vhost.ClientSessionRegistry;
 import io.sluicemq.broker.vhost.VirtualHost;
 import java.lang.ref.WeakReference;
 import java.util.LinkedHashSet;
@@ -225,6 +228,22 @@ public final class ServerSession implements BridgeSession, UnsentMessageBudget.R
     @Override
     public ConversionStore conversions() {
         return context.bodies.conversions(host.shares().of(Budget.CONVERSIONS));
+    }
+
+    @Override
+    public RetainedMessages retained() {
+        return new SessionRetainedMessages(this, authorizer);
+    }
+
+    @Override
+    public void resume(boolean discard, long expiryMillis, Callback<ResumableSession> callback) {
+        ClientSessionRegistry.Request request = new ClientSessionRegistry.Request(
+                this, clientId, discard, expiryMillis,
+                () -> host.home().loop.send(context.loop, spec.listener()::onTakenOver),
+                crossLoop(Callback.of(
+                        opened -> callback.onSuccess(new ServerResumableSession(this, authorizer, opened)),
+                        callback::onFailure)));
+        context.loop.send(host.home().loop, () -> host.clientSessions().open(request));
     }
 
     @Override

@@ -236,6 +236,18 @@ public final class SessionProducers
         requests.submit(message, completion, producer);
     }
 
+    /** Publishes to a queue of the broker itself, without routing. */
+    void publishTo(QueueProxy queue, Message message, Completion completion) {
+        RoutingResult route = RoutingResult.of(queue);
+        alarm.onPublish(route, message.durable());
+        publisher.publish(message, route, null, completion, null, false);
+    }
+
+    @Override
+    public void onBlockedPublishDropped() {
+        context.counters.increment(Counter.DROPPED_WHILE_BLOCKED);
+    }
+
     @Override
     public void deferBlockedPublishes(Duration delay) {
         admission.deferWith(new PublishDeferrer(admission, delay.toNanos(), name -> host.table().queue(name),

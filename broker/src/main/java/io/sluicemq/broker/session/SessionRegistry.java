@@ -149,6 +149,16 @@ public final class SessionRegistry {
         }
     }
 
+    /** Opens a session of the broker itself, which no quota refuses. */
+    ServerSession openUnlimited(SessionSpec spec, VirtualHost host) {
+        host.usage().connections().acquire();
+        spec.user().usage().connections().acquire();
+        SessionBudget budget = new SessionBudget(this, spec, host.shares().of(Budget.CONNECTIONS));
+        ServerSession session = new ServerSession(spec, host, this, budget);
+        sessions.add(session);
+        return session;
+    }
+
     BrokerError limitReached(String resource, String owner, String virtualHost, long limit, Object session) {
         context.metrics.limitExceeded(
                 "request by " + session + " over the limit of " + limit + " " + resource + " for '" + owner + "'");

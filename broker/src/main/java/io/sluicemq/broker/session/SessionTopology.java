@@ -23,6 +23,7 @@ import io.sluicemq.broker.routing.Binding;
 import io.sluicemq.broker.routing.Exchange;
 import io.sluicemq.broker.routing.RoutingTable;
 import io.sluicemq.broker.settings.DeferralQueue;
+import io.sluicemq.broker.settings.SessionQueues;
 import io.sluicemq.broker.vhost.QueueRedeclarationCheck;
 import io.sluicemq.broker.vhost.TopologyWriter;
 import io.sluicemq.broker.vhost.VirtualHost;
@@ -212,7 +213,8 @@ public final class SessionTopology implements TopologyOperations {
     private void declare(@Nullable BrokerError refusal, QueueSpec queue, Ownership ownership,
             TopologyWriter.@Nullable InitialBinding bound, Callback<QueueStatus> callback) {
         // The broker finds its internal queues by name.
-        boolean reserved = DeferralQueue.isName(queue.name()) || queue.name().startsWith(BridgeQueueSpec.PREFIX);
+        boolean reserved = DeferralQueue.isName(queue.name()) || queue.name().startsWith(BridgeQueueSpec.PREFIX)
+                || SessionQueues.isRetained(queue.name()) || SessionQueues.isSubscription(queue.name());
         if (rejectIf(refusal == null && reserved ? authorizer.refuseName(queue.name()) : refusal, callback)
                 || !session.addresses().queueExists(queue.name())
                         && rejectIf(Conventions.checkQueue(queue, host.name()), callback)

@@ -320,7 +320,8 @@ public final class AddressSettings {
     }
 
     private List<Entry> matching(String address, RoutingType type) {
-        return type == RoutingType.ANYCAST && DeferralQueue.isName(address) ? List.of() : select(address, type);
+        boolean internal = DeferralQueue.isName(address) || SessionQueues.isRetained(address);
+        return type == RoutingType.ANYCAST && internal ? List.of() : select(address, type);
     }
 
     /** Returns the entries that apply, most specific first: a longer literal prefix is always more specific. */

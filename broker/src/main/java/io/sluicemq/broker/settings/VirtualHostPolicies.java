@@ -26,6 +26,7 @@ public record VirtualHostPolicies(List<AddressPolicy> policies, String defaultQu
     /** Returns a queue's policy and operator policy, in that order. The broker's own queues have none. */
     public List<AddressPolicy> of(QueueSpec queue) {
         return policies.isEmpty() || DeferralQueue.isName(queue.name()) || BridgeQueueSpec.linkOf(queue) != null
+                || SessionQueues.isRetained(queue.name())
                 ? List.of()
                 : matching(queue.type() + "_queues", queue.name());
     }

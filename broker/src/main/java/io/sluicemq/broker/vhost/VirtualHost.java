@@ -32,6 +32,7 @@ import io.sluicemq.broker.routing.TargetQueueSet;
 import io.sluicemq.broker.settings.AddressLimits;
 import io.sluicemq.broker.settings.AddressSettings;
 import io.sluicemq.broker.settings.DeferralQueue;
+import io.sluicemq.broker.settings.SessionQueues;
 import io.sluicemq.broker.settings.VirtualHostPolicies;
 import io.sluicemq.broker.transaction.XaBranchRegistry;
 import io.vavr.collection.HashMap;
@@ -64,6 +65,7 @@ public final class VirtualHost implements RoutingView {
     private final PerNameCounter queuesByUser;
     private final ClientIdRegistry clientIds = new ClientIdRegistry();
     private final StreamMarkRegistry streamMarks = new StreamMarkRegistry(this);
+    private final ClientSessionRegistry clientSessions = new ClientSessionRegistry(this);
     private final Set<TopologyListener> topologyListeners = new LinkedHashSet<>();
     final TopologyEvents events = new TopologyEvents(this);
     /** The consumers of all subscriptions of each topic. */
@@ -184,6 +186,10 @@ public final class VirtualHost implements RoutingView {
         return replyRoutes;
     }
 
+    public ClientSessionRegistry clientSessions() {
+        return clientSessions;
+    }
+
     public StreamMarkRegistry streamMarks() {
         return streamMarks;
     }
@@ -229,7 +235,10 @@ public final class VirtualHost implements RoutingView {
 
     CapacityAccount newAccount(QueueSpec queue, Loop loop) {
         // Deferred messages may be waiting for the virtual host's capacity, so they must not use it.
-        CapacityAccount parent = DeferralQueue.isName(queue.name()) ? null : account();
+        // No consumer would release the capacity that retained messages use.
+        CapacityAccount parent = DeferralQueue.isName(queue.name()) || SessionQueues.isRetained(queue.name())
+                ? null
+                : account();
         return newAccount(CapacityAccount.Kind.QUEUE, queue.name(), parent, loop, settings.get().limitsOf(queue));
     }
 

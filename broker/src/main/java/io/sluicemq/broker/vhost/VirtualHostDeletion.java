@@ -47,6 +47,7 @@ public final class VirtualHostDeletion {
         TopologyWriter topology = host.topology();
         return forEach(() -> host.table().queues(), proxy -> proxy.run(home, proxy.queue()::remove))
                 .thenCompose(_ -> host.xa().clear())
+                .thenCompose(_ -> forEach(host.clientSessions()::all, host.clientSessions()::end))
                 .thenCompose(_ -> awaitDurable())
                 .thenCompose(_ -> forEach(this::bindings, each -> topology.publishRemoval(host.table().unbind(each))))
                 .thenCompose(_ -> forEach(() -> host.table().exchanges(),

@@ -19,6 +19,7 @@ import io.sluicemq.broker.queue.context.DeadLetterSink;
 import io.sluicemq.broker.queue.context.QueueJournal;
 import io.sluicemq.broker.queue.context.QueueServices;
 import io.sluicemq.broker.queue.slowconsumer.SlowConsumerListener;
+import io.sluicemq.broker.settings.SessionQueues;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.List;
@@ -88,7 +89,7 @@ public final class VirtualHostShard implements QueueHost {
 
     @Override
     public @Nullable CapacityAccount multicastAccountOf(Message message, Queue queue) {
-        return MulticastAccounts.of(host, message) instanceof MulticastAccounts accounts
+        return !SessionQueues.isRetained(queue.name()) && MulticastAccounts.of(host, message) instanceof MulticastAccounts accounts
                 ? accounts.accountOf(queue)
                 : null;
     }

@@ -19,6 +19,7 @@ import io.sluicemq.broker.queue.options.QueueOptions;
 import io.sluicemq.broker.queue.paging.QueuePager;
 import io.sluicemq.broker.queue.pending.QueueState;
 import io.sluicemq.broker.queue.slowconsumer.SlowConsumerDetector;
+import io.sluicemq.broker.settings.SessionQueues;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
@@ -31,6 +32,9 @@ public final class EnqueueHandler {
 
     private final QueueState queue;
     private final QueueOptions options;
+    /** A session that has no connection does not collect transient messages (MQTT 5.0 §4.1). */
+    private final boolean ofSession;
+
     public final ScheduledDeliveryHandler scheduled;
     public final OverflowPolicyHandler overflow;
     private final Dispatcher dispatcher;
@@ -51,6 +55,7 @@ public final class EnqueueHandler {
         this.overflow = new OverflowPolicyHandler(queue, pager, dispatcher, scheduled, slowConsumers);
         this.lastValues = lastValues;
         this.options = queue.options();
+        this.ofSession = SessionQueues.isSubscription(queue.name());
     }
 
     public @Nullable BrokerError enqueue(Message incoming, long position, int share, boolean reserved,
@@ -59,7 +64,9 @@ public final class EnqueueHandler {
         if (!admit(message, position, share, reserved)) {
             return null;
         }
-        BrokerError rejection = overflow.rejection(message);
+        BrokerError rejection = lastValues != null && lastValues.retains()
+                ? lastValues.checkRetained(message)
+                : overflow.rejection(message);
         if (rejection != null) {
             if (queue.options().overflow() == QueueOptions.OverflowPolicy.REJECT_PUBLISH_DLX) {
                 queue.dequeue.deadLetter(message, DeadLetterEvent.Reason.MAX_LENGTH, position, share, QueueEntry.NEVER,
@@ -148,7 +155,8 @@ public final class EnqueueHandler {
             queue.dequeue.releaseRejected(message, position, share, reserved);
             return false;
         }
-        if (queue.isRemoved() || (options.noLocal() && isExcludedByNoLocal(message.publisher()))) {
+        if (queue.isRemoved() || (options.noLocal() && isExcludedByNoLocal(message.publisher()))
+                || (ofSession && !message.durable() && queue.consumers.isEmpty())) {
             queue.dequeue.releaseRejected(message, position, share, true);
             return false;
         }

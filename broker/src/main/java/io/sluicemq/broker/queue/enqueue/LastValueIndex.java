@@ -2,22 +2,30 @@ package io.sluicemq.broker.queue.enqueue;
 
 import static java.util.Objects.requireNonNull;
 
+import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.message.DuplicateId;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.message.RemovalReason;
+import io.sluicemq.api.session.RetainedMessages;
+import io.sluicemq.api.topology.AddressOperations;
 import io.sluicemq.base.LoopOwned;
+import io.sluicemq.base.SharedBudget.Share;
 import io.sluicemq.broker.queue.context.QueueJournal;
 import io.sluicemq.broker.queue.dispatch.Dispatcher;
 import io.sluicemq.broker.queue.entry.QueueEntry;
 import io.sluicemq.broker.queue.index.PagedIndex;
 import io.sluicemq.broker.queue.paging.QueuePager;
 import io.sluicemq.broker.queue.pending.QueueState;
+import io.sluicemq.broker.settings.SessionQueues;
 import java.io.IOException;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.HashMap;
+import java.util.Iterator;
 import java.util.List;
 import java.util.Map;
+import java.util.TreeMap;
+import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -26,13 +34,16 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>A new message in memory is indexed at once. Recovered, requeued and other paged messages are scanned in batches,
  * while dispatch is suspended. The entries of messages that have left are swept once they are the majority.
+ *
+ * <p>The queue of retained messages has its topics as sorted keys, which count as topology memory. There, a message
+ * with an empty body removes its key.
  */
 @LoopOwned
 public final class LastValueIndex {
     private static final int ENTRY_BYTES = 128;
     private static final int BATCH = 256;
 
-    private record Value(int level, long sequence, long publishedMillis, long location) {
+    record Value(int level, long sequence, long publishedMillis, long location) {
         /** Sequence numbers order only the messages of one priority level. */
         boolean isOlderThan(Value other) {
             if (level == other.level) {
@@ -51,7 +62,11 @@ public final class LastValueIndex {
     private final Dispatcher dispatcher;
     private final ArrayDeque<Range> unscanned = new ArrayDeque<>(0);
     /** Keys are hashed like duplicate IDs, so that every entry has the same size. */
-    private Map<DuplicateId, Value> values = new HashMap<>();
+    private Map<Object, Value> values;
+    /** The same map in the queue of retained messages, otherwise null. */
+    private final @Nullable TreeMap<Object, Value> topics;
+    /** The searches for retained messages that wait for the scan, or for the end of a back-off. */
+    private final ArrayDeque<Runnable> searches = new ArrayDeque<>(0);
 
     private final QueuePager pager;
     private boolean scanning;
@@ -61,10 +76,49 @@ public final class LastValueIndex {
         this.queue = queue;
         this.pager = pager;
         this.dispatcher = dispatcher;
+        this.topics = SessionQueues.isRetained(queue.name()) ? new TreeMap<>() : null;
+        this.values = topics == null ? new HashMap<>() : topics;
     }
 
     public long sizeBytes() {
-        return (long) ENTRY_BYTES * values.size();
+        return retains() ? 0 : (long) ENTRY_BYTES * values.size();
+    }
+
+    boolean retains() {
+        return topics != null;
+    }
+
+    private static long bytesOf(Object topic) {
+        return ENTRY_BYTES + 2L * topic.toString().length();
+    }
+
+    private void charge(Object key, int entries) {
+        if (retains()) {
+            queue.services.topologyMemory().acquire(entries * bytesOf(key));
+        } else {
+            queue.memory.adjust((long) entries * ENTRY_BYTES);
+        }
+    }
+
+    /** Returns why a message cannot be retained, or null. Only a new topic needs capacity. */
+    @Nullable
+    BrokerError checkRetained(Message message) {
+        Share memory = queue.services.topologyMemory();
+        String host = queue.account().virtualHost();
+        if (!message.exchange().equals(AddressOperations.TOPIC_EXCHANGE)) {
+            return new BrokerError.NotAllowed(
+                    BrokerError.Kind.QUEUE, queue.name(), host, "only an MQTT publish can retain a message");
+        }
+        long limit = memory.limit() - memory.limit() / 4; // the rest is left for definitions
+        return message.bodyBytes() == 0 || values.containsKey(message.routingKey())
+                || memory.used() + bytesOf(message.routingKey()) <= limit
+                        ? null
+                        : new BrokerError.LimitReached("bytes of topology memory", queue.name(), host, limit);
+    }
+
+    public void findRetained(String bindingKey, String from, Consumer<RetainedMessages.Batch> callback) {
+        searches.add(() -> new RetainedSearch(queue, pager, callback).start(requireNonNull(topics), bindingKey, from));
+        resume();
     }
 
     /** Indexes the message that was just appended to a level, and removes its predecessor. */
@@ -96,6 +150,9 @@ public final class LastValueIndex {
             scanning = true;
             queue.loop().execute(() -> new ScanBatch().start());
         }
+        while (!searches.isEmpty() && (queue.isRemoved() || (!scanning && pager.mayScan()))) {
+            searches.removeFirst().run();
+        }
     }
 
     public void onLengthChanged() {
@@ -107,10 +164,17 @@ public final class LastValueIndex {
 
     private void sweep() {
         sweepScheduled = false;
-        long before = sizeBytes();
-        values.values().removeIf(value -> !isReady(value));
-        values = new HashMap<>(values); // a hash table never shrinks
-        queue.memory.adjust(sizeBytes() - before);
+        for (Iterator<Map.Entry<Object, Value>> entries = values.entrySet().iterator(); entries.hasNext();) {
+            Map.Entry<Object, Value> entry = entries.next();
+            if (!isReady(entry.getValue())) {
+                charge(entry.getKey(), -1);
+                entries.remove();
+            }
+        }
+        values = retains() ? values : new HashMap<>(values); // a hash table never shrinks
+        if (!searches.isEmpty()) {
+            resume(); // the queue may have been deleted
+        }
     }
 
     private boolean isReady(Value value) {
@@ -123,7 +187,7 @@ public final class LastValueIndex {
 
     private void index(Message message, int level, long sequence, long location, boolean newest) {
         String header = requireNonNull(queue.options().lastValueKey());
-        DuplicateId key = DuplicateId.ofHeader(message.format().selectorValue(message, header));
+        Object key = retains() ? topicOf(message) : DuplicateId.ofHeader(message.format().selectorValue(message, header));
         Value value = new Value(level, sequence, message.publishedMillis(), location);
         // A message that the queue's selector may still discard must not replace another.
         if (key == null || !isReady(value) || queue.options().deferredCost(message) > 0) {
@@ -131,15 +195,27 @@ public final class LastValueIndex {
         }
         Value other = values.put(key, value);
         if (other == null) {
-            queue.memory.adjust(ENTRY_BYTES);
+            charge(key, 1);
         } else if ((other.level != level || other.sequence != sequence) && isReady(other)) {
             if (newest || other.isOlderThan(value)) {
                 remove(other);
             } else {
                 values.put(key, other);
                 remove(value);
+                return;
             }
         }
+        // During the scan, the message that an empty one removes may not have been found yet.
+        if (retains() && message.bodyBytes() == 0 && !(newest && (scanning || !unscanned.isEmpty()))) {
+            values.remove(key);
+            charge(key, -1);
+            remove(value);
+        }
+    }
+
+    /** A transaction or a dead letter can put other messages into the queue, which no subscriber may receive. */
+    private static @Nullable String topicOf(Message message) {
+        return message.exchange().equals(AddressOperations.TOPIC_EXCHANGE) ? message.routingKey() : null;
     }
 
     private void remove(Value value) {

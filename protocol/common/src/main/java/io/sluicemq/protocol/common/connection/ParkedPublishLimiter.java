@@ -78,6 +78,11 @@ public final class ParkedPublishLimiter {
         return producers.isEmpty();
     }
 
+    /** Returns whether more than half of the limit above which reading pauses is used. */
+    public boolean isNearLimit() {
+        return nearLimit;
+    }
+
     boolean hasCapacity() {
         return bytes < softLimit();
     }

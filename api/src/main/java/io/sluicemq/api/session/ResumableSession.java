@@ -1,0 +1,116 @@
+package io.sluicemq.api.session;
+
+import io.sluicemq.api.BrokerError;
+import io.sluicemq.api.Callback;
+import io.sluicemq.api.Completion;
+import io.sluicemq.api.consumer.Delivery;
+import io.sluicemq.api.message.Message;
+import io.sluicemq.api.producer.Producer;
+import io.sluicemq.api.producer.PublishResult;
+import io.sluicemq.base.LoopOwned;
+import java.util.List;
+import java.util.Map;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The state that a client ID keeps between its connections (MQTT 5.0 §4.1): subscriptions, the IDs of received
+ * messages, and named values of the protocol. One connection holds it at a time. If it outlives its connection, it is
+ * journaled. It counts against {@code limits.topology-memory}.
+ */
+@LoopOwned
+public interface ResumableSession {
+    /** The expiry of a session that is kept until its client or an operator ends it. */
+    long NEVER = Long.MAX_VALUE;
+
+    /**
+     * A binding key of {@code amq.topic}, in which {@code #} can only be the last word.
+     *
+     * @param group the name under which sessions share the messages; empty if this session receives all of them
+     * @param options stored for the protocol
+     */
+    record Subscription(String group, String key, long options) {
+        /** Returns whether a binding key of this form matches a routing key. */
+        public static boolean matches(String key, String topic) {
+            int at = 0;
+            for (int from = 0; from <= key.length();) {
+                int end = endOfWord(key, from);
+                char wildcard = end == from + 1 ? key.charAt(from) : 0;
+                if (wildcard == '#' || at > topic.length()) {
+                    return wildcard == '#';
+                }
+                int topicEnd = endOfWord(topic, at);
+                if (wildcard != '*' && !(topicEnd - at == end - from && topic.regionMatches(at, key, from, end - from))) {
+                    return false;
+                }
+                from = end + 1;
+                at = topicEnd + 1;
+            }
+            return at > topic.length();
+        }
+
+        private static int endOfWord(String text, int from) {
+            int dot = text.indexOf('.', from);
+            return dot < 0 ? text.length() : dot;
+        }
+    }
+
+    /** A message for {@code amq.topic} that the broker publishes after the delay, or when the session ends. */
+    record Will(Message message, boolean retained, long delayMillis) {}
+
+    /** Returns whether the state is that of an earlier connection. */
+    boolean isResumed();
+
+    /** Returns the stored subscriptions. Pass each to {@link #subscribe} again, because it may be forbidden by now. */
+    List<Subscription> subscriptions();
+
+    /** Returns a subscription's queue. All subscriptions without a group have the same one. */
+    String queueOf(Subscription subscription);
+
+    /**
+     * Adds a subscription durably, or replaces its options. While its queue has no consumer, it receives only
+     * persistent messages. Requests must not overlap.
+     */
+    void subscribe(Subscription subscription, Callback<@Nullable Void> callback);
+
+    /** Removes a subscription durably, if it exists. A group's queue is deleted with its last member. */
+    void unsubscribe(Subscription subscription, Runnable done);
+
+    /** Returns whether the user may receive the messages of a topic. */
+    boolean mayRead(String topic);
+
+    /** Returns whether {@link #publishOnce} has stored a message with this ID, which has not been released. */
+    boolean isReceived(int id);
+
+    /**
+     * Publishes like {@code ProducerOperations.publish}, and stores the ID atomically with the message. If the
+     * completion fails, the ID is not stored.
+     */
+    PublishResult publishOnce(Message message, int id, Completion completion, Producer producer);
+
+    /** Lets the client use the ID for another message. */
+    void release(int id);
+
+    /** Returns a copy of the protocol's values. */
+    Map<String, Long> values();
+
+    /**
+     * Stores a value, or returns {@link BrokerError.LimitReached}. Replacing a value never fails.
+     *
+     * @param accepted a delivery to settle as accepted, atomically with the change; may be null
+     */
+    @Nullable
+    BrokerError put(String name, long value, @Nullable Delivery accepted);
+
+    void remove(String name);
+
+    /** Runs the task, possibly at once, when the changes so far would survive a crash. */
+    void whenDurable(Runnable task);
+
+    /**
+     * Releases the session for another connection. Complete all requests and publishes, cancel the consumers and
+     * settle their deliveries first, and close the {@link BrokerSession} after {@code done}.
+     *
+     * @param expiryMillis how long the session is kept; it ends now if this is 0, or if it was opened with 0
+     */
+    void close(long expiryMillis, @Nullable Will will, Runnable done);
+}

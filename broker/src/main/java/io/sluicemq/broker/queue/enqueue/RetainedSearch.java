@@ -1,0 +1,109 @@
+package io.sluicemq.broker.queue.enqueue;
+
+import io.sluicemq.api.message.ChunkedBody;
+import io.sluicemq.api.message.Message;
+import io.sluicemq.api.session.ResumableSession.Subscription;
+import io.sluicemq.api.session.RetainedMessages.Batch;
+import io.sluicemq.base.LoopOwned;
+import io.sluicemq.broker.queue.context.QueueJournal;
+import io.sluicemq.broker.queue.entry.QueueEntry;
+import io.sluicemq.broker.queue.index.PagedIndex;
+import io.sluicemq.broker.queue.paging.QueuePager;
+import io.sluicemq.broker.queue.pending.QueueState;
+import java.io.IOException;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
+import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
+
+/** Reads one batch of the retained messages that match a binding key. The messages stay in their queue. */
+@LoopOwned
+final class RetainedSearch implements QueueJournal.MessageReadCallback {
+    private static final int MAX_TOPICS = 2048;
+    private static final int MAX_BYTES = 32 << 10;
+
+    private record Paged(String topic, long sequence, long position) {}
+
+    private final QueueState queue;
+    private final QueuePager pager;
+    private final Consumer<Batch> callback;
+    private final List<Message> messages = new ArrayList<>();
+    private final List<Paged> paged = new ArrayList<>();
+    private @Nullable String next;
+
+    RetainedSearch(QueueState queue, QueuePager pager, Consumer<Batch> callback) {
+        this.queue = queue;
+        this.pager = pager;
+        this.callback = callback;
+    }
+
+    void start(TreeMap<Object, LastValueIndex.Value> topics, String key, String from) {
+        // The key "a.#" also matches "a", so the prefix omits the dot.
+        String prefix = key.replaceFirst("(?s)(^|\\.)[*#](\\..*)?\\z", "");
+        long bytes = 0;
+        int examined = 0;
+        for (Map.Entry<Object, LastValueIndex.Value> entry : topics.tailMap(from.isEmpty() ? prefix : from).entrySet()) {
+            String topic = (String) entry.getKey();
+            if (!topic.startsWith(prefix) || (prefix.equals(key) && !topic.equals(key))) {
+                break;
+            } else if (++examined > MAX_TOPICS || bytes >= MAX_BYTES) {
+                next = topic;
+                break;
+            } else if (Subscription.matches(key, topic)) {
+                bytes += add(topic, entry.getValue().sequence());
+            }
+        }
+        if (paged.isEmpty()) {
+            onComplete(0, null);
+        } else {
+            queue.journal.read(paged.stream().mapToLong(Paged::position).toArray(), paged.size(), bytes, this);
+        }
+    }
+
+    /** Returns the memory that the message needs. */
+    private long add(String topic, long sequence) {
+        PagedIndex index = queue.ready.findPaged(0);
+        boolean isPaged = index != null && queue.ready.hasPaged(0) && index.contains(sequence);
+        Message message = index != null && isPaged
+                ? index.message(sequence)
+                : queue.ready.find(0, sequence) instanceof QueueEntry entry ? entry.message : null;
+        if (message != null) {
+            onMessage(message);
+            return message.memoryBytes();
+        } else if (index != null && isPaged) {
+            paged.add(new Paged(topic, sequence, PagedIndex.position(index.location(sequence))));
+            return index.bytesToRead(sequence, sequence);
+        }
+        return 0;
+    }
+
+    @Override
+    public void onMessage(Message message) {
+        boolean expired = message.ttlMillis() != Message.NO_TTL
+                && message.publishedMillis() + message.ttlMillis() <= queue.loop().currentTimeMillis();
+        if (!expired && message.bodyBytes() > 0 && (!(message.chunks() instanceof ChunkedBody body) || body.retain())) {
+            messages.add(message);
+        }
+    }
+
+    @Override
+    public void onComplete(int read, @Nullable IOException failure) {
+        messages.sort(Comparator.comparing(Message::routingKey));
+        if (read < paged.size()) {
+            // A read also fails if the message was replaced, or moved by compaction. The next batch starts with it.
+            Paged unread = paged.get(read);
+            next = unread.topic();
+            while (!messages.isEmpty() && messages.getLast().routingKey().compareTo(unread.topic()) > 0) {
+                messages.removeLast().releaseBody();
+            }
+            if (failure != null && queue.ready.hasPaged(0) && queue.ready.paged(0).contains(unread.sequence())
+                    && PagedIndex.position(queue.ready.paged(0).location(unread.sequence())) == unread.position()) {
+                pager.onReadFailed(0, unread.sequence(), failure);
+            }
+        }
+        callback.accept(new Batch(messages, next));
+    }
+}

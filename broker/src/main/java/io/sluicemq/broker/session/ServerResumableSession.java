@@ -1,0 +1,284 @@
+package io.sluicemq.broker.session;
+
+import static io.sluicemq.api.topology.AddressOperations.TOPIC_EXCHANGE;
+
+import io.sluicemq.api.BrokerError;
+import io.sluicemq.api.Callback;
+import io.sluicemq.api.Completion;
+import io.sluicemq.api.admin.Counter;
+import io.sluicemq.api.consumer.Delivery;
+import io.sluicemq.api.message.Message;
+import io.sluicemq.api.producer.Producer;
+import io.sluicemq.api.producer.PublishResult;
+import io.sluicemq.api.session.ResumableSession;
+import io.sluicemq.api.topology.Ownership;
+import io.sluicemq.api.topology.TopologyOperations.BindingSpec;
+import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
+import io.sluicemq.base.Loop;
+import io.sluicemq.base.LoopOwned;
+import io.sluicemq.broker.eventloop.CrossLoopCallback;
+import io.sluicemq.broker.eventloop.LoopContext;
+import io.sluicemq.broker.eventloop.QueueProxy;
+import io.sluicemq.broker.journal.SessionRecord;
+import io.sluicemq.broker.journal.StreamCompletion;
+import io.sluicemq.broker.journal.StreamSequence;
+import io.sluicemq.broker.memory.Budget;
+import io.sluicemq.broker.queue.entry.QueueEntry;
+import io.sluicemq.broker.vhost.ClientSession;
+import io.sluicemq.broker.vhost.ClientSessionRegistry;
+import io.sluicemq.broker.vhost.TopologyWriter;
+import io.sluicemq.broker.vhost.VirtualHost;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
+
+/** A connection's hold on a {@link ClientSession}. Owned by the connection's loop. */
+@LoopOwned
+final class ServerResumableSession implements ResumableSession {
+    /** Keeps the protocol's values apart from subscriptions and received IDs. */
+    private static final String PROTOCOL = "p";
+
+    private final ServerSession session;
+    private final Authorizer authorizer;
+    private final VirtualHost host;
+    private final LoopContext context;
+    private final ClientSession state;
+    private final boolean resumed;
+
+    ServerResumableSession(ServerSession session, Authorizer authorizer, ClientSessionRegistry.Opened opened) {
+        this.session = session;
+        this.authorizer = authorizer;
+        this.host = session.host();
+        this.context = session.context();
+        this.state = opened.session();
+        this.resumed = opened.resumed();
+    }
+
+    @Override
+    public boolean isResumed() {
+        return resumed;
+    }
+
+    // ---- subscriptions
+
+    @Override
+    public List<Subscription> subscriptions() {
+        return state.subscriptions();
+    }
+
+    @Override
+    public String queueOf(Subscription subscription) {
+        return state.queueOf(subscription);
+    }
+
+    @Override
+    public boolean mayRead(String topic) {
+        return authorizer.mayReadTopics(topic);
+    }
+
+    @Override
+    public void subscribe(Subscription subscription, Callback<@Nullable Void> callback) {
+        String name = ClientSession.nameOf(subscription);
+        String queue = queueOf(subscription);
+        if (ServerSession.rejectIf(authorizer.bindFrom(TOPIC_EXCHANGE, subscription.key()), callback)) {
+            return;
+        }
+        Long stored = state.values().get(name).getOrNull();
+        if (stored != null && stored == subscription.options()
+                && host.table().hasBinding(TOPIC_EXCHANGE, queue, subscription.key())) {
+            callback.onSuccess(null);
+            return;
+        }
+        boolean shared = !subscription.group().isEmpty();
+        boolean joins = shared && stored == null;
+        if (ServerSession.rejectIf(checkCapacity(name), callback)) {
+            return;
+        } else if (joins) {
+            onHomeLoop(registry -> registry.join(queue));
+        }
+        boolean durable = shared || state.durable;
+        // The binding is durable first, so that a stored subscription never lacks it.
+        session.topology().declareAuthorized(
+                new QueueSpec(queue, durable, !durable, false, shared ? Map.of("x-shared", true) : Map.of()),
+                Ownership.subscription(session.user()),
+                new TopologyWriter.InitialBinding(TOPIC_EXCHANGE, subscription.key()),
+                Callback.of(_ -> {
+                    state.put(context, name, subscription.options(), 0, 0);
+                    whenDurable(() -> callback.onSuccess(null));
+                }, error -> {
+                    if (joins) {
+                        onHomeLoop(registry -> registry.leave(queue));
+                    }
+                    callback.onFailure(error);
+                }));
+    }
+
+    @Override
+    public void unsubscribe(Subscription subscription, Runnable done) {
+        String name = ClientSession.nameOf(subscription);
+        String queue = queueOf(subscription);
+        boolean existed = state.values().containsKey(name);
+        state.remove(context, name);
+        CrossLoopCallback<@Nullable Void> response = session.crossLoop(Callback.always(() -> whenDurable(done)));
+        host.change(context.loop, topology -> {
+            if (subscription.group().isEmpty()) {
+                topology.unbind(
+                        session, new BindingSpec(TOPIC_EXCHANGE, queue, false, subscription.key(), Map.of()), response);
+                return;
+            } else if (existed) {
+                host.clientSessions().leave(queue);
+            }
+            response.done(host.home().loop, null);
+        });
+    }
+
+    private void onHomeLoop(Consumer<ClientSessionRegistry> task) {
+        host.change(context.loop, _ -> task.accept(host.clientSessions()));
+    }
+
+    // ---- values
+
+    private @Nullable BrokerError checkCapacity(String name) {
+        if (state.hasCapacityFor(name)) {
+            return null;
+        }
+        long limit = host.shares().of(Budget.TOPOLOGY).limit();
+        context.metrics.limitExceeded(
+                "session state of " + session.description() + " over limits.topology-memory of " + limit + " bytes");
+        return new BrokerError.LimitReached("bytes of topology memory", session.clientId(), host.name(), limit);
+    }
+
+    @Override
+    public Map<String, Long> values() {
+        Map<String, Long> values = new HashMap<>();
+        state.values().filterKeys(name -> name.startsWith(PROTOCOL))
+                .forEach((name, value) -> values.put(name.substring(PROTOCOL.length()), value));
+        return values;
+    }
+
+    @Override
+    public @Nullable BrokerError put(String name, long value, @Nullable Delivery accepted) {
+        if (checkCapacity(PROTOCOL + name) instanceof BrokerError refusal) {
+            return refusal;
+        } else if (accepted != null && accepted.origin() instanceof QueueEntry entry && entry.isJournaled()) {
+            state.put(context, PROTOCOL + name, value, entry.queueId(), entry.position());
+        } else {
+            state.put(context, PROTOCOL + name, value, 0, 0);
+        }
+        if (accepted != null) {
+            accepted.settle(Delivery.Outcome.ACCEPTED);
+        }
+        return null;
+    }
+
+    @Override
+    public void remove(String name) {
+        state.remove(context, PROTOCOL + name);
+    }
+
+    @Override
+    public void whenDurable(Runnable task) {
+        if (state.durable) {
+            context.whenDurable(task);
+        } else {
+            task.run();
+        }
+    }
+
+    // ---- received IDs
+
+    @Override
+    public boolean isReceived(int id) {
+        return state.values().containsKey(SessionRecord.received(id));
+    }
+
+    @Override
+    public void release(int id) {
+        state.remove(context, SessionRecord.received(id));
+    }
+
+    @Override
+    public PublishResult publishOnce(Message message, int id, Completion completion, Producer producer) {
+        completion.addPending();
+        if (checkCapacity(SessionRecord.received(id)) instanceof BrokerError refusal) {
+            completion.fail(context.loop, refusal);
+            return PublishResult.UNROUTABLE;
+        }
+        Receipt receipt = new Receipt(id, session.producers().routeFor(message).rejectsOverflow(), completion);
+        PublishResult result = session.producers().publish(message, receipt, producer);
+        receipt.seal();
+        return result;
+    }
+
+    /** Stores the ID of one publish. */
+    private final class Receipt extends StreamCompletion {
+        private final int id;
+        /** A length limit rejects after the append, so the message's own record must not contain the ID. */
+        private final boolean mayBeRejected;
+
+        private final Completion completion;
+        private boolean inRecord;
+        private boolean stored;
+
+        Receipt(int id, boolean mayBeRejected, Completion completion) {
+            super(context.loop);
+            this.id = id;
+            this.mayBeRejected = mayBeRejected;
+            this.completion = completion;
+        }
+
+        @Override
+        public @Nullable StreamSequence sequence() {
+            inRecord = state.durable && !mayBeRejected;
+            return inRecord ? new StreamSequence(state.id, id) : null;
+        }
+
+        @Override
+        public boolean isPromised() {
+            return false;
+        }
+
+        @Override
+        public boolean mayBeRejected() {
+            return mayBeRejected;
+        }
+
+        @Override
+        public void onStored(int queues) {
+            stored = true;
+            if (inRecord) {
+                state.set(SessionRecord.received(id), 0);
+            }
+        }
+
+        @Override
+        protected void complete(@Nullable BrokerError error) {
+            if (error != null) {
+                release(id);
+                whenDurable(() -> completion.fail(context.loop, error));
+            } else if (stored && !inRecord) {
+                state.put(context, SessionRecord.received(id), 0, 0, 0);
+                whenDurable(() -> completion.succeed(context.loop));
+            } else {
+                completion.succeed(context.loop);
+            }
+        }
+    }
+
+    // ---- closing
+
+    @Override
+    public void close(long expiryMillis, @Nullable Will will, Runnable done) {
+        boolean denied = will != null && authorizer.publishTo(TOPIC_EXCHANGE, will.message().routingKey()) != null;
+        context.counters.add(Counter.DROPPED_WILLS, denied ? 1 : 0);
+        Loop home = host.home().loop;
+        // The detour through the queue's loop lets the next connection find the requeued deliveries in their places.
+        Loop detour = host.table().queue(state.queue) instanceof QueueProxy queue ? queue.home().loop : home;
+        context.loop.execute(() -> context.whenAppended(() -> context.loop.send(detour, () -> detour.send(home, () -> {
+            host.clientSessions().close(state, expiryMillis, denied ? null : will);
+            home.send(context.loop, done);
+        }))));
+    }
+}

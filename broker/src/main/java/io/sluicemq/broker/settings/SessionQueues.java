@@ -1,0 +1,43 @@
+package io.sluicemq.broker.settings;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import io.sluicemq.api.topology.PublishDestination;
+import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
+import java.util.Map;
+import java.util.UUID;
+
+/** Names the queues of resumable sessions and of retained messages. No client can declare these names. */
+public final class SessionQueues {
+    /** A last-value queue whose key is the topic. Address settings and policies do not apply to it. */
+    public static final QueueSpec RETAINED = new QueueSpec(
+            "amq.retained", true, false, false, Map.of("x-last-value-key", "AMQAddress"));
+
+    private static final String PREFIX = "amq.mqtt.";
+
+    private SessionQueues() {}
+
+    public static boolean isRetained(String queue) {
+        return queue.equals(RETAINED.name());
+    }
+
+    public static boolean isSubscription(String queue) {
+        return queue.startsWith(PREFIX);
+    }
+
+    public static String ofClient(String clientId) {
+        return name("session", clientId);
+    }
+
+    /** The group becomes one word, so that no two pairs have the same name. */
+    public static String ofGroup(String group, String key) {
+        return name("shared", group.replace("%", "%25").replace(".", "%2E") + "." + key);
+    }
+
+    private static String name(String kind, String text) {
+        String name = PREFIX + kind + "." + text;
+        return PublishDestination.fits(name)
+                ? name
+                : PREFIX + kind + "-hash." + UUID.nameUUIDFromBytes(text.getBytes(UTF_8));
+    }
+}

@@ -1,0 +1,296 @@
+package io.sluicemq.broker.vhost;
+
+import static java.util.Objects.requireNonNull;
+
+import io.sluicemq.api.BrokerError;
+import io.sluicemq.api.Callback;
+import io.sluicemq.api.admin.Counter;
+import io.sluicemq.api.message.Message;
+import io.sluicemq.api.session.ResumableSession;
+import io.sluicemq.api.session.ResumableSession.Will;
+import io.sluicemq.base.Loop;
+import io.sluicemq.base.LoopOwned;
+import io.sluicemq.base.SharedBudget.Share;
+import io.sluicemq.broker.eventloop.CrossLoopCallback;
+import io.sluicemq.broker.eventloop.QueueProxy;
+import io.sluicemq.broker.journal.MalformedRecordException;
+import io.sluicemq.broker.journal.MessageRecord;
+import io.sluicemq.broker.journal.SessionRecord;
+import io.sluicemq.broker.journal.SessionRecord.State;
+import io.sluicemq.broker.memory.Budget;
+import io.sluicemq.broker.recovery.RecoveredSession;
+import io.sluicemq.broker.settings.SessionQueues;
+import io.sluicemq.store.RecordVersion;
+import java.nio.ByteBuffer;
+import java.util.ArrayList;
+import java.util.Collection;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.concurrent.TimeUnit;
+import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Opens, hands over and expires the resumable sessions of a virtual host, and deletes their queues. Owned by the host's
+ * home loop.
+ */
+@LoopOwned
+public final class ClientSessionRegistry {
+    /** @param takeOver asks the requester to release the session again; it runs on the home loop */
+    public record Request(
+            QueueOwner owner, String clientId, boolean discard, long expiryMillis, Runnable takeOver,
+            CrossLoopCallback<Opened> response) {}
+
+    public record Opened(ClientSession session, boolean resumed) {}
+
+    private final VirtualHost host;
+    private final Map<String, ClientSession> sessions = new LinkedHashMap<>();
+    /** The number of sessions that subscribe to each shared queue. */
+    private final Map<String, Integer> members = new HashMap<>();
+
+    private @Nullable Consumer<Will> wills;
+
+    ClientSessionRegistry(VirtualHost host) {
+        this.host = host;
+    }
+
+    /** Sets the publisher of wills. Call before the host is used. */
+    public void publishWillsWith(Consumer<Will> publisher) {
+        wills = publisher;
+    }
+
+    private Loop loop() {
+        return host.home().loop;
+    }
+
+    private Share memory() {
+        return host.shares().of(Budget.TOPOLOGY);
+    }
+
+    public void open(Request request) {
+        ClientSession found = sessions.get(request.clientId());
+        String user = request.owner().principal().name();
+        boolean own = found != null && found.state.user().equals(user);
+        if (host.home().journal() != null && !host.home().requireJournal().canWrite(RecordVersion.V2)) {
+            request.response().failed(loop(), new BrokerError.Unavailable(RecordVersion.V2.refusal("MQTT")));
+        } else if (found != null && !own && (found.holder != null || hasQueues(found))) {
+            String reason = "client ID '" + request.clientId() + "' belongs to another user";
+            host.home().metrics.accessDenied("access of user '" + user + "' by " + request.owner() + ": " + reason);
+            request.response().failed(loop(), new BrokerError.AccessRefused(
+                    user, BrokerError.Kind.QUEUE, found.queue, host.name(), reason));
+        } else if (found != null && found.holder != null) {
+            if (found.successor != null) {
+                found.successor.response().failed(
+                        loop(), new BrokerError.IdentityInUse(request.clientId(), host.name()));
+            }
+            found.successor = request;
+            found.holder.takeOver().run();
+        } else if (found != null && own && !request.discard() && !hasLostItsQueue(found)) {
+            found.holder = request;
+            update(found, found.state.with(request.expiryMillis(), 0));
+            host.home().whenDurable(() -> request.response().done(loop(), new Opened(found, true)));
+        } else {
+            if (found != null) {
+                end(found);
+            }
+            create(request, user, found != null);
+        }
+    }
+
+    private boolean hasQueues(ClientSession session) {
+        return session.subscriptions().stream().anyMatch(each -> host.table().queue(session.queueOf(each)) != null);
+    }
+
+    /** An operator or a slow-consumer policy ends a session by deleting its queue. */
+    private boolean hasLostItsQueue(ClientSession session) {
+        return host.table().queue(session.queue) == null
+                && session.subscriptions().stream().anyMatch(each -> each.group().isEmpty());
+    }
+
+    private void create(Request request, String user, boolean replaces) {
+        State state = new State(host.newQueueId(), host.name(), request.clientId(), user, request.expiryMillis(), 0);
+        if (!host.topology().charge(request.owner(), bytesOf(state), request.clientId(), request.response())) {
+            return;
+        }
+        ClientSession session = add(state, request.expiryMillis() > 0);
+        session.holder = request;
+        session.append(host.home(), state);
+        host.home().counters.increment(Counter.RESUMABLE_SESSIONS);
+        Runnable respond = () -> request.response().done(loop(), new Opened(session, false));
+        deleteQueue(session.queue, session.durable || replaces ? () -> host.home().whenDurable(respond) : respond);
+    }
+
+    private ClientSession add(State state, boolean durable) {
+        ClientSession session = new ClientSession(state, durable, memory());
+        sessions.put(state.clientId(), session);
+        return session;
+    }
+
+    private static long bytesOf(State state) {
+        return ClientSession.SESSION_BYTES + 4L * state.clientId().length() + state.will().bytes().length;
+    }
+
+    /** Stores a new state, and schedules what is due next if the session has no connection. */
+    private void update(ClientSession session, State state) {
+        memory().acquire(bytesOf(state) - bytesOf(session.state));
+        session.state = state;
+        session.append(host.home(), state);
+        schedule(session);
+    }
+
+    private void schedule(ClientSession session) {
+        State state = session.state;
+        if (session.timer != null) {
+            session.timer.cancel();
+            session.timer = null;
+        }
+        boolean willFirst = state.will().bytes().length > 0 && state.willDelayMillis() < state.expiryMillis();
+        long millis = willFirst ? state.willDelayMillis() : state.expiryMillis();
+        if (state.closedMillis() != 0 && millis != ResumableSession.NEVER) {
+            long remaining = Math.max(0, state.closedMillis() + millis - loop().currentTimeMillis());
+            session.timer = loop().schedule(TimeUnit.MILLISECONDS.toNanos(remaining), () -> {
+                if (willFirst) {
+                    publishWill(state);
+                    update(session, state.with(state.expiryMillis(), state.closedMillis()));
+                } else {
+                    host.home().counters.increment(Counter.EXPIRED_SESSIONS);
+                    end(session);
+                }
+            });
+        }
+    }
+
+    /** Takes a session back from its connection. */
+    public void close(ClientSession session, long expiryMillis, @Nullable Will will) {
+        boolean ends = expiryMillis == 0 || !session.durable || host.isDeleted();
+        boolean delayed = will != null && will.delayMillis() > 0 && !ends;
+        session.holder = null;
+        if (will != null && !delayed) {
+            requireNonNull(wills).accept(will);
+        }
+        if (ends) {
+            end(session);
+        } else {
+            State closed = session.state.with(expiryMillis, Math.max(1, loop().currentTimeMillis()));
+            update(session, will != null && delayed
+                    ? closed.withWill(will.delayMillis(), will.retained(), encode(will.message()))
+                    : closed);
+        }
+        if (session.successor instanceof Request next) {
+            session.successor = null;
+            open(next);
+        }
+    }
+
+    private static byte[] encode(Message message) {
+        byte[] names = MessageRecord.names(message);
+        ByteBuffer record = ByteBuffer.allocate(MessageRecord.length(message, names, 0));
+        MessageRecord.encode(record, message, names);
+        return record.array();
+    }
+
+    private void publishWill(State state) {
+        if (state.will().bytes().length == 0) {
+            return;
+        }
+        try {
+            Message message = MessageRecord.decode(
+                    ByteBuffer.wrap(state.will().bytes()), host.config()::format, _ -> null);
+            requireNonNull(wills).accept(new Will(message, state.willRetained(), 0));
+        } catch (MalformedRecordException e) {
+            host.home().counters.increment(Counter.DROPPED_WILLS);
+        }
+    }
+
+    Collection<ClientSession> all() {
+        return sessions.values();
+    }
+
+    /** Ends a session, unless it has ended or a connection still has to close it. */
+    void end(ClientSession session) {
+        if (session.holder != null || !sessions.remove(session.state.clientId(), session)) {
+            return;
+        }
+        if (session.timer != null) {
+            session.timer.cancel();
+        }
+        publishWill(session.state);
+        session.append(host.home(), new SessionRecord.Ended(session.id));
+        sharedQueuesOf(session).forEach(this::leave);
+        deleteQueue(session.queue, () -> {});
+        memory().release(bytesOf(session.state) + session.values().keySet().toJavaStream()
+                .mapToLong(ClientSession::bytesOf).sum());
+        host.home().counters.decrement(Counter.RESUMABLE_SESSIONS);
+    }
+
+    private static List<String> sharedQueuesOf(ClientSession session) {
+        return session.subscriptions().stream().filter(each -> !each.group().isEmpty()).map(session::queueOf).toList();
+    }
+
+    /** Keeps a shared queue until the matching {@link #leave}. */
+    public void join(String queue) {
+        members.merge(queue, 1, Integer::sum);
+    }
+
+    public void leave(String queue) {
+        if (members.merge(queue, -1, Integer::sum) == 0) {
+            members.remove(queue);
+            deleteQueue(queue, () -> {});
+        }
+    }
+
+    /** Runs {@code done} once the routing table has no such queue. */
+    private void deleteQueue(String name, Runnable done) {
+        if (host.table().queue(name) instanceof QueueProxy proxy) {
+            proxy.run(loop(), () -> {
+                proxy.queue().remove();
+                host.respondAfterRemoval(
+                        proxy.queue().loop(), new CrossLoopCallback<>(loop(), Callback.always(done)), null);
+            });
+        } else {
+            done.run();
+        }
+    }
+
+    /** Passes on the records from which a checkpoint restores the sessions. */
+    public void forEachRecord(Consumer<SessionRecord> action) {
+        for (ClientSession session : sessions.values()) {
+            if (session.durable) {
+                action.accept(session.state);
+                session.values().forEach((name, value) -> action.accept(
+                        new SessionRecord.Value(session.id, name, value, 0, 0)));
+            }
+        }
+    }
+
+    /** Restores the sessions on the start-up thread, before the loops have work. */
+    public void restore(List<RecoveredSession> recovered) {
+        for (RecoveredSession each : recovered) {
+            ClientSession session = add(each.state(), true);
+            memory().acquire(bytesOf(each.state()));
+            each.values().forEach(session::set);
+            sharedQueuesOf(session).forEach(this::join);
+        }
+    }
+
+    /** Starts the expiry of the restored sessions, and deletes the queues whose sessions ended just before a crash. */
+    public void start() {
+        host.home().counters.add(Counter.RESUMABLE_SESSIONS, sessions.size());
+        Set<String> used = new HashSet<>(members.keySet());
+        for (ClientSession session : new ArrayList<>(sessions.values())) {
+            used.add(session.queue);
+            if (session.holder == null && session.state.closedMillis() == 0) {
+                close(session, session.state.expiryMillis(), null);
+            } else {
+                schedule(session);
+            }
+        }
+        host.table().queues().stream().map(each -> each.spec().name())
+                .filter(name -> SessionQueues.isSubscription(name) && !used.contains(name))
+                .forEach(name -> deleteQueue(name, () -> {}));
+    }
+}
