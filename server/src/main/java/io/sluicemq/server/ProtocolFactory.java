@@ -15,6 +15,7 @@ import io.sluicemq.protocol.artemis.CoreProvider;
 import io.sluicemq.protocol.common.ProtocolContext;
 import io.sluicemq.protocol.common.ProtocolProvider;
 import io.sluicemq.protocol.common.ProtocolSettings;
+import io.sluicemq.protocol.mqtt.MqttProvider;
 import io.sluicemq.protocol.openwire.OpenWireProvider;
 import io.sluicemq.protocol.stomp.StompProvider;
 import io.sluicemq.server.config.LimitsConfig;
@@ -42,7 +43,7 @@ final class ProtocolFactory {
             ServerConfig config, Set<String> virtualHosts, CoreClusterView cluster, Supplier<BridgeEngine> links) {
         providers = List.of(new Amqp091Provider(), new Amqp10Provider(() -> links.get().protocol()),
                 new Amqp010Provider(), new CoreProvider(cluster), new OpenWireProvider(),
-                new StompProvider(config.stomp()));
+                new StompProvider(config.stomp()), new MqttProvider(config.mqtt()));
         webSocketOrigins = config.webSocketOrigins();
         settings = settingsOf(config, virtualHosts);
     }

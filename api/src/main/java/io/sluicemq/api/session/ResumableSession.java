@@ -63,6 +63,9 @@ public interface ResumableSession {
     /** Returns the stored subscriptions. Pass each to {@link #subscribe} again, because it may be forbidden by now. */
     List<Subscription> subscriptions();
 
+    /** Returns whether the queue of the subscriptions without a group exists. */
+    boolean hasQueue();
+
     /** Returns a subscription's queue. All subscriptions without a group have the same one. */
     String queueOf(Subscription subscription);
 

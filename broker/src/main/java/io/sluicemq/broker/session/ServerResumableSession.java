@@ -69,6 +69,11 @@ final class ServerResumableSession implements ResumableSession {
     }
 
     @Override
+    public boolean hasQueue() {
+        return host.table().queue(state.queue) != null;
+    }
+
+    @Override
     public String queueOf(Subscription subscription) {
         return state.queueOf(subscription);
     }

@@ -13,6 +13,7 @@ import io.sluicemq.broker.routing.RoutingRules;
 import io.sluicemq.broker.settings.AddressConfigKeys;
 import io.sluicemq.broker.settings.AddressLimits;
 import io.sluicemq.broker.settings.AddressSettings;
+import io.sluicemq.protocol.mqtt.MqttOptions;
 import io.sluicemq.protocol.stomp.StompOptions;
 import io.sluicemq.server.config.address.AddressSettingsReader;
 import io.sluicemq.server.config.address.RoutingRuleConfig;
@@ -64,6 +65,7 @@ public record ServerConfig(
         StorageConfig storage,
         Amqp10Config amqp10,
         StompOptions stomp,
+        MqttOptions mqtt,
         List<String> webSocketOrigins,
         HttpConfig http,
         AddressSettings addressSettings,
@@ -103,7 +105,7 @@ public record ServerConfig(
             AddressSettings addresses, Map<String, AddressLimits> sizes, Map<String, VirtualHostQuotas> quotas,
             List<DeclaredTopology> declared) {
         return new ServerConfig(data, ioThreads, maxReadDelay, anonymousLogin, listeners, hosts, configured,
-                usersFile, usersFileRequired, sharedLimits, storage, amqp10, stomp, webSocketOrigins, http,
+                usersFile, usersFileRequired, sharedLimits, storage, amqp10, stomp, mqtt, webSocketOrigins, http,
                 addresses, sizes, quotas, declared);
     }
 
@@ -139,6 +141,7 @@ public record ServerConfig(
                 storage(settings, problems),
                 Amqp10Config.of(settings.section(Amqp10ConfigKeys.AMQP10)),
                 StompConfigKeys.read(settings.section(StompConfigKeys.STOMP)),
+                MqttConfigKeys.read(settings.section(MqttConfigKeys.MQTT)),
                 settings.get(ServerConfigKeys.WEBSOCKET_ORIGINS),
                 HttpConfig.of(settings.section(HttpConfigKeys.HTTP)),
                 AddressSettingsReader.addresses(

@@ -88,6 +88,7 @@ public final class ServerConfigKeys {
             LimitConfigKeys.LIMITS,
             Amqp10ConfigKeys.AMQP10,
             StompConfigKeys.STOMP,
+            MqttConfigKeys.MQTT,
             WEBSOCKET_ORIGINS,
             DeclarationConfigKeys.DECLARATIONS,
             AddressConfigKeys.ADDRESS_SETTINGS,

@@ -122,6 +122,9 @@ public abstract class ProtocolConnection implements ProtocolEngine, SessionListe
     /** Responds to the peer's close. Its exclusive queues are deleted by now, and the socket closes next. */
     protected abstract void sendCloseResponse();
 
+    /** Called before {@link #closeForced} if the broker is stopping. */
+    protected void onShutdown() {}
+
     /** Called once, when either side starts to close the connection. */
     protected void onClosing() {}
 
@@ -440,6 +443,7 @@ public abstract class ProtocolConnection implements ProtocolEngine, SessionListe
 
     @Override
     public final void shutdown(String reason) {
+        onShutdown();
         onCloseRequested(reason);
     }
 

@@ -1,0 +1,56 @@
+package io.sluicemq.protocol.mqtt;
+
+import static io.sluicemq.protocol.mqtt.MqttException.require;
+import static io.sluicemq.protocol.mqtt.ReasonCode.MALFORMED;
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import io.netty.buffer.ByteBuf;
+import io.sluicemq.api.topology.PublishDestination;
+import io.sluicemq.protocol.common.producer.StoredBody;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * A CONNECT packet (MQTT 5.0 §3.1).
+ *
+ * @param version the protocol level: 3 for MQTT 3.1, 4 for 3.1.1, or 5
+ */
+record ConnectPacket(
+        int version, boolean cleanStart, int keepAliveSeconds, PacketProperties properties, String clientId,
+        Packet.@Nullable Publish will, @Nullable String user, @Nullable String password) {
+
+    /** Mosquitto's bridges set the highest bit of the level, and try again without it if they are refused. */
+    static int readVersion(ByteBuf in) {
+        String name = Wire.readString(in);
+        int level = in.readUnsignedByte();
+        require(name.equals("MQTT") ? level == 4 || level == 5 : name.equals("MQIsdp") && level == 3,
+                ReasonCode.UNSUPPORTED_VERSION, "the protocol version is not supported");
+        return level;
+    }
+
+    static ConnectPacket read(int version, ByteBuf in) {
+        int flags = in.readUnsignedByte();
+        boolean hasWill = (flags & 0x04) != 0;
+        int willQos = flags >> 3 & 3;
+        require((flags & 1) == 0 && willQos < 3 && (hasWill || version == 3 || (flags & 0x38) == 0), MALFORMED,
+                "the connect flags are not valid");
+        int keepAlive = in.readUnsignedShort();
+        PacketProperties properties = readProperties(version, in, PacketProperties.OF_CONNECT);
+        String clientId = Wire.readString(in);
+        Packet.Publish will = null;
+        if (hasWill) {
+            PacketProperties willProperties = readProperties(version, in, PacketProperties.OF_WILL);
+            String topic = Wire.readString(in);
+            require(Topics.isName(topic) && PublishDestination.fits(topic), ReasonCode.INVALID_TOPIC,
+                    "the will topic is empty, has a wildcard or has more than 255 bytes");
+            will = new Packet.Publish(willQos, (flags & 0x20) != 0, 0, Topics.toKey(topic), willProperties,
+                    Wire.readBinary(in), StoredBody.NONE);
+        }
+        String user = (flags & 0x80) == 0 ? null : Wire.readString(in);
+        String password = (flags & 0x40) == 0 ? null : new String(Wire.readBinary(in), UTF_8);
+        return new ConnectPacket(version, (flags & 2) != 0, keepAlive, properties, clientId, will, user, password);
+    }
+
+    private static PacketProperties readProperties(int version, ByteBuf in, long allowed) {
+        return version == 5 ? PacketProperties.read(in, allowed) : PacketProperties.NONE;
+    }
+}

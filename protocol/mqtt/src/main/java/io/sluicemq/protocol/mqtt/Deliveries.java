@@ -1,0 +1,402 @@
+package io.sluicemq.protocol.mqtt;
+
+import static io.sluicemq.protocol.mqtt.MqttException.require;
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static java.util.Objects.requireNonNull;
+
+import io.netty.buffer.ByteBuf;
+import io.netty.buffer.Unpooled;
+import io.sluicemq.api.BrokerError;
+import io.sluicemq.api.consumer.Delivery;
+import io.sluicemq.api.consumer.Delivery.Outcome;
+import io.sluicemq.api.message.Message;
+import io.sluicemq.api.message.PortableMessage.Body;
+import io.sluicemq.api.session.ResumableSession;
+import io.sluicemq.base.LogEvent;
+import io.sluicemq.base.LoopOwned;
+import io.sluicemq.protocol.common.ClientError;
+import io.sluicemq.protocol.common.connection.FramedBody;
+import io.sluicemq.protocol.common.connection.OutgoingBody;
+import io.sluicemq.protocol.common.conversion.ForeignMessageCache;
+import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Sends a connection's messages and tracks their packet identifiers (MQTT 5.0 §4.3, §4.4). The session stores the
+ * identifier of a delivery with QoS 2 before it is sent, and those with QoS 1 when the connection ends.
+ */
+@LoopOwned
+final class Deliveries {
+    /** The stored value of a delivery whose PUBREC has arrived. Otherwise the value is the message's ID. */
+    private static final long RELEASED = 0;
+
+    private static final int MAX_HELD_BYTES = 64 << 10;
+    private static final int MAX_PACKET_ID = 0xFFFF;
+    private static final byte[] NO_BYTES = {};
+
+    /**
+     * How a subscriber receives a message.
+     *
+     * @param qos the highest QoS that is granted
+     * @param ids the encoded subscription identifiers
+     */
+    record Match(int qos, boolean retain, byte[] ids) {}
+
+    private enum Step {
+        /** An earlier connection has sent the message, which has not come back from its queue yet. */
+        AWAITING_MESSAGE,
+        HELD,
+        PUBLISHED,
+        RELEASING,
+        RELEASED
+    }
+
+    private static final class InFlight {
+        final int packetId;
+        final int qos;
+        long messageId;
+        Step step = Step.AWAITING_MESSAGE;
+        /** Whether it may be sent once the earlier ones have been. */
+        boolean ready;
+        /** Null for a retained message, and once it is settled. */
+        @Nullable
+        Delivery delivery;
+        /** Null unless it counts against the quota. */
+        @Nullable
+        Runnable onDone;
+
+        InFlight(int packetId, int qos, long messageId) {
+            this.packetId = packetId;
+            this.qos = qos;
+            this.messageId = messageId;
+        }
+
+        String name() {
+            return qos + ":" + packetId;
+        }
+    }
+
+    /** @param start the packet without its payload */
+    private record Held(InFlight entry, byte[] start, Message message, Body.Data body) {}
+
+    private final MqttConnection connection;
+    private final ResumableSession state;
+    private final int quota;
+    private final Runnable onQuotaAvailable;
+    private final Map<Integer, InFlight> entries = new LinkedHashMap<>(0);
+    private final ArrayDeque<InFlight> awaited = new ArrayDeque<>(0);
+    private final ArrayDeque<Held> held = new ArrayDeque<>(0);
+    private long heldBytes;
+    private int inFlight;
+    private int lastPacketId;
+    private String lastKey = "";
+    private byte[] lastTopic = Topics.toName("").getBytes(UTF_8);
+    private boolean notifying;
+    private boolean stopped;
+
+    /** @param onQuotaAvailable runs in a later task, after deliveries have completed or have been sent */
+    Deliveries(MqttConnection connection, ResumableSession state, int quota, Runnable onQuotaAvailable) {
+        this.connection = connection;
+        this.state = state;
+        this.quota = quota;
+        this.onQuotaAvailable = onQuotaAvailable;
+    }
+
+    /** Loads the deliveries of the previous connection, and repeats its PUBREL packets. */
+    void start() {
+        List<InFlight> stored = new ArrayList<>();
+        state.values().forEach((name, messageId) -> {
+            if (Character.isDigit(name.charAt(0))) {
+                stored.add(new InFlight(Integer.parseInt(name.substring(2)), name.charAt(0) - '0', messageId));
+            }
+        });
+        int any = stored.isEmpty() ? 0 : stored.getFirst().packetId;
+        stored.sort(Comparator.comparingInt(entry -> (short) (entry.packetId - any))); // identifiers wrap around
+        for (InFlight entry : stored) {
+            entries.put(entry.packetId, entry);
+            lastPacketId = entry.packetId;
+            if (entry.qos == 1) {
+                state.remove(entry.name());
+            }
+            if (entry.messageId == RELEASED) {
+                count(entry, () -> {});
+                sendRelease(entry);
+            } else {
+                awaited.add(entry);
+            }
+        }
+    }
+
+    int inFlight() {
+        return inFlight;
+    }
+
+    boolean canSend() {
+        return inFlight < quota && heldBytes < MAX_HELD_BYTES && entries.size() < MAX_PACKET_ID && !stopped;
+    }
+
+    boolean awaitsMessages() {
+        return !awaited.isEmpty();
+    }
+
+    boolean awaits(byte[] header) {
+        return findAwaited(MqttMessageFormat.id(header)) != null;
+    }
+
+    private @Nullable InFlight findAwaited(long messageId) {
+        return awaited.isEmpty()
+                ? null
+                : awaited.stream().filter(each -> each.messageId == messageId).findFirst().orElse(null);
+    }
+
+    /** The messages that have not come back have expired or were removed. A client may hold one until its PUBREL. */
+    void abandonAwaited() {
+        while (!awaited.isEmpty() && !stopped) {
+            InFlight entry = awaited.removeFirst();
+            if (entry.qos == 2) {
+                count(entry, () -> {});
+                release(entry);
+            } else {
+                entries.remove(entry.packetId);
+            }
+        }
+    }
+
+    /**
+     * Sends a message, and becomes responsible for its delivery.
+     *
+     * @param delivery null for a retained message
+     * @param onDone runs when the client has the message, or cannot receive it
+     */
+    void send(Message message, ForeignMessageCache.Converted<byte[]> content, @Nullable Delivery delivery, Match match,
+            Runnable onDone) {
+        long messageId = MqttMessageFormat.id(content.header());
+        InFlight resent = findAwaited(messageId);
+        int qos = resent != null ? resent.qos : Math.min(match.qos(), MqttMessageFormat.qos(content.header()));
+        InFlight entry = resent != null ? resent : new InFlight(qos == 0 ? 0 : nextPacketId(), qos, messageId);
+        long expiresAt = delivery != null ? delivery.expiresAtMillis() : message.publishedMillis() + message.ttlMillis();
+        byte[] start = encode(message, content, entry, match, resent != null, expiresAt);
+        if (start == null) {
+            connection.log().log(LogEvent.SESSION_ERROR,
+                    "Rejected a message of topic '{}' that exceeds the client's maximum packet size", lastKey);
+            settleLater(delivery, Outcome.REJECTED);
+            onDone.run();
+            notifyLater();
+            return;
+        }
+        if (qos == 2 && resent == null && state.put(entry.name(), messageId, null) instanceof BrokerError refusal) {
+            stopped = true;
+            settleLater(delivery, Outcome.RELEASED);
+            connection.loop().execute(
+                    () -> connection.fail(ReasonCode.QUOTA_EXCEEDED, ClientError.of(refusal).description()));
+            return;
+        }
+        if (resent != null) {
+            awaited.remove(resent);
+        }
+        entry.delivery = delivery;
+        entry.step = Step.HELD;
+        entry.onDone = onDone;
+        if (qos > 0) {
+            entries.put(entry.packetId, entry);
+            inFlight++;
+        }
+        hold(new Held(entry, start, message, content.body()));
+    }
+
+    private void count(InFlight entry, Runnable onDone) {
+        entry.onDone = onDone;
+        inFlight++;
+    }
+
+    private void settleLater(@Nullable Delivery delivery, Outcome outcome) {
+        if (delivery != null) {
+            connection.settleLater(delivery, outcome);
+        }
+    }
+
+    private int nextPacketId() {
+        do {
+            lastPacketId = lastPacketId % MAX_PACKET_ID + 1;
+        } while (entries.containsKey(lastPacketId));
+        return lastPacketId;
+    }
+
+    /** Returns a PUBLISH without its payload, or null if the packet would be too large for the client. */
+    private byte @Nullable [] encode(Message message, ForeignMessageCache.Converted<byte[]> content, InFlight entry,
+            Match match, boolean duplicate, long expiresAtMillis) {
+        if (!message.address().equals(lastKey)) {
+            lastKey = message.address();
+            lastTopic = Topics.toName(lastKey).getBytes(UTF_8);
+        }
+        boolean expires = message.ttlMillis() != Message.NO_TTL && expiresAtMillis != Delivery.NEVER;
+        int forwarded = content.header().length - MqttMessageFormat.PROPERTIES_AT;
+        int properties = forwarded + match.ids().length + (expires ? 1 + Integer.BYTES : 0);
+        int header = 2 + lastTopic.length + (entry.qos > 0 ? 2 : 0)
+                + (connection.isVersion5() ? Wire.varintBytes(properties) + properties : 0);
+        long length = (long) header + OutgoingBody.length(message.chunks(), content.body());
+        if (length > Wire.MAX_VARINT || 1 + Wire.varintBytes(length) + length > connection.maxPacketBytes()) {
+            return null;
+        }
+        byte[] start = new byte[1 + Wire.varintBytes(length) + header];
+        ByteBuf out = Unpooled.wrappedBuffer(start).clear();
+        out.writeByte(Packet.PUBLISH << 4 | (duplicate ? 8 : 0) | entry.qos << 1 | (match.retain() ? 1 : 0));
+        Wire.writeBinary(Wire.writeVarint(out, (int) length), lastTopic);
+        if (entry.qos > 0) {
+            out.writeShort(entry.packetId);
+        }
+        if (connection.isVersion5()) {
+            Wire.writeVarint(out, properties).writeBytes(content.header(), MqttMessageFormat.PROPERTIES_AT, forwarded)
+                    .writeBytes(match.ids());
+            if (expires) {
+                long seconds = Math.ceilDiv(expiresAtMillis - connection.loop().currentTimeMillis(), 1000);
+                out.writeByte(PacketProperties.MESSAGE_EXPIRY).writeInt((int) Math.clamp(seconds, 0, 0xFFFF_FFFFL));
+            }
+        }
+        return start;
+    }
+
+    /** Keeps the order of the messages while the identifier of one becomes durable. */
+    private void hold(Held next) {
+        if (held.isEmpty() && next.entry().qos < 2) {
+            write(next);
+            return;
+        }
+        next.message().retainBody();
+        held.add(next);
+        heldBytes += next.message().sizeBytes();
+        next.entry().ready = next.entry().qos < 2;
+        if (!next.entry().ready) {
+            state.whenDurable(() -> {
+                next.entry().ready = true;
+                while (!stopped && !held.isEmpty() && held.getFirst().entry().ready) {
+                    Held first = held.removeFirst();
+                    heldBytes -= first.message().sizeBytes();
+                    write(first);
+                    first.message().releaseBody();
+                }
+                notifyLater();
+            });
+        }
+    }
+
+    private void write(Held packet) {
+        Body.Data body = packet.body();
+        if (FramedBody.isLarge(packet.message().chunks(), body)) {
+            connection.write(new FramedBody(Integer.MAX_VALUE) {
+                @Override
+                protected byte[] prefix(int size, boolean first, boolean last) {
+                    return packet.start();
+                }
+
+                @Override
+                protected byte[] suffix(boolean last) {
+                    return NO_BYTES;
+                }
+            }, packet.message().chunks(), body);
+        } else {
+            connection.out().writeBytes(packet.start()).writeBytes(body.bytes(), body.from(), body.length());
+        }
+        InFlight entry = packet.entry();
+        entry.step = Step.PUBLISHED;
+        if (entry.delivery != null) {
+            entry.delivery.releaseMessage();
+        }
+        if (entry.qos == 0) {
+            settleLater(entry.delivery, Outcome.ACCEPTED);
+            requireNonNull(entry.onDone).run();
+            notifyLater();
+        }
+    }
+
+    /** Handles PUBACK, PUBREC and PUBCOMP. One that does not fit its delivery's step is a repetition. */
+    void onAck(int type, int packetId, int reason) {
+        InFlight entry = entries.get(packetId);
+        boolean refused = reason >= ReasonCode.UNSPECIFIED;
+        if (entry == null) {
+            if (type == Packet.PUBREC && !refused) {
+                Wire.writeAck(
+                        connection.out(), Packet.PUBREL, packetId, connection.isVersion5() ? ReasonCode.ID_NOT_FOUND : 0);
+            }
+            return;
+        }
+        require((entry.qos == 1) == (type == Packet.PUBACK), ReasonCode.PROTOCOL_ERROR,
+                "an acknowledgement does not fit the QoS of its message");
+        if (entry.step == Step.RELEASED && type == Packet.PUBREC) {
+            sendRelease(entry);
+        } else if (entry.step == Step.PUBLISHED && type == Packet.PUBREC && !refused) {
+            release(entry);
+        } else if (entry.step == (type == Packet.PUBCOMP ? Step.RELEASED : Step.PUBLISHED)) {
+            entries.remove(packetId);
+            inFlight--;
+            if (entry.qos == 2) {
+                state.remove(entry.name());
+            }
+            if (entry.delivery != null) {
+                entry.delivery.settle(refused ? Outcome.REJECTED : Outcome.ACCEPTED);
+            }
+            requireNonNull(entry.onDone).run();
+            notifyLater();
+        }
+    }
+
+    /** After PUBREL the client forgets the identifier, so the message must never be sent again. */
+    private void release(InFlight entry) {
+        Delivery delivery = entry.delivery;
+        entry.delivery = null;
+        entry.step = Step.RELEASING;
+        entry.messageId = RELEASED;
+        var _ = state.put(entry.name(), RELEASED, delivery);
+        if (delivery == null) {
+            requireNonNull(entry.onDone).run(); // a retained message must not be sent again either
+            entry.onDone = () -> {};
+        }
+        state.whenDurable(() -> sendRelease(entry));
+    }
+
+    private void sendRelease(InFlight entry) {
+        entry.step = Step.RELEASED;
+        if (!stopped) {
+            Wire.writeAck(connection.out(), Packet.PUBREL, entry.packetId, ReasonCode.SUCCESS);
+        }
+    }
+
+    private void notifyLater() {
+        if (!notifying) {
+            notifying = true;
+            connection.loop().execute(() -> {
+                notifying = false;
+                if (!stopped) {
+                    onQuotaAvailable.run();
+                }
+            });
+        }
+    }
+
+    void stop() {
+        stopped = true;
+    }
+
+    /** Returns the messages to their queues. A lost connection does not count as a failed delivery. */
+    void release() {
+        for (Held each : held) {
+            each.message().releaseBody();
+            if (each.entry().qos == 0 && each.entry().delivery instanceof Delivery delivery) {
+                delivery.settle(Outcome.RELEASED);
+            }
+        }
+        for (InFlight entry : entries.values()) {
+            if (entry.qos == 1 && entry.step != Step.HELD && connection.keepsSession()) {
+                var _ = state.put(entry.name(), entry.messageId, null); // without it, the message gets a new identifier
+            }
+            if (entry.delivery != null) {
+                entry.delivery.settle(Outcome.RETURNED);
+            }
+        }
+    }
+}

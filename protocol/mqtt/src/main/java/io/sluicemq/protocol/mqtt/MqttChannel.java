@@ -1,0 +1,144 @@
+package io.sluicemq.protocol.mqtt;
+
+import static io.sluicemq.api.topology.AddressOperations.TOPIC_EXCHANGE;
+
+import io.sluicemq.api.BrokerError;
+import io.sluicemq.api.session.ConnectionDetails;
+import io.sluicemq.api.session.ResumableSession;
+import io.sluicemq.api.session.RetainedMessages;
+import io.sluicemq.api.topology.PublishDestination;
+import io.sluicemq.base.LoopOwned;
+import io.sluicemq.protocol.common.connection.CommandQueue;
+import io.sluicemq.protocol.common.connection.ConnectionReport;
+import io.sluicemq.protocol.common.connection.ProtocolChannel;
+import java.util.List;
+import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
+
+/** Runs the packets of a connection that holds its session, in order. Acknowledgements and pings do not wait here. */
+@LoopOwned
+final class MqttChannel implements ProtocolChannel, CommandQueue.Handler<Packet> {
+    private static final int PACKET_BYTES = 128;
+
+    final ResumableSession state;
+    final CommandQueue<Packet> commands;
+    final Publishes publishes;
+    final Deliveries deliveries;
+
+    private final MqttConnection connection;
+    private final Subscriptions subscriptions;
+    private final int quota;
+    private boolean open = true;
+
+    /**
+     * @param quota the unacknowledged deliveries that the client accepts
+     * @param window the deliveries that the session's queue dispatches ahead
+     * @param sender identifies the client ID in its messages
+     * @param firstId the ID of its first message
+     */
+    MqttChannel(MqttConnection connection, ResumableSession state, int quota, int window, long sender, long firstId) {
+        this.connection = connection;
+        this.state = state;
+        this.quota = quota;
+        this.commands = new CommandQueue<>(connection, this);
+        this.publishes = new Publishes(connection, state, sender, firstId);
+        this.deliveries = new Deliveries(connection, state, quota, this::onQuotaAvailable);
+        this.subscriptions = new Subscriptions(connection, state, deliveries, commands, sender, quota, window);
+    }
+
+    private void onQuotaAvailable() {
+        subscriptions.resume();
+    }
+
+    /** Restores the subscriptions, lets {@code ready} send the CONNACK, and starts the deliveries. */
+    void start(boolean retains, Runnable ready, Consumer<BrokerError> failed) {
+        RetainedMessages retained = connection.session().retained();
+        if (retains && !retained.exists()) {
+            retained.create(commands.<@Nullable Void>request(_ -> start(false, ready, failed), failed));
+            return;
+        }
+        subscriptions.restore(() -> {
+            ready.run();
+            deliveries.start();
+            subscriptions.start();
+        }, failed);
+    }
+
+    @Override
+    public void process(Packet packet) {
+        switch (packet) {
+            case Packet.Publish publish when publish.retain() && !connection.session().retained().exists() ->
+                connection.session().retained().create(commands.<@Nullable Void>request(
+                        _ -> publishes.publish(publish), error -> publishes.refuse(publish, error)));
+            case Packet.Publish publish -> publishes.publish(publish);
+            case Packet.Release release -> publishes.release(release.packetId());
+            case Packet.Filters filters -> subscriptions.change(filters);
+            case Packet.End end -> end.action().run();
+        }
+    }
+
+    @Override
+    public boolean isBlocked(Packet packet) {
+        return packet instanceof Packet.Publish publish && publish.key() instanceof String key
+                && connection.inbound().isBlockedByAlarm(TOPIC_EXCHANGE, key, false);
+    }
+
+    @Override
+    public int sizeBytes(Packet packet) {
+        return PACKET_BYTES + switch (packet) {
+            case Packet.Publish each -> PublishDestination.MAX_KEY_BYTES + each.body().length
+                    + 2 * each.properties().forwarded.length;
+            case Packet.Filters each -> each.bytes() + PACKET_BYTES * each.filters().size();
+            default -> 0;
+        };
+    }
+
+    @Override
+    public boolean isOpen() {
+        return open;
+    }
+
+    @Override
+    public boolean consumes() {
+        return subscriptions.consumerCount() > 0;
+    }
+
+    @Override
+    public void resume() {
+        commands.drain();
+    }
+
+    @Override
+    public ConnectionDetails.Channel details() {
+        return new ConnectionDetails.Channel(
+                0, subscriptions.consumerCount(), deliveries.inFlight(), 0, quota, true, false,
+                publishes.parkedMessages(), publishes.parkedBytes(), ConnectionReport.blockedOn(publishes), List.of(),
+                publishes.targets());
+    }
+
+    @Override
+    public boolean stop() {
+        boolean wasOpen = open;
+        open = false;
+        deliveries.stop();
+        publishes.stop();
+        return wasOpen;
+    }
+
+    /** The next connection must not get the session while a message ID can still be added to it. */
+    @Override
+    public void release() {
+        commands.release(() -> {
+            commands.beginRequest();
+            publishes.whenIdle(commands::endRequest);
+            subscriptions.cancel();
+        });
+    }
+
+    @Override
+    public void onReleased() {
+        subscriptions.saveRetained();
+        deliveries.release();
+        connection.releaseSession(state);
+    }
+}

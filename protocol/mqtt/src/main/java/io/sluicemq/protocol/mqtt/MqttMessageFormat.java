@@ -1,0 +1,214 @@
+package io.sluicemq.protocol.mqtt;
+
+import static io.sluicemq.api.topology.AddressOperations.TOPIC_EXCHANGE;
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import io.netty.buffer.ByteBuf;
+import io.netty.buffer.ByteBufUtil;
+import io.netty.buffer.Unpooled;
+import io.sluicemq.api.message.Message;
+import io.sluicemq.api.message.PortableMessage;
+import io.sluicemq.api.message.PortableMessage.Body;
+import io.sluicemq.api.message.PortableMessage.Property;
+import io.sluicemq.api.value.Binary;
+import io.sluicemq.api.value.FieldValueConverter;
+import io.sluicemq.api.value.UnsignedInteger;
+import io.sluicemq.protocol.common.address.JmsDestination;
+import io.sluicemq.protocol.common.conversion.BodyDecoder;
+import io.sluicemq.protocol.common.conversion.BodyEncoder;
+import io.sluicemq.protocol.common.conversion.DeadLetterHeaders;
+import io.sluicemq.protocol.common.conversion.ForeignMessageCache;
+import io.sluicemq.protocol.common.conversion.JmsMessageType;
+import io.sluicemq.protocol.common.conversion.QpidAddressConverter;
+import io.sluicemq.protocol.common.conversion.QpidBodyCodec;
+import io.sluicemq.protocol.common.conversion.QpidBodyConverter;
+import io.sluicemq.protocol.common.jms.JmsMessageFormat;
+import io.sluicemq.protocol.common.jms.JmsMessageIds;
+import java.nio.ByteBuffer;
+import java.util.Arrays;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.regex.Pattern;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The format of MQTT messages, whose topic is their routing key. Its header is:
+ *
+ * <pre>
+ *  qos (u8) retain (u8) sender (i64) id (i64) properties
+ * </pre>
+ *
+ * {@code sender} is a hash of the client ID, for No Local. {@code id} identifies the message across restarts, so that
+ * a delivery keeps its packet identifier. The properties are those that subscribers receive unchanged.
+ */
+final class MqttMessageFormat extends JmsMessageFormat<MqttMessageFormat.View> {
+    static final MqttMessageFormat INSTANCE = new MqttMessageFormat();
+    static final int PROPERTIES_AT = 18;
+
+    /** Some clients close the connection when they receive a control character or a non-character. */
+    private static final Pattern DISALLOWED = Pattern.compile("[\\p{Cc}\\p{Cs}\\p{IsNoncharacter_Code_Point}]");
+
+    private static final ForeignMessageCache<byte[]> FOREIGN = new ForeignMessageCache<>(
+            MqttMessageFormat::fromPortable);
+
+    /** @param headers the first user property of each name */
+    record View(PacketProperties properties, Map<String, @Nullable Object> headers) {}
+
+    private MqttMessageFormat() {}
+
+    static byte[] header(int qos, boolean retain, long sender, long id, byte[] properties) {
+        return ByteBuffer.allocate(PROPERTIES_AT + properties.length)
+                .put((byte) qos).put((byte) (retain ? 1 : 0)).putLong(sender).putLong(id).put(properties).array();
+    }
+
+    static int qos(byte[] header) {
+        return header[0];
+    }
+
+    static boolean retain(byte[] header) {
+        return header[1] != 0;
+    }
+
+    static long sender(byte[] header) {
+        return ByteBuffer.wrap(header).getLong(2);
+    }
+
+    static long id(byte[] header) {
+        return ByteBuffer.wrap(header).getLong(2 + Long.BYTES);
+    }
+
+    /** Returns a message of any protocol as an MQTT subscriber receives it. Its chunks replace the body. */
+    static ForeignMessageCache.Converted<byte[]> toMqtt(Message message) {
+        return message.format() == INSTANCE
+                ? new ForeignMessageCache.Converted<>(message.header(), new Body.Data(message.bodyPrefix()))
+                : FOREIGN.convert(message);
+    }
+
+    @Override
+    public String name() {
+        return "mqtt";
+    }
+
+    @Override
+    public boolean isValidHeader(byte[] header) {
+        try {
+            view(header);
+            return qos(header) >= 0 && qos(header) <= 2;
+        } catch (MqttException | IndexOutOfBoundsException e) {
+            return false;
+        }
+    }
+
+    @Override
+    protected View view(byte[] header) {
+        Map<String, @Nullable Object> headers = new LinkedHashMap<>();
+        ByteBuf in = Unpooled.wrappedBuffer(header).skipBytes(PROPERTIES_AT);
+        return new View(PacketProperties.parse(in, PacketProperties.OF_MESSAGE, headers::putIfAbsent), headers);
+    }
+
+    @Override
+    public Map<String, @Nullable Object> headers(Message message) {
+        return view(message.header()).headers();
+    }
+
+    @Override
+    protected @Nullable Object field(View header, Property property) {
+        PacketProperties properties = header.properties();
+        return switch (property) {
+            case CONTENT_TYPE -> properties.get(PacketProperties.CONTENT_TYPE);
+            case REPLY_TO -> properties.get(PacketProperties.RESPONSE_TOPIC) instanceof String topic
+                    ? Topics.toKey(topic)
+                    : null;
+            case CORRELATION_ID -> properties.get(PacketProperties.CORRELATION_DATA) instanceof byte[] data
+                    ? Objects.<Object>requireNonNullElse(Wire.toText(data), new Binary(data))
+                    : null;
+            default -> null;
+        };
+    }
+
+    @Override
+    protected @Nullable Integer priority(View header) {
+        return null;
+    }
+
+    @Override
+    protected @Nullable Object applicationHeader(View header, String name) {
+        return header.headers().get(name);
+    }
+
+    @Override
+    protected PortableMessage convert(Message message, View header, Map<Property, Object> properties) {
+        Map<String, @Nullable Object> annotations = new LinkedHashMap<>();
+        if (header.properties().number(PacketProperties.PAYLOAD_FORMAT, 0) == 1) {
+            JmsMessageType.TEXT.declare(properties, annotations);
+        }
+        if (properties.get(Property.REPLY_TO) instanceof String topic) {
+            annotations.put(PortableMessage.JMS_REPLY_TO, new JmsDestination(topic, true, false).kind());
+        }
+        header.headers().keySet().removeIf(DeadLetterHeaders::isHistory);
+        return new PortableMessage(
+                null, properties, annotations, header.headers(), message.deaths(), new Body.Data(message.body()));
+    }
+
+    private static ForeignMessageCache.Converted<byte[]> fromPortable(Message message, PortableMessage source) {
+        QpidBodyConverter.Content content = QpidBodyConverter.encode(source);
+        ByteBuf out = Unpooled.buffer();
+        Body.Data body = content.body();
+        if (JmsMessageType.declaredBy(source) == JmsMessageType.TEXT && JmsMessageType.of(source) == JmsMessageType.TEXT) {
+            out.writeByte(PacketProperties.PAYLOAD_FORMAT).writeByte(1);
+        }
+        writeStrings(out, PacketProperties.CONTENT_TYPE, content.contentType());
+        if (source.text(Property.REPLY_TO) instanceof String address) {
+            boolean topic = source.annotations().get(PortableMessage.JMS_REPLY_TO) instanceof Byte kind && kind == 1;
+            QpidAddressConverter.Route route = QpidAddressConverter.toRoute(address, topic);
+            if (route.exchange().equals(TOPIC_EXCHANGE)) {
+                writeStrings(out, PacketProperties.RESPONSE_TOPIC, Topics.toName(route.key()));
+            }
+        }
+        if (source.get(Property.CORRELATION_ID) instanceof Object id) {
+            byte[] data = id instanceof Binary binary
+                    ? binary.bytes()
+                    : String.valueOf(JmsMessageIds.correlationId(id)).getBytes(UTF_8);
+            if (data.length <= Wire.MAX_STRING_BYTES) {
+                Wire.writeBinary(out.writeByte(PacketProperties.CORRELATION_DATA), data);
+            }
+        }
+        source.headers().forEach((name, value) -> {
+            Object field = FieldValueConverter.toField(value, 1);
+            if (field instanceof String || field instanceof Number || field instanceof Boolean) {
+                writeStrings(out, PacketProperties.USER, name, field.toString());
+            } else if (field instanceof UnsignedInteger number) {
+                writeStrings(out, PacketProperties.USER, name, Long.toString(number.value()));
+            }
+        });
+        // Two messages with the same ID only exchange their packet identifiers, which QoS 1 allows.
+        long id = message.publishedMillis() * 31 + Arrays.hashCode(message.header());
+        byte[] header = header(message.durable() ? 1 : 0, false, 0, id | 1, ByteBufUtil.getBytes(out));
+        return new ForeignMessageCache.Converted<>(header, body);
+    }
+
+    /** Omits a property that MQTT cannot represent. */
+    private static void writeStrings(ByteBuf out, int id, @Nullable String... texts) {
+        int start = out.writerIndex();
+        out.writeByte(id);
+        for (String text : texts) {
+            if (text == null || ByteBufUtil.utf8Bytes(text) > Wire.MAX_STRING_BYTES || DISALLOWED.matcher(text).find()) {
+                out.writerIndex(start);
+                return;
+            }
+            Wire.writeBinary(out, text.getBytes(UTF_8));
+        }
+    }
+
+    @Override
+    public List<BodyDecoder> decoders(Message message) {
+        return List.of(BodyDecoder.verbatim(0, new byte[1]));
+    }
+
+    @Override
+    public List<BodyEncoder> encoders(PortableMessage sample) {
+        return QpidBodyCodec.encoders(sample);
+    }
+}

@@ -1,0 +1,46 @@
+package io.sluicemq.protocol.mqtt;
+
+import io.sluicemq.api.session.ResumableSession.Subscription;
+import io.sluicemq.protocol.common.producer.StoredBody;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/** A decoded packet that must be processed in order. It does not refer to the input buffer. */
+sealed interface Packet {
+    int CONNECT = 1;
+    int CONNACK = 2;
+    int PUBLISH = 3;
+    int PUBACK = 4;
+    int PUBREC = 5;
+    int PUBREL = 6;
+    int PUBCOMP = 7;
+    int SUBSCRIBE = 8;
+    int SUBACK = 9;
+    int UNSUBSCRIBE = 10;
+    int UNSUBACK = 11;
+    int PINGREQ = 12;
+    int PINGRESP = 13;
+    int DISCONNECT = 14;
+
+    /** @param key null if the topic is too long */
+    record Publish(
+            int qos, boolean retain, int packetId, @Nullable String key, PacketProperties properties, byte[] body,
+            StoredBody stored) implements Packet {
+
+        Publish withBody(byte[] bytes, StoredBody chunks) {
+            return new Publish(qos, retain, packetId, key, properties, bytes, chunks);
+        }
+    }
+
+    record Release(int packetId) implements Packet {}
+
+    /**
+     * SUBSCRIBE or UNSUBSCRIBE.
+     *
+     * @param filters an invalid one is null
+     */
+    record Filters(int type, int packetId, List<@Nullable Subscription> filters, int bytes) implements Packet {}
+
+    /** The last step of the input: a DISCONNECT, an error or the end of the socket. */
+    record End(Runnable action) implements Packet {}
+}

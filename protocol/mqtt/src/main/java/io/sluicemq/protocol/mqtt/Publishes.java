@@ -1,0 +1,322 @@
+package io.sluicemq.protocol.mqtt;
+
+import static io.sluicemq.api.topology.AddressOperations.TOPIC_EXCHANGE;
+
+import io.sluicemq.api.BrokerError;
+import io.sluicemq.api.Completion;
+import io.sluicemq.api.message.Message;
+import io.sluicemq.api.message.PortableMessage;
+import io.sluicemq.api.producer.PublishRefusal;
+import io.sluicemq.api.producer.PublishResult;
+import io.sluicemq.api.session.ResumableSession;
+import io.sluicemq.base.LogEvent;
+import io.sluicemq.base.Loop;
+import io.sluicemq.base.LoopOwned;
+import io.sluicemq.protocol.common.ClientError;
+import io.sluicemq.protocol.common.connection.ConnectionReport;
+import io.sluicemq.protocol.common.connection.ParkingProducer;
+import java.util.ArrayDeque;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Publishes a connection's messages and acknowledges them (MQTT 5.0 §4.3). Acknowledgements keep the order of the
+ * publishes, except that they overtake one that has been blocked for a second.
+ */
+@LoopOwned
+final class Publishes extends ParkingProducer {
+    private static final long MAX_ORDERED_WAIT_NANOS = TimeUnit.SECONDS.toNanos(1);
+    private static final int MAX_UNACKNOWLEDGED = 0xFFFF;
+    private static final int MAX_BLOCKED_KEYS = 1024;
+
+    private final MqttConnection connection;
+    private final ResumableSession state;
+    private final long sender;
+    private final ArrayDeque<Ack> ordered = new ArrayDeque<>(0);
+    /** The publishes with QoS 2 that are not complete, by packet identifier. */
+    private final Map<Integer, Ack> receiving = new HashMap<>(0);
+    /** The hash codes of the topics of blocked publishes with QoS 0. */
+    private final Set<Integer> blockedKeys = new HashSet<>(0);
+
+    private long nextId;
+    private int pending;
+    private int overtaken;
+    private Loop.@Nullable Timer overtakeTimer;
+    private @Nullable Runnable onIdle;
+    private boolean open = true;
+
+    Publishes(MqttConnection connection, ResumableSession state, long sender, long firstId) {
+        super(connection, FlowSupport.NONE);
+        this.connection = connection;
+        this.state = state;
+        this.sender = sender;
+        this.nextId = firstId | 1; // odd, and therefore never 0
+    }
+
+    Message toMessage(Packet.Publish packet, String key) {
+        long expirySeconds = packet.properties().number(PacketProperties.MESSAGE_EXPIRY, -1);
+        nextId += 2;
+        return packet.stored().attachTo(new Message(
+                MqttMessageFormat.INSTANCE, TOPIC_EXCHANGE, key, List.of(),
+                MqttMessageFormat.header(packet.qos(), packet.retain(), sender, nextId, packet.properties().forwarded),
+                packet.body(), packet.qos() > 0, PortableMessage.DEFAULT_JMS_PRIORITY,
+                expirySeconds < 0 ? Message.NO_TTL : expirySeconds * 1000, connection.session()));
+    }
+
+    void publish(Packet.Publish packet) {
+        String key = packet.key();
+        if (pending + ordered.size() > 2 * MAX_UNACKNOWLEDGED) {
+            connection.fail(ReasonCode.RECEIVE_MAXIMUM_EXCEEDED, "the client reuses packet identifiers too early");
+        } else if (key == null) {
+            refuse(packet, ReasonCode.INVALID_TOPIC, "the topic has more than 255 bytes");
+        } else if (packet.qos() == 0) {
+            publishUnacknowledged(toMessage(packet, key), packet.retain());
+        } else if (packet.qos() == 1 || !receiving.containsKey(packet.packetId())) {
+            Ack ack = new Ack(packet);
+            if (packet.qos() == 1 || !state.isReceived(packet.packetId())) {
+                publish(toMessage(packet, key), packet.retain(), ack);
+            }
+            ack.seal();
+        }
+        packet.stored().release();
+    }
+
+    private void publish(Message message, boolean retain, Ack ack) {
+        if (retain) {
+            // First, so that the journal cannot have the message's ID without this copy.
+            connection.session().retained().put(message, ack);
+        }
+        int parked = parkedMessages();
+        PublishResult result = ack.type == Packet.PUBACK
+                ? publish(message, ack, null)
+                : publish(message, null, same -> state.publishOnce(same, ack.packetId, ack, this));
+        if (result instanceof PublishRefusal refusal) {
+            ack.setError(explain(refusal, message));
+        } else if (result.isUnroutable() && ack.type == Packet.PUBACK) {
+            ack.reason = ReasonCode.NO_SUBSCRIBERS;
+        } else if (parkedMessages() > parked) {
+            ack.blocked = true;
+            if (overtaken > 0) {
+                overtake(ordered.removeLast());
+            } else if (overtakeTimer == null) {
+                overtakeTimer = loop().schedule(MAX_ORDERED_WAIT_NANOS, this::overtakeBlocked);
+            }
+        }
+    }
+
+    /** Such a client cannot be stopped, and a read pause would stop its other topics too. */
+    private void publishUnacknowledged(Message message, boolean retain) {
+        if (retain) {
+            Completion stored = Completion.of(loop(), error -> {
+                if (error != null) {
+                    logDropped(error);
+                }
+            });
+            connection.session().retained().put(message, stored);
+            stored.seal();
+        }
+        if (connection.parkedPublishes().isNearLimit() && blockedKeys.contains(message.routingKey().hashCode())) {
+            connection.session().producers().onBlockedPublishDropped();
+            logDropped(new BrokerError.AddressFull(message.routingKey(), "", ConnectionReport.blockedOn(this)));
+            return;
+        }
+        int parked = parkedMessages();
+        if (publish(message, null, null) instanceof PublishRefusal refusal) {
+            logDropped(explain(refusal, message));
+        } else if (parkedMessages() > parked && blockedKeys.size() < MAX_BLOCKED_KEYS) {
+            blockedKeys.add(message.routingKey().hashCode());
+        }
+    }
+
+    private void logDropped(BrokerError error) {
+        connection.log().log(
+                LogEvent.SESSION_ERROR, "Dropped a publish with QoS 0: {}", ClientError.of(error).description());
+    }
+
+    void refuse(Packet.Publish packet, BrokerError error) {
+        refuse(packet, ReasonCode.of(error), ClientError.of(error).description());
+        packet.stored().release();
+    }
+
+    private void refuse(Packet.Publish packet, int reason, String text) {
+        if (packet.qos() == 0) {
+            connection.fail(reason, text);
+        } else {
+            Ack ack = new Ack(packet);
+            ack.reason = reason;
+            ack.problem = text;
+            ack.seal();
+        }
+    }
+
+    /** Handles PUBREL. The identifier may be unknown because its PUBCOMP was lost, which is no error. */
+    void release(int packetId) {
+        if (receiving.get(packetId) instanceof Ack incomplete) {
+            incomplete.released = true;
+            return;
+        }
+        pending++;
+        state.release(packetId);
+        state.whenDurable(() -> {
+            if (open) {
+                Wire.writeAck(connection.out(), Packet.PUBCOMP, packetId, ReasonCode.SUCCESS);
+            }
+            onCompleted();
+        });
+    }
+
+    private void overtakeBlocked() {
+        overtakeTimer = null;
+        ordered.removeIf(ack -> {
+            if (ack.blocked && !ack.done) {
+                overtake(ack);
+            }
+            return ack.unordered;
+        });
+        sendCompleted();
+    }
+
+    private void overtake(Ack ack) {
+        ack.unordered = true;
+        overtaken++;
+    }
+
+    private void sendCompleted() {
+        while (!ordered.isEmpty() && ordered.getFirst().done) {
+            ordered.removeFirst().send();
+        }
+    }
+
+    private void onCompleted() {
+        if (--pending == 0) {
+            connection.continueCloseLater();
+            if (onIdle instanceof Runnable waiter) {
+                onIdle = null;
+                loop().execute(waiter);
+            }
+        }
+    }
+
+    boolean hasPending() {
+        return pending > 0;
+    }
+
+    void whenIdle(Runnable task) {
+        if (pending == 0) {
+            task.run();
+        } else {
+            onIdle = task;
+        }
+    }
+
+    void stop() {
+        open = false;
+        release();
+    }
+
+    /** A PUBACK or PUBREC. */
+    private final class Ack extends Completion {
+        final int type;
+        final int packetId;
+        int reason;
+        String problem = "";
+        boolean blocked;
+        boolean unordered;
+        boolean done;
+        /** Whether the client sent PUBREL without waiting for this packet. */
+        boolean released;
+
+        Ack(Packet.Publish packet) {
+            super(connection.loop());
+            this.type = packet.qos() == 1 ? Packet.PUBACK : Packet.PUBREC;
+            this.packetId = packet.packetId();
+            pending++;
+            ordered.add(this);
+            if (type == Packet.PUBREC) {
+                receiving.put(packetId, this);
+            }
+        }
+
+        void setError(BrokerError error) {
+            reason = ReasonCode.of(error);
+            problem = ClientError.of(error).description();
+        }
+
+        @Override
+        protected void complete(@Nullable BrokerError error) {
+            if (error != null) {
+                setError(error);
+            }
+            done = true;
+            if (type == Packet.PUBREC) {
+                receiving.remove(packetId);
+            }
+            if (unordered) {
+                overtaken--;
+                send();
+            } else {
+                sendCompleted();
+            }
+            onCompleted();
+        }
+
+        /** Version 3 has no negative acknowledgement, so only a closed connection tells the client of a failure. */
+        void send() {
+            if (!open) {
+                return;
+            } else if (reason >= ReasonCode.UNSPECIFIED && !connection.isVersion5()) {
+                open = false;
+                loop().execute(() -> connection.fail(reason, problem)); // the broker may be admitting publishes
+                return;
+            } else if (reason >= ReasonCode.UNSPECIFIED && type == Packet.PUBREC) {
+                // The client reuses the identifier without a PUBREL, and the retained copy alone may have failed.
+                state.release(packetId);
+            }
+            Wire.writeAck(connection.out(), type, packetId, connection.isVersion5() ? reason : 0);
+            if (released) {
+                release(packetId);
+            }
+        }
+    }
+
+    @Override
+    public String description() {
+        return "publisher";
+    }
+
+    @Override
+    public boolean waitsForAlarms() {
+        return true;
+    }
+
+    @Override
+    public void onRejected(BrokerError error) {
+        logDropped(error);
+    }
+
+    @Override
+    protected void onParkedDrained() {
+        blockedKeys.clear();
+    }
+
+    @Override
+    protected boolean isOpen() {
+        return open;
+    }
+
+    @Override
+    protected void onFlowChanged(boolean active) {
+        // MQTT has no signal for this.
+    }
+
+    @Override
+    protected void close(BrokerError error) {
+        open = false;
+        loop().execute(() -> connection.fail(ReasonCode.QUOTA_EXCEEDED, ClientError.of(error).description()));
+    }
+}

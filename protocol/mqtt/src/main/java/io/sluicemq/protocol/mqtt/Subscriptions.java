@@ -1,0 +1,391 @@
+package io.sluicemq.protocol.mqtt;
+
+import io.netty.buffer.ByteBuf;
+import io.netty.buffer.ByteBufUtil;
+import io.netty.buffer.Unpooled;
+import io.sluicemq.api.BrokerError;
+import io.sluicemq.api.Callback;
+import io.sluicemq.api.consumer.ConsumerSpec;
+import io.sluicemq.api.consumer.Delivery;
+import io.sluicemq.api.consumer.Delivery.Outcome;
+import io.sluicemq.api.message.Message;
+import io.sluicemq.api.session.ResumableSession;
+import io.sluicemq.api.session.ResumableSession.Subscription;
+import io.sluicemq.base.LogEvent;
+import io.sluicemq.base.LoopOwned;
+import io.sluicemq.protocol.common.ClientError;
+import io.sluicemq.protocol.common.connection.CommandQueue;
+import io.sluicemq.protocol.common.connection.ProtocolConnection;
+import io.sluicemq.protocol.common.consumer.CreditedConsumer;
+import io.sluicemq.protocol.common.conversion.ForeignMessageCache;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.HashMap;
+import java.util.Iterator;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.function.Consumer;
+import java.util.function.IntConsumer;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * A connection's subscriptions and their consumers (MQTT 5.0 §3.8, §4.8). The session's queue has one copy of each
+ * message, and the subscriptions that match it at delivery decide its QoS and identifiers.
+ */
+@LoopOwned
+final class Subscriptions {
+    // The subscription options. The bits above them hold the subscription identifier.
+    static final int NO_LOCAL = 0x04;
+    private static final int QOS = 0x03;
+    private static final int RETAIN_AS_PUBLISHED = 0x08;
+    private static final int RETAINED_IF_NEW = 0x10;
+    private static final int NO_RETAINED = 0x20;
+
+    private static final int SUBSCRIPTION_BYTES = 128;
+    private static final byte[] NO_IDS = {};
+
+    private final MqttConnection connection;
+    private final ResumableSession state;
+    private final Deliveries deliveries;
+    private final CommandQueue<Packet> commands;
+    private final RetainedSender retained;
+    private final long sender;
+    private final int quota;
+    private final int window;
+    private final Map<String, Subscription> exact = new HashMap<>(0);
+    private final Map<String, Subscription> wildcards = new LinkedHashMap<>(0);
+    /** By queue. */
+    private final Map<String, MqttConsumer> consumers = new LinkedHashMap<>(0);
+
+    private @Nullable MqttConsumer own;
+    /** Whether the session's queue waits for the CONNACK, or for a SUBACK and the retained messages after it. */
+    private boolean changing = true;
+
+    private boolean started;
+    private boolean draining;
+    private int turn;
+
+    Subscriptions(MqttConnection connection, ResumableSession state, Deliveries deliveries,
+            CommandQueue<Packet> commands, long sender, int quota, int window) {
+        this.connection = connection;
+        this.state = state;
+        this.deliveries = deliveries;
+        this.commands = commands;
+        this.retained = new RetainedSender(connection, state, deliveries, this::resume);
+        this.sender = sender;
+        this.quota = quota;
+        this.window = window;
+    }
+
+    int consumerCount() {
+        return consumers.size();
+    }
+
+    private Map<String, Subscription> mapOf(String key) {
+        return Topics.hasWildcard(key) ? wildcards : exact;
+    }
+
+    /** Runs asynchronous steps one after another, without recursion. Later packets wait meanwhile. */
+    private void runAll(Iterator<Consumer<Runnable>> steps, Runnable done) {
+        if (!steps.hasNext()) {
+            done.run();
+            return;
+        }
+        Callback<@Nullable Void> next = commands.<@Nullable Void>request(_ -> runAll(steps, done), _ -> {});
+        steps.next().accept(() -> connection.loop().execute(() -> next.onSuccess(null)));
+    }
+
+    /** Resumes the stored subscriptions. Those that the user may no longer have are removed first. */
+    void restore(Runnable done, Consumer<BrokerError> failed) {
+        List<Consumer<Runnable>> steps = new ArrayList<>();
+        for (Subscription each : state.subscriptions()) {
+            if (state.mayRead(each.key())) {
+                steps.add(next -> add(each, Callback.then(next, error -> {
+                    failed.accept(error);
+                    next.run();
+                })));
+            } else {
+                connection.log().log(LogEvent.SESSION_ERROR,
+                        "Removed the subscription to '{}', which the user may no longer read", each.key());
+                steps.addFirst(next -> state.unsubscribe(each, next));
+            }
+        }
+        if (state.hasQueue()) {
+            // It may have messages although it has no subscriptions.
+            steps.add(next -> consume(new Subscription("", "", 0), Callback.always(next)));
+        }
+        runAll(steps.iterator(), done);
+    }
+
+    void start() {
+        started = true;
+        changing = false;
+        retained.restore(key -> mapOf(key).get(key) instanceof Subscription found ? retainedMatch(found) : null);
+        resume();
+    }
+
+    /** Handles SUBSCRIBE and UNSUBSCRIBE. */
+    void change(Packet.Filters packet) {
+        boolean subscribe = packet.type() == Packet.SUBSCRIBE;
+        ByteBuf content = Unpooled.buffer().writeShort(packet.packetId()).writeZero(connection.isVersion5() ? 1 : 0);
+        List<Consumer<Runnable>> steps = new ArrayList<>();
+        for (Subscription filter : packet.filters()) {
+            steps.add(next -> {
+                IntConsumer respond = reason -> {
+                    if (subscribe || connection.isVersion5()) {
+                        content.writeByte(connection.isVersion5() ? reason : Math.min(reason, ReasonCode.UNSPECIFIED));
+                    }
+                    next.run();
+                };
+                if (filter == null) {
+                    respond.accept(ReasonCode.INVALID_FILTER);
+                } else if (subscribe) {
+                    subscribe(filter, respond);
+                } else {
+                    unsubscribe(filter, respond);
+                }
+            });
+        }
+        changing = true;
+        if (own != null) {
+            own.interrupted = true;
+            own.setPaused(true);
+        }
+        runAll(steps.iterator(), () -> {
+            Wire.writePacket(connection.out(), subscribe ? Packet.SUBACK : Packet.UNSUBACK, content);
+            changing = false;
+            resume();
+        });
+    }
+
+    private void subscribe(Subscription requested, IntConsumer respond) {
+        boolean shared = !requested.group().isEmpty();
+        // A group cannot deliver exactly once, because another member receives what one has not acknowledged.
+        Subscription granted = shared && (requested.options() & QOS) == 2
+                ? new Subscription(requested.group(), requested.key(), requested.options() - 1)
+                : requested;
+        long skip = NO_RETAINED | (mapOf(granted.key()).containsKey(granted.key()) ? RETAINED_IF_NEW : 0);
+        add(granted, Callback.then(() -> {
+            if (!shared && (granted.options() & skip) == 0) {
+                retained.add(granted.key(), "", retainedMatch(granted));
+            }
+            respond.accept((int) granted.options() & QOS);
+        }, error -> respond.accept(ReasonCode.of(error))));
+    }
+
+    private void add(Subscription subscription, Callback<@Nullable Void> callback) {
+        state.subscribe(subscription, Callback.then(() -> {
+            if (subscription.group().isEmpty() && mapOf(subscription.key()).put(subscription.key(), subscription) == null) {
+                connection.session().connectionMemory().adjust(SUBSCRIPTION_BYTES);
+            }
+            consume(subscription, callback);
+        }, callback::onFailure));
+    }
+
+    private void consume(Subscription subscription, Callback<@Nullable Void> callback) {
+        String queue = state.queueOf(subscription);
+        if (consumers.get(queue) instanceof MqttConsumer existing) {
+            existing.subscription = subscription;
+            callback.onSuccess(null);
+            return;
+        } else if (connection.phase() == ProtocolConnection.Phase.CLOSED) {
+            callback.onSuccess(null);
+            return;
+        }
+        boolean shared = !subscription.group().isEmpty();
+        MqttConsumer consumer = new MqttConsumer(subscription, shared ? quota : window);
+        consumers.put(queue, consumer);
+        own = shared ? own : consumer;
+        ConsumerSpec spec = new ConsumerSpec(
+                queue, "mqtt", false, false, false, 0, ConsumerSpec.CreditMode.LIMIT, 0, false, null, Map.of());
+        consumer.subscribe(spec, Callback.of(_ -> callback.onSuccess(null), error -> {
+            // The subscription is stored, and would collect messages that the client does not expect.
+            connection.fail(ReasonCode.of(error), ClientError.of(error).description());
+            callback.onFailure(error);
+        }));
+    }
+
+    private void unsubscribe(Subscription filter, IntConsumer respond) {
+        if (filter.group().isEmpty()) {
+            boolean existed = mapOf(filter.key()).remove(filter.key()) != null;
+            connection.session().connectionMemory().adjust(existed ? -SUBSCRIPTION_BYTES : 0);
+            retained.remove(filter.key());
+            state.unsubscribe(filter, () -> respond.accept(existed ? ReasonCode.SUCCESS : ReasonCode.NO_SUBSCRIPTION));
+        } else if (consumers.remove(state.queueOf(filter)) instanceof MqttConsumer consumer) {
+            consumer.cancel(() -> state.unsubscribe(filter, () -> respond.accept(ReasonCode.SUCCESS)));
+        } else {
+            respond.accept(ReasonCode.NO_SUBSCRIPTION);
+        }
+    }
+
+    /** Continues the deliveries. The consumers share the client's quota, so each is the first in turn. */
+    void resume() {
+        if (!started || connection.isClosing()) {
+            return;
+        }
+        boolean live = !changing && retained.send();
+        if (own != null) {
+            own.setPaused(!live);
+        }
+        List<MqttConsumer> all = new ArrayList<>(consumers.values());
+        Collections.rotate(all, turn++);
+        all.stream().filter(each -> !changing || each.receiving).forEach(MqttConsumer::replenish);
+        if (live && deliveries.awaitsMessages() && !draining) {
+            findAbandoned();
+        }
+    }
+
+    /** An awaited message that is not in the drained queue will never come. */
+    private void findAbandoned() {
+        if (!(own instanceof MqttConsumer consumer)) {
+            deliveries.abandonAwaited();
+        } else if (consumer.hasDemand()) {
+            draining = true;
+            consumer.interrupted = false;
+            consumer.drain(() -> {
+                draining = false;
+                if (consumer.hasDemand() && !consumer.interrupted) {
+                    deliveries.abandonAwaited();
+                } else if (consumer.hasDemand()) {
+                    connection.loop().execute(this::resume);
+                }
+            });
+        }
+    }
+
+    private static Deliveries.Match retainedMatch(Subscription subscription) {
+        return new Deliveries.Match((int) subscription.options() & QOS, true, withId(NO_IDS, subscription));
+    }
+
+    private static byte[] withId(byte[] ids, Subscription subscription) {
+        int id = (int) (subscription.options() >> Byte.SIZE);
+        return id == 0
+                ? ids
+                : ByteBufUtil.getBytes(Wire.writeVarint(
+                        Unpooled.buffer().writeBytes(ids).writeByte(PacketProperties.SUBSCRIPTION_ID), id));
+    }
+
+    /** Adds a subscription that matches the topic to the result so far, unless it excludes the message. */
+    private Deliveries.@Nullable Match merge(
+            Deliveries.@Nullable Match match, Subscription subscription, String topic, byte[] header) {
+        long options = subscription.options();
+        if (Topics.isHidden(topic, subscription.key())
+                || ((options & NO_LOCAL) != 0 && MqttMessageFormat.sender(header) == sender)) {
+            return match;
+        }
+        boolean retain = (options & RETAIN_AS_PUBLISHED) != 0 && MqttMessageFormat.retain(header);
+        return match == null
+                ? new Deliveries.Match((int) options & QOS, retain, withId(NO_IDS, subscription))
+                : new Deliveries.Match(Math.max(match.qos(), (int) options & QOS), retain || match.retain(),
+                        withId(match.ids(), subscription));
+    }
+
+    /** Returns null if the client must not receive a message of the session's queue. */
+    private Deliveries.@Nullable Match match(Delivery delivery, byte[] header) {
+        String topic = delivery.message().address();
+        Subscription named = exact.get(topic);
+        boolean subscribed = named != null;
+        Deliveries.Match match = named == null ? null : merge(null, named, topic, header);
+        for (Subscription each : wildcards.values()) {
+            if (Subscription.matches(each.key(), topic)) {
+                subscribed = true;
+                match = merge(match, each, topic, header);
+            }
+        }
+        // The subscription has ended since the message was queued, or a divert or an operator has put it here.
+        return !subscribed
+                && (state.mayRead(topic) || connection.session().addresses().isDiverted(delivery.message(), delivery.queue()))
+                        ? new Deliveries.Match(1, false, NO_IDS)
+                        : match;
+    }
+
+    void cancel() {
+        for (MqttConsumer consumer : consumers.values()) {
+            commands.beginRequest();
+            consumer.cancel(commands::endRequest);
+        }
+    }
+
+    void saveRetained() {
+        retained.close();
+    }
+
+    /** The consumer of the session's queue or of a group's. */
+    private final class MqttConsumer extends CreditedConsumer {
+        Subscription subscription;
+        boolean receiving;
+        /** Whether it has sent or was paused since the last drain began, which may therefore have ended early. */
+        boolean interrupted;
+
+        private int earned;
+        private final Runnable earn = () -> earned++;
+
+        MqttConsumer(Subscription subscription, int credit) {
+            super(connection, MqttMessageFormat.INSTANCE);
+            this.subscription = subscription;
+            this.earned = credit;
+        }
+
+        void replenish() {
+            int messages = earned;
+            earned = 0;
+            receiving = true;
+            addCredit(messages, UNLIMITED);
+        }
+
+        boolean hasDemand() {
+            return messageCredit() > 0 && deliveries.canSend() && !changing && retained.isIdle() && !isEnded();
+        }
+
+        @Override
+        protected long send(Delivery delivery) {
+            Message message = delivery.message();
+            ForeignMessageCache.Converted<byte[]> content = MqttMessageFormat.toMqtt(message);
+            Deliveries.Match match = this == own
+                    ? match(delivery, content.header())
+                    : merge(null, subscription, message.address(), content.header());
+            if (match == null) {
+                connection.settleLater(delivery, Outcome.ACCEPTED);
+                return SKIPPED;
+            }
+            interrupted = true;
+            if (this == own && !delivery.acquiredBefore() && !deliveries.awaits(content.header())) {
+                deliveries.abandonAwaited(); // they would have preceded this one
+            }
+            connection.out(); // schedules the flush that releases the window, even if the message is held
+            deliveries.send(message, content, delivery, match, earn);
+            return 0;
+        }
+
+        @Override
+        protected boolean fits(Delivery delivery, long creditBytes) {
+            return deliveries.canSend();
+        }
+
+        @Override
+        protected boolean hasUnprocessedDeliveries() {
+            return deliveries.inFlight() > 0;
+        }
+
+        @Override
+        protected void onCancelledByBroker(String reason) {
+            connection.fail(ReasonCode.ADMINISTRATIVE_ACTION, reason);
+        }
+
+        @Override
+        public void onAccessRevoked(String reason) {
+            connection.fail(ReasonCode.NOT_AUTHORIZED, reason);
+        }
+
+        @Override
+        protected void onTooSlow(DisconnectScope scope) {
+            connection.fail(ReasonCode.QUOTA_EXCEEDED, TOO_SLOW);
+        }
+
+        @Override
+        public void onAckTimeout(String reason) {
+            connection.fail(ReasonCode.QUOTA_EXCEEDED, reason);
+        }
+    }
+}

@@ -1,0 +1,62 @@
+package io.sluicemq.protocol.mqtt;
+
+import io.sluicemq.api.session.ResumableSession.Subscription;
+import io.sluicemq.api.topology.PublishDestination;
+import org.jspecify.annotations.Nullable;
+
+/** Translates topic names and filters (MQTT 5.0 §4.7) to the keys of {@code amq.topic}, and back. */
+final class Topics {
+    private static final String SHARED = "$share/";
+
+    private Topics() {}
+
+    static boolean isName(String topic) {
+        return !topic.isEmpty() && topic.indexOf('+') < 0 && topic.indexOf('#') < 0;
+    }
+
+    /** Swaps the separators and the single-level wildcards, which is its own inverse. */
+    static String toKey(String topic) {
+        char[] chars = topic.toCharArray();
+        for (int i = 0; i < chars.length; i++) {
+            chars[i] = switch (chars[i]) {
+                case '/' -> '.';
+                case '.' -> '/';
+                case '+' -> '*';
+                case '*' -> '+';
+                default -> chars[i];
+            };
+        }
+        return new String(chars);
+    }
+
+    /** A key of another protocol may be empty or have characters that no topic name may contain. */
+    static String toName(String key) {
+        return key.isEmpty() ? "_" : toKey(key).replace('+', '_').replace('#', '_').replace('\0', '_');
+    }
+
+    /** Returns null if the filter is invalid, or too long for a binding key. */
+    static @Nullable Subscription parseFilter(String text, long options) {
+        String[] parts = text.startsWith(SHARED) ? text.split("/", 3) : new String[] {"", "", text};
+        if (parts.length < 3 || parts[2].isEmpty() || (text.startsWith(SHARED) && !isName(parts[1]))
+                || !PublishDestination.fits(parts[1]) || !PublishDestination.fits(parts[2])) {
+            return null;
+        }
+        String[] levels = parts[2].split("/", -1);
+        for (int i = 0; i < levels.length; i++) {
+            boolean wildcard = levels[i].equals("+") || (levels[i].equals("#") && i == levels.length - 1);
+            if (!wildcard && !levels[i].isEmpty() && !isName(levels[i])) {
+                return null;
+            }
+        }
+        return new Subscription(parts[1], toKey(parts[2]), options);
+    }
+
+    static boolean hasWildcard(String key) {
+        return key.indexOf('*') >= 0 || key.indexOf('#') >= 0;
+    }
+
+    /** A leading wildcard does not match a topic that starts with a dollar sign (MQTT-4.7.2-1). */
+    static boolean isHidden(String topic, String key) {
+        return topic.startsWith("$") && !key.startsWith("$");
+    }
+}
