@@ -20,7 +20,7 @@ import io.sluicemq.broker.journal.SessionRecord.State;
 import io.sluicemq.broker.memory.Budget;
 import io.sluicemq.broker.recovery.RecoveredSession;
 import io.sluicemq.broker.settings.SessionQueues;
-import io.sluicemq.store.RecordVersion;
+import io.sluicemq.store.disk.RecordVersion;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.Collection;

@@ -21,6 +21,8 @@ import io.sluicemq.api.producer.PublishResult;
 import io.sluicemq.api.session.Broker;
 import io.sluicemq.api.session.BrokerSession;
 import io.sluicemq.api.session.ConnectionMemory;
+import io.sluicemq.api.session.ResumableSession;
+import io.sluicemq.api.session.RetainedMessages;
 import io.sluicemq.api.session.SessionListener;
 import io.sluicemq.api.session.XaSession;
 import io.sluicemq.api.topology.AddressOperations;
@@ -426,6 +428,21 @@ final class StubBrokerSession
     @Override
     public ConversionStore conversions() {
         return ((LoopBodyStore) bodies()).conversions(new SharedBudget(32 << 20).open());
+    }
+
+    @Override
+    public RetainedMessages retained() {
+        throw new UnsupportedOperationException();
+    }
+
+    @Override
+    public void resume(boolean discard, long expiryMillis, Callback<ResumableSession> callback) {
+        throw new UnsupportedOperationException();
+    }
+
+    @Override
+    public void onBlockedPublishDropped() {
+        throw new UnsupportedOperationException();
     }
 
     @Override

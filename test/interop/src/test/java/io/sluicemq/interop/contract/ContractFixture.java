@@ -76,6 +76,10 @@ final class ContractFixture {
         return connection;
     }
 
+    int port() {
+        return broker.server().amqpPort();
+    }
+
     /** The caller closes the proxy. */
     TcpProxy proxy() throws IOException {
         return TcpProxy.to(broker.server().amqpPort());

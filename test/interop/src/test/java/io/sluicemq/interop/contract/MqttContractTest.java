@@ -1,0 +1,69 @@
+package io.sluicemq.interop.contract;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.BlockingQueue;
+import java.util.concurrent.LinkedBlockingQueue;
+import java.util.concurrent.TimeUnit;
+import org.eclipse.paho.mqttv5.client.MqttAsyncClient;
+import org.eclipse.paho.mqttv5.client.MqttConnectionOptions;
+import org.eclipse.paho.mqttv5.client.persist.MemoryPersistence;
+import org.eclipse.paho.mqttv5.common.MqttMessage;
+import org.eclipse.paho.mqttv5.common.MqttSubscription;
+import org.eclipse.paho.mqttv5.common.packet.MqttProperties;
+import org.eclipse.paho.mqttv5.common.packet.UserProperty;
+
+/** MQTT has only topics, so Paho is every client's peer here instead of a {@link ContractClient}. */
+class MqttContractTest {
+    private static final String LARGE = "grüße 日本 ".repeat(20_000);
+
+    @Contract(ContractFeature.TOPICS)
+    void shouldExchangeMessagesWithMqtt(ContractFixture fixture) throws Exception {
+        String name = fixture.topic().name();
+        ContractSession session = fixture.session();
+        ContractSession.Receiver receiver = session.consume(topic(name + ".up"));
+        BlockingQueue<MqttMessage> received = new LinkedBlockingQueue<>();
+        MqttAsyncClient paho = new MqttAsyncClient("tcp://127.0.0.1:" + fixture.port(), name, new MemoryPersistence());
+        MqttConnectionOptions options = new MqttConnectionOptions();
+        options.setUserName(ContractBroker.USER);
+        options.setPassword(ContractBroker.PASSWORD.getBytes(UTF_8));
+        long timeout = ContractFixture.TIMEOUT.toMillis();
+        paho.connect(options).waitForCompletion(timeout);
+        try {
+            MqttProperties subscription = new MqttProperties();
+            subscription.setSubscriptionIdentifiers(List.of(0)); // Paho reads the first one
+            paho.subscribe(new MqttSubscription(name + "/down/+", 2), null, null, (_, message) -> received.add(message),
+                    subscription).waitForCompletion(timeout);
+            for (String text : List.of("grüße", LARGE)) {
+                MqttProperties properties = new MqttProperties();
+                properties.setPayloadFormat(true);
+                properties.setCorrelationData("c1".getBytes(UTF_8));
+                properties.setUserProperties(List.of(new UserProperty("n", "1")));
+                paho.publish(name + "/up", new MqttMessage(text.getBytes(UTF_8), 2, false, properties))
+                        .waitForCompletion(timeout);
+                ContractMessage up = receiver.receive();
+                receiver.settle();
+                assertThat(up.text()).withFailMessage("The body changed").isEqualTo(text);
+                assertThat(up.correlationId()).isEqualTo("c1");
+                assertThat(up.properties().get("n")).hasToString("1");
+
+                session.send(topic(name + ".down.x"), new ContractMessage(text, Map.of("n", 2), "c2", null, false));
+                MqttMessage down = received.poll(timeout, TimeUnit.MILLISECONDS);
+                assertThat(new String(down.getPayload(), UTF_8)).withFailMessage("The body changed").isEqualTo(text);
+                assertThat(down.getQos()).isEqualTo(1);
+                assertThat(down.getProperties().getCorrelationData()).asString(UTF_8).isEqualTo("c2");
+                assertThat(down.getProperties().getUserProperties()).contains(new UserProperty("n", "2"));
+            }
+        } finally {
+            paho.disconnect(0).waitForCompletion(timeout);
+            paho.close(true);
+        }
+    }
+
+    private static ContractDestination topic(String name) {
+        return new ContractDestination(ContractDestination.Kind.TOPIC, name, null);
+    }
+}

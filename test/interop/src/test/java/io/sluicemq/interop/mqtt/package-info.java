@@ -1,0 +1,2 @@
+/** Tests of MQTT. */
+package io.sluicemq.interop.mqtt;

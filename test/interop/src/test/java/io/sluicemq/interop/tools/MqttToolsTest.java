@@ -1,0 +1,61 @@
+package io.sluicemq.interop.tools;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.sluicemq.interop.lab.InteropExtension;
+import io.sluicemq.interop.lab.InteropFixture;
+import java.util.Map;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.extension.ExtendWith;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
+
+/** The Mosquitto tools and MQTT.js. */
+@ExtendWith(InteropExtension.class)
+@Tag("full")
+class MqttToolsTest {
+    private static final String MQTT_JS = """
+            const [url, version] = process.argv.slice(-2);
+            const client = require('mqtt').connect(url, {
+                username: 'guest', password: 'guest', protocolVersion: +version, reconnectPeriod: 0});
+            const topic = client.options.clientId;
+            client.on('message', (_, payload, packet) => {
+                console.log(packet.qos + ' ' + payload.length);
+                client.end();
+            });
+            client.subscribe(topic + '/#', {qos: 2}, () => client.publish(topic, 'x'.repeat(300000), {qos: 2}));
+            """;
+
+    @ParameterizedTest
+    @ValueSource(strings = {"31", "311", "5"})
+    void shouldServeTheMosquittoTools(String version, InteropFixture lab) throws Exception {
+        ExternalClientProcess.assumeInstalled("mosquitto_pub", "mosquitto-clients");
+        lab.deleteAfterTest("amq.retained");
+        String topic = "mosquitto/" + version;
+        String common = " -h 127.0.0.1 -p %d -u guest -P guest -V %s -t %s -q 2 ".formatted(
+                lab.broker().port(), version, topic);
+        String subscribe = "mosquitto_sub" + common + "-i tools" + version;
+
+        run(subscribe + " -c -E");
+        run("mosquitto_pub" + common + "-m one");
+        run("mosquitto_pub" + common + "-m two -r");
+        assertThat(run(subscribe + " -c -C 3 -F %r:%p").lines()).containsExactlyInAnyOrder("0:one", "0:two", "1:two");
+        run("mosquitto_pub" + common + "-n -r");
+        run(subscribe + " -E");
+    }
+
+    private static String run(String command) throws Exception {
+        return ExternalClientProcess.run("", command.split(" "));
+    }
+
+    @ParameterizedTest
+    @CsvSource({"mqtt, 4", "ws, 5"})
+    void shouldServeMqttJs(String scheme, String version, InteropFixture lab) throws Exception {
+        try (ExternalClientProcess node = ExternalClientProcess.start(
+                Map.of("NODE_PATH", NodeClient.MQTT.installed().toString()), MQTT_JS, "node", "-",
+                scheme + "://127.0.0.1:" + lab.broker().port(), version)) {
+            node.awaitLine("2 300000");
+        }
+    }
+}
