@@ -353,6 +353,15 @@ stomp:
   # `requeue`.
   #nack: dead-letter
 
+# MQTT settings.
+mqtt:
+  # Maximum unacknowledged deliveries of one connection. A lower Receive Maximum of the client takes
+  # precedence.
+  #max-in-flight: 256
+  # Maximum time for which a session and its messages are kept without a connection. If unset, the client
+  # decides, and a persistent session of version 3 never expires.
+  #max-session-expiry: 7d
+
 # The origins of web pages that may open a WebSocket, such as `https://shop.example.com`, or `*` for all.
 # Pages on a loopback address and clients that send no origin are always accepted.
 #websocket-origins: []

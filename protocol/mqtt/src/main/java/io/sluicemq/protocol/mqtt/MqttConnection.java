@@ -129,7 +129,9 @@ final class MqttConnection extends ProtocolConnection {
                                 resume(connect, clientId);
                             }
                         }, this::refuse),
-                error -> fail(connect.user() == null ? ReasonCode.NOT_AUTHORIZED : ReasonCode.BAD_CREDENTIALS,
+                error -> fail(error instanceof BrokerError.Unavailable
+                        ? ReasonCode.UNAVAILABLE
+                        : connect.password() == null ? ReasonCode.NOT_AUTHORIZED : ReasonCode.BAD_CREDENTIALS,
                         ClientError.of(error).description())));
     }
 

@@ -24,7 +24,8 @@ import org.jspecify.annotations.Nullable;
 final class MqttDecoder implements BodyAssembler.Listener {
     static final int MAX_ALIASES = 16;
 
-    private static final int MAX_CONNECT_BYTES = 16 << 10;
+    /** Enough for a token of 16 KiB and a will. */
+    private static final int MAX_CONNECT_BYTES = 32 << 10;
     /** The limit on every later packet, without the payload of a PUBLISH. */
     private static final int MAX_HEADER_BYTES = 128 << 10;
 

@@ -246,7 +246,7 @@ class MqttTest {
         for (int id = 1; id <= 3; id++) {
             client.publish(t + "/full", QOS1, id, "", new byte[1]);
         }
-        client.publish(t + "/free", QOS1, 4, "", new byte[1]);
+        client.publish(t + "/free/a", QOS1, 4, "", new byte[1]);
         for (int id : new int[] {1, 2, 4}) {
             assertThat(client.expect(PUBACK).id()).isEqualTo(id);
         }
