@@ -107,7 +107,7 @@ final class ServerResumableSession implements ResumableSession {
         // The binding is durable first, so that a stored subscription never lacks it.
         session.topology().declareAuthorized(
                 new QueueSpec(queue, durable, !durable, false, shared ? Map.of("x-shared", true) : Map.of()),
-                Ownership.subscription(session.user()),
+                Ownership.subscription(session.principal().id()),
                 new TopologyWriter.InitialBinding(TOPIC_EXCHANGE, subscription.key()),
                 Callback.of(_ -> {
                     state.put(context, name, subscription.options(), 0, 0);

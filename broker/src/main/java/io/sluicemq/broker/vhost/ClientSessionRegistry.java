@@ -73,7 +73,7 @@ public final class ClientSessionRegistry {
 
     public void open(Request request) {
         ClientSession found = sessions.get(request.clientId());
-        String user = request.owner().principal().name();
+        String user = request.owner().principal().id();
         boolean own = found != null && found.state.user().equals(user);
         if (host.home().journal() != null && !host.home().requireJournal().canWrite(RecordVersion.V2)) {
             request.response().failed(loop(), new BrokerError.Unavailable(RecordVersion.V2.refusal("MQTT")));
