@@ -255,7 +255,7 @@ final class PermissionRound {
         Set<String> remaining = resources(http);
         resources.stream().filter(each -> !remaining.contains(each))
                 .forEach(each -> model.checkDeleted(each.substring(each.indexOf(' ') + 1)));
-        for (JsonNode queue : http.call("GET", "queues/%2F", null)) {
+        for (JsonNode queue : http.call("GET", "queues/%2F?internal=true", null)) {
             if (!queue.path("exclusive").asBoolean()) {
                 open(admin);
                 tryRun(() -> admin.receive(queue.path("name").asString(), Integer.MAX_VALUE));
@@ -293,7 +293,7 @@ final class PermissionRound {
         subscriber.createTemporary(false);
         subscriber.createTemporary(true);
         subscriber.subscribe("prices");
-        for (JsonNode queue : http.call("GET", "queues/%2F", null)) {
+        for (JsonNode queue : http.call("GET", "queues/%2F?internal=true", null)) {
             String name = queue.path("name").asString();
             if (queue.path("exclusive").asBoolean() && !isKnown(name)) {
                 generatedNames.add(name);
