@@ -11,6 +11,7 @@ import jakarta.jms.Session;
 import jakarta.jms.Topic;
 import jakarta.jms.XAConnection;
 import jakarta.jms.XASession;
+import java.lang.reflect.Field;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.Collections;
@@ -81,6 +82,12 @@ final class FailoverJmsClient implements HistoryClient {
         Object opened = library.connect(ports, clientId, useXa);
         connection = opened instanceof Connection jakarta ? jakarta : JavaxJmsAdapter.adapt(opened);
         legacyQpid = opened instanceof AMQConnection qpid ? qpid : null;
+        if (legacyQpid != null && useXa) {
+            // After an XA error, this library waits a minute for a new session on the lost connection. It has no option.
+            Object delegate = field(AMQConnection.class, "_delegate").get(legacyQpid);
+            Object transport = field(delegate.getClass(), "_qpidConnection").get(delegate);
+            field(transport.getClass(), "timeout").setLong(transport, 5_000);
+        }
         try {
             if (legacyQpid == null && !clientId.isEmpty()) {
                 connection.setClientID(clientId);
@@ -91,6 +98,12 @@ final class FailoverJmsClient implements HistoryClient {
             connection.close();
             throw e;
         }
+    }
+
+    private static Field field(Class<?> type, String name) throws NoSuchFieldException {
+        Field field = type.getDeclaredField(name);
+        field.setAccessible(true);
+        return field;
     }
 
     private void openSessions() throws JMSException {
