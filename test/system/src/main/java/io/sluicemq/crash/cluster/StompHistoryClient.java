@@ -16,7 +16,7 @@ final class StompHistoryClient implements HistoryClient {
 
     StompHistoryClient(int port, String queue) throws IOException {
         this.queue = queue;
-        client = new StompClient(port, ClusterProcesses.TIMEOUT, "login", "guest", "passcode", "guest", "heart-beat", "0,0");
+        client = new StompClient(port, ClusterProcesses.TIMEOUT, "heart-beat", "0,0");
         client.write("BEGIN", new byte[0], "transaction", NAME);
     }
 
