@@ -75,7 +75,7 @@ class MainIT {
                 .containsSubsequence(
                         "  -A, --all-vhosts           Include all virtual hosts.",
                         "  -h, --help                 Show this help message and exit.", "Connection options:",
-                        "                             ~/.config/sluicemq/cli.yaml).", "",
+                        "                               or the current context).", "",
                         "  sluicemq get queues --sort depth --reverse --limit 10")
                 .allMatch(line -> line.length() <= 80);
         out.getBuffer().setLength(0);
