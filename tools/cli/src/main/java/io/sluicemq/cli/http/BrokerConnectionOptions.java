@@ -71,14 +71,14 @@ public final class BrokerConnectionOptions {
 
     /** Returns the options that were given, by their keys in a context file. */
     Map<String, String> toContext() throws InvalidClientConfigException {
-        if (context != null) {
-            throw new InvalidClientConfigException("--context cannot be saved in a context");
-        }
         Map<String, String> values = new LinkedHashMap<>();
         for (OptionSpec option : spec.options()) {
             if (includes(option) && option.getValue() instanceof Object value) {
-                values.put(option.longestName().substring(2),
-                        (value instanceof Path file ? file.toAbsolutePath() : value).toString());
+                String key = option.longestName().substring(2);
+                if (!CliConfigFile.KEYS.contains(key)) {
+                    throw new InvalidClientConfigException("--" + key + " cannot be saved in a context");
+                }
+                values.put(key, (value instanceof Path file ? file.toAbsolutePath() : value).toString());
             }
         }
         return values;

@@ -17,7 +17,7 @@ import org.snakeyaml.engine.v2.exceptions.YamlEngineException;
 /** Reads the context file ({@code cli.yaml}), which stores connection settings. */
 final class CliConfigFile {
 
-    private static final List<String> KEYS = List.of("url", "user", "password", "password-file", "vhost", "ca");
+    static final List<String> KEYS = List.of("url", "user", "password", "password-file", "vhost", "ca");
     private static final Set<PosixFilePermission> OTHERS = Set.of(
             PosixFilePermission.GROUP_READ, PosixFilePermission.GROUP_WRITE, PosixFilePermission.OTHERS_READ,
             PosixFilePermission.OTHERS_WRITE);
