@@ -42,13 +42,13 @@ listeners:
       # PEM file with the private key, in PKCS#8 format. If unset, the key is in the file of `certificate`.
       #key: server.key
       # Password of the key store in `certificate`.
-      #store-password: 
+      #store-password: "change me"
       # Password of an encrypted key. If unset, `store-password`.
-      #key-password: 
+      #key-password: "change me"
       # Entry to use if the key store has several keys.
-      #key-alias: 
+      #key-alias: server
       # Password of the CA file if it is a PKCS#12 or JKS trust store.
-      #ca-password: 
+      #ca-password: "change me"
       # PEM file or trust store with the CA certificates trusted to issue client certificates.
       #client-ca: clients.pem
       # Client certificate authentication. `none`: not requested. `optional`: requested. `required`: clients
@@ -58,7 +58,7 @@ listeners:
       #min-version: "1.2"
     # User for [clients without credentials](../guides/security.md#clients-without-credentials). If unset,
     # they are refused.
-    #anonymous-user: 
+    #anonymous-user: ann
     # SASL mechanisms for clients with credentials. Protocols without SASL need `PLAIN` for passwords. If
     # empty, all.
     #sasl-mechanisms: []
@@ -97,11 +97,11 @@ http:
     # PEM file with the private key, in PKCS#8 format. If unset, the key is in the file of `certificate`.
     #key: server.key
     # Password of the key store in `certificate`.
-    #store-password: 
+    #store-password: "change me"
     # Password of an encrypted key. If unset, `store-password`.
-    #key-password: 
+    #key-password: "change me"
     # Entry to use if the key store has several keys.
-    #key-alias: 
+    #key-alias: server
     # Minimum TLS version.
     #min-version: "1.2"
 
@@ -683,13 +683,13 @@ bridges:
       # PEM file with the private key, in PKCS#8 format. If unset, the key is in the file of `certificate`.
       #key: link.key
       # Password of the key store in `certificate`.
-      #store-password: 
+      #store-password: "change me"
       # Password of an encrypted key. If unset, `store-password`.
-      #key-password: 
+      #key-password: "change me"
       # Entry to use if the key store has several keys.
-      #key-alias: 
+      #key-alias: server
       # Password of the CA file if it is a PKCS#12 or JKS trust store.
-      #ca-password: 
+      #ca-password: "change me"
       # Minimum TLS version.
       #min-version: "1.2"
 
@@ -741,13 +741,13 @@ federations:
       # PEM file with the private key, in PKCS#8 format. If unset, the key is in the file of `certificate`.
       #key: link.key
       # Password of the key store in `certificate`.
-      #store-password: 
+      #store-password: "change me"
       # Password of an encrypted key. If unset, `store-password`.
-      #key-password: 
+      #key-password: "change me"
       # Entry to use if the key store has several keys.
-      #key-alias: 
+      #key-alias: server
       # Password of the CA file if it is a PKCS#12 or JKS trust store.
-      #ca-password: 
+      #ca-password: "change me"
       # Minimum TLS version.
       #min-version: "1.2"
 
@@ -781,13 +781,13 @@ federations:
     # the cluster, so do not use the clients' CA.
     #ca: cluster.pem
     # Password of the key store in `certificate`.
-    #store-password: 
+    #store-password: "change me"
     # Password of an encrypted key. If unset, `store-password`.
-    #key-password: 
+    #key-password: "change me"
     # Entry to use if the key store has several keys.
-    #key-alias: 
+    #key-alias: server
     # Password of the CA file if it is a PKCS#12 or JKS trust store.
-    #ca-password: 
+    #ca-password: "change me"
   # A follower starts an election when the leader has been silent for between half of this time and all of it.
   #election-timeout: 1s
   # `forward`: a follower relays its clients to the leader. `redirect`: it redirects AMQP 1.0 clients and

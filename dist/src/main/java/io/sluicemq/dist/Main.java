@@ -3,6 +3,7 @@ package io.sluicemq.dist;
 import io.sluicemq.cli.HelpRenderer;
 import io.sluicemq.cli.UsageErrorHandler;
 import io.sluicemq.cli.admin.AddressLimitCommand;
+import io.sluicemq.cli.admin.AuthCommand;
 import io.sluicemq.cli.admin.BridgeCommand;
 import io.sluicemq.cli.admin.BrowseCommand;
 import io.sluicemq.cli.admin.CloseConnectionCommand;
@@ -61,7 +62,7 @@ public final class Main implements Runnable {
 
     /** In help order. */
     private static final List<String> COMMANDS = List.of(
-            "serve", "user", "group",
+            "serve", "user", "group", "auth",
             "status", "get", "describe", "top", "why", "declare", "delete", "send",
             "receive", "subscribe", "request",
             "browse", "purge", "move", "copy", "retry", "deliver", "export-messages", "import-messages",
@@ -141,6 +142,7 @@ public final class Main implements Runnable {
             case "link" -> new BridgeCommand();
             case "xa" -> new XaCommand();
             case "cluster" -> new CommandLine(new ClusterCommand()).addSubcommand(new ForceRecoverCommand());
+            case "auth" -> new AuthCommand();
             case "reload" -> new ReloadCommand();
             case "bench" -> ToolLoader.load("io.sluicemq.bench.BenchCommand");
             case "config" -> new ConfigCommand();

@@ -102,6 +102,11 @@ public record PermissionGrant(List<ResourceNamePattern> configure, List<Resource
     }
 
     @Override
+    public boolean mayAllowSomeMatching(Permission permission, String bindingKey) {
+        return patternsOf(permission).stream().anyMatch(pattern -> pattern.mayMatchSomeOf(bindingKey));
+    }
+
+    @Override
     public boolean allowsKey(Permission permission, String exchange, @Nullable String key) {
         if (!VirtualHostPermissions.super.allowsKey(permission, exchange, key)) {
             return false;

@@ -139,6 +139,12 @@ public final class ResourceNamePattern {
         return matchesAll || regex == null && !hasVariables && wildcards.covers(WildcardPattern.of(bindingKey));
     }
 
+    boolean mayMatchSomeOf(String bindingKey) {
+        return WildcardPattern.hasWildcardCharacter(bindingKey)
+                ? regex != null || wildcards.overlaps(WildcardPattern.of(bindingKey))
+                : matches(bindingKey);
+    }
+
     /** Like {@link #matchesAllOf}, but a regular expression is applied to the key's text, as in RabbitMQ. */
     boolean matchesBindingKey(String key) {
         return regex == null ? matchesAllOf(key) : matches(key);

@@ -3,9 +3,11 @@ package io.sluicemq.security;
 import io.sluicemq.api.auth.Authenticator.Peer;
 import io.sluicemq.api.auth.SaslStep;
 import io.sluicemq.api.auth.UserAccess;
+import io.sluicemq.api.users.AccountKind;
 import java.util.Arrays;
 import java.util.Collection;
 import java.util.HashMap;
+import java.util.LinkedHashMap;
 import java.util.Map;
 import java.util.Objects;
 import org.jspecify.annotations.Nullable;
@@ -69,6 +71,14 @@ public final class UserAccountsSnapshot {
     public UserAccess resolve(UserAccess own, Collection<String> groupNames) {
         UserAccess all = groupNames.stream().map(groups::get).filter(Objects::nonNull).reduce(own, UserAccess::union);
         return all.withLimits(all.limits().with(own.limits().limits()));
+    }
+
+    /** Returns the user's own access and that of each group, by a description such as {@code group 'devices'}. */
+    Map<String, UserAccess> sourcesOf(User user) {
+        Map<String, UserAccess> sources = new LinkedHashMap<>(Map.of(user.toString(), user.access()));
+        user.groups().forEach(
+                name -> sources.put(AccountKind.GROUP.describe(name), groups.getOrDefault(name, UserAccess.NONE)));
+        return sources;
     }
 
     UserAccess accessOf(User user) {

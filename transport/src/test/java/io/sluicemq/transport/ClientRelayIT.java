@@ -7,6 +7,7 @@ import static org.awaitility.Awaitility.await;
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.Unpooled;
 import io.sluicemq.api.auth.Authenticator;
+import io.sluicemq.api.auth.LoginPolicy;
 import io.sluicemq.api.bridge.BridgeTlsConfig;
 import io.sluicemq.api.bridge.BridgeUrl;
 import io.sluicemq.api.transport.Protocol;
@@ -175,7 +176,8 @@ class ClientRelayIT {
             return StubProtocol.echo().open(wire);
         }));
         RelayHeader header =
-                new RelayHeader("name", new Authenticator.Peer("192.0.2.1:1", false, new X500Principal("CN=alice")),
+                new RelayHeader("name", new Authenticator.Peer("192.0.2.1:1", false, new X500Principal("CN=alice"),
+                        new LoginPolicy("public", List.of("PLAIN", "EXTERNAL"))),
                         new TransportConnection.EntryPoint("b", true));
         ByteBuf bytes = Unpooled.buffer();
         header.write(bytes);

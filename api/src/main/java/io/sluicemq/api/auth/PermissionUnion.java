@@ -36,4 +36,9 @@ record PermissionUnion(List<VirtualHostPermissions> parts) implements VirtualHos
     public VirtualHostPermissions with(PatternVariables variables) {
         return new PermissionUnion(parts.stream().map(part -> part.with(variables)).toList());
     }
+
+    @Override
+    public boolean mayAllowSomeMatching(Permission permission, String bindingKey) {
+        return parts.stream().anyMatch(part -> part.mayAllowSomeMatching(permission, bindingKey));
+    }
 }

@@ -65,4 +65,9 @@ public interface VirtualHostPermissions {
     default VirtualHostPermissions with(PatternVariables variables) {
         return this;
     }
+
+    /** Returns whether the permission may cover some name that a binding key matches. True if that is uncertain. */
+    default boolean mayAllowSomeMatching(Permission permission, String bindingKey) {
+        return allows(permission, bindingKey);
+    }
 }

@@ -7,6 +7,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
+import org.jspecify.annotations.Nullable;
 
 /** Manages the users of a running broker. */
 public interface UserDirectory extends AccountDirectory {
@@ -45,6 +46,17 @@ public interface UserDirectory extends AccountDirectory {
      * @return the user, or empty if authentication fails; the reason is logged
      */
     CompletableFuture<Optional<UserView>> login(String name, byte[] password, InetSocketAddress from);
+
+    /**
+     * Decides by the permissions of a user and the user's groups. Rights that follow from ownership are not considered.
+     *
+     * @param permission {@code configure}, {@code write} or {@code read}
+     * @param key a routing key or binding key if {@code resource} is an exchange, otherwise null
+     * @param clientId empty for none
+     * @throws UserChangeException if the user does not exist
+     */
+    AccessDecision explain(
+            String user, String permission, String virtualHost, String resource, @Nullable String key, String clientId);
 
     /** Converts patterns to one RabbitMQ-style regular expression, which matches no name if the list is empty. */
     String regex(List<String> patterns);

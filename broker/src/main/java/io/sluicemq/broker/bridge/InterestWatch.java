@@ -2,6 +2,8 @@ package io.sluicemq.broker.bridge;
 
 import static java.util.Objects.requireNonNull;
 
+import io.sluicemq.api.auth.Permission;
+import io.sluicemq.api.auth.VirtualHostPermissions;
 import io.sluicemq.api.bridge.BridgeInterest;
 import io.sluicemq.api.bridge.BridgeOperations;
 import io.sluicemq.api.bridge.BridgeQueueSpec;
@@ -17,6 +19,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.function.Consumer;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /** Derives this node's interests from its bindings or reply routes on the home loop, and reports them to a session. */
@@ -54,6 +57,11 @@ final class InterestWatch implements BridgeOperations.Watch, SessionBridgeOperat
         loop.send(host.home().loop, rescan::stop);
     }
 
+    @Override
+    public void accessChanged() {
+        loop.send(host.home().loop, rescan::onRoutesChanged);
+    }
+
     private int scan() {
         Map<InterestKey, BridgeInterest> found = new LinkedHashMap<>();
         int examined = spec.isForReplies() ? scanNodes(found) : scanBindings(found);
@@ -78,6 +86,7 @@ final class InterestWatch implements BridgeOperations.Watch, SessionBridgeOperat
     private int scanBindings(Map<InterestKey, BridgeInterest> found) {
         RoutingTable<QueueProxy> table = host.table();
         int examined = table.exchangeCount();
+        VirtualHostPermissions granted = links.session.principal().permissionsIn(host.name(), "");
         for (Exchange<QueueProxy> exchange : table.exchanges()) {
             if (BridgeBindings.isRelevant(spec, exchange)) {
                 examined += exchange.bindingCount();
@@ -85,7 +94,7 @@ final class InterestWatch implements BridgeOperations.Watch, SessionBridgeOperat
                     String key = BridgeBindings.isTopicExchange(exchange.name())
                             ? BridgeBindings.narrow(spec, binding.routingKey())
                             : binding.routingKey();
-                    if (key != null
+                    if (key != null && mayKnow(granted, exchange.name(), key)
                             && !BridgeBindings.crossesAsQueue(spec, host.rules(), binding.destination())
                             && BridgeBindings.toInterest(table, binding) instanceof BridgeInterest interest) {
                         add(found, interest, key);
@@ -94,6 +103,12 @@ final class InterestWatch implements BridgeOperations.Watch, SessionBridgeOperat
             }
         }
         return examined;
+    }
+
+    /** The peer learns of a subscription only if its user has a permission for some of the messages. */
+    private static boolean mayKnow(VirtualHostPermissions granted, String exchange, String key) {
+        return Stream.of(Permission.WRITE, Permission.READ).anyMatch(permission -> granted.allows(permission, exchange)
+                || BridgeBindings.isTopicExchange(exchange) && granted.mayAllowSomeMatching(permission, key));
     }
 
     /** Keeps the nearest of equal interests. */

@@ -50,6 +50,7 @@ public final class ConsoleHttpRoutes {
             "pages/queues.js",
             "pages/settings.js",
             "pages/topics.js",
+            "pages/groups.js",
             "pages/users.js",
             "pages/vhosts.js",
             "pages/why.js",

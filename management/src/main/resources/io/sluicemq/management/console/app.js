@@ -21,6 +21,7 @@ import {events} from './pages/events.js';
 import {episodes} from './pages/episodes.js';
 import {settings} from './pages/settings.js';
 import {user, users} from './pages/users.js';
+import {group, groups} from './pages/groups.js';
 import {permissions} from './pages/permissions.js';
 import {vhost, vhosts} from './pages/vhosts.js';
 
@@ -44,6 +45,7 @@ const PAGES = {
     why: {0: episodes},
     vhosts: {0: vhosts, 1: vhost},
     users: {0: users, 1: user},
+    groups: {0: groups, 1: group},
     permissions: {0: permissions},
     settings: {0: settings},
 };
@@ -53,7 +55,8 @@ const MENU = [
     ['', 'Overview'], ['flow', 'Flow map'], ['why', 'Why blocked'], ['queues', 'Queues'], ['topics', 'Topics'],
     ['subscriptions', 'Subscriptions'], ['addresses', 'Addresses'], ['exchanges', 'Exchanges'], ['connections', 'Connections'],
     ['links', 'Bridges'], ['events', 'Events'], ['cluster', 'Cluster'], ['vhosts', 'Virtual hosts'],
-    ['users', 'Users', 'administrator'], ['permissions', 'Permissions', 'administrator'], ['settings', 'Settings', 'administrator'],
+    ['users', 'Users', 'administrator'], ['groups', 'Groups', 'administrator'],
+    ['permissions', 'Permissions', 'administrator'], ['settings', 'Settings', 'administrator'],
 ];
 
 const model = {

@@ -2,7 +2,10 @@ package io.sluicemq.server.users;
 
 import io.sluicemq.api.admin.ClusterUnavailableException;
 import io.sluicemq.api.auth.Authenticator.Peer;
+import io.sluicemq.api.auth.PatternVariables;
+import io.sluicemq.api.auth.Permission;
 import io.sluicemq.api.auth.UserAccess;
+import io.sluicemq.api.users.AccessDecision;
 import io.sluicemq.api.users.AccountDirectory;
 import io.sluicemq.api.users.AccountKind;
 import io.sluicemq.api.users.AdminRole;
@@ -17,6 +20,7 @@ import io.sluicemq.base.AuditLogger;
 import io.sluicemq.base.LogEvent;
 import io.sluicemq.base.SnapshotRef;
 import io.sluicemq.base.option.InvalidOptionValueException;
+import io.sluicemq.security.AccessQuestion;
 import io.sluicemq.security.HashedPassword;
 import io.sluicemq.security.PermissionGrant;
 import io.sluicemq.security.ResourceNamePattern;
@@ -36,6 +40,7 @@ import java.util.Collection;
 import java.util.Comparator;
 import java.util.HashMap;
 import java.util.List;
+import java.util.Locale;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
@@ -545,6 +550,18 @@ public final class UserRegistry extends EditedAccounts implements UserDirectory,
         Peer peer = new Peer(from.getHostString() + ":" + from.getPort(), from.getAddress().isLoopbackAddress());
         return authenticator.check(name, password, peer, System.nanoTime())
                 .thenApply(user -> user.flatMap(found -> find(found.name())));
+    }
+
+    @Override
+    public AccessDecision explain(
+            String user, String permission, String virtualHost, String resource, @Nullable String key,
+            String clientId) {
+        UserAccountsSnapshot users = published.get();
+        if (!(users.find(user) instanceof User found)) {
+            throw notFound(kind(), user);
+        }
+        return new AccessQuestion(Permission.valueOf(permission.toUpperCase(Locale.ROOT)), resource, key,
+                new PatternVariables(user, clientId, virtualHost)).answer(users, found);
     }
 
     @Override

@@ -377,7 +377,8 @@ class ServerConfigTest {
                 wrong("{password:SECRET}", "1:2: unknown key 'password:***': expected a space after the colon"),
                 wrong(
                         "listeners: {amqp: {password=SECRET}}",
-                        "1:20: unknown key 'password=***' in listeners.amqp: expected one of host, port, tls"),
+                        "1:20: unknown key 'password=***' in listeners.amqp: expected one of host, port, tls,"
+                                + " anonymous-user, sasl-mechanisms, trusted-proxies"),
                 wrong("Data: x", "1:1: unknown key 'Data': did you mean 'data'?"),
                 wrong(
                         "limits:\n  max_connections: 1",
@@ -385,11 +386,13 @@ class ServerConfigTest {
                 wrong(
                         "plugins: []",
                         "1:1: unknown key 'plugins': expected one of data, storage, listeners, http, virtual-hosts, users, groups, users-file,"
-                                + " anonymous-login, io-threads, max-read-delay, limits, amqp10, declarations, address-settings, topics,"
+                                + " oauth2, ldap, anonymous-login, io-threads, max-read-delay, limits, amqp10, stomp,"
+                                + " websocket-origins, declarations, address-settings, topics,"
                                 + " diverts, virtual-topics, virtual-host-limits, bridges, federations, cluster"),
                 wrong(
                         "listeners: {amqp: {ssl: true}}",
-                        "1:20: unknown key 'ssl' in listeners.amqp: expected one of host, port, tls"),
+                        "1:20: unknown key 'ssl' in listeners.amqp: expected one of host, port, tls,"
+                                + " anonymous-user, sasl-mechanisms, trusted-proxies"),
                 // TLS
                 wrong(
                         "listeners: {amqp: {tls: true}}",
@@ -398,8 +401,9 @@ class ServerConfigTest {
                         "listeners:\n  a:\n    tls: {key: k}",
                         "3:5: listeners.a.tls has no 'certificate': expected a path"),
                 wrong(
-                        "listeners:\n  a:\n    tls: {certificate: c}",
-                        "3:5: listeners.a.tls has no 'key': expected a path"),
+                        "listeners: {a: {trusted-proxies: [proxy]}}",
+                        "1:35: listeners.a.trusted-proxies is 'proxy': expected an IP address or a network such as"
+                                + " 10.0.0.0/8"),
                 wrong(
                         "listeners:\n  a:\n    tls: {certificate: c, key: k, client-auth: maybe}",
                         "3:48: listeners.a.tls.client-auth is 'maybe': expected one of none, optional, required"),
@@ -429,7 +433,7 @@ class ServerConfigTest {
                 // Required keys and conflicts
                 wrong(
                         "users:\n- name: ann",
-                        "2:3: user ann needs either 'password' or 'password-hash'"),
+                        "2:3: user ann needs either 'password' or 'password-hash', or 'no-password: true'"),
                 wrong(
                         "users:\n- {name: ann, password-hash: AAAA}",
                         "2:30: user ann has an invalid password-hash: expected 36 bytes in base 64 for sha256"),

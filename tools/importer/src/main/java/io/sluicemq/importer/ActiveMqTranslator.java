@@ -80,6 +80,7 @@ final class ActiveMqTranslator {
     }
 
     void translate() {
+        each("sslContext", outer -> config.sslContext = outer.find("sslContext").orElse(outer));
         each("transportConnector", this::transportConnector);
         USAGE.forEach((name, table) -> each(name,
                 usage -> SettingMapping.apply(table, usage.find(name).orElse(usage), config.root)));
@@ -293,6 +294,16 @@ final class ActiveMqTranslator {
                 patterns.forEach(each -> config.access.rule(new RolePermissions.AccessRule(entry, each, roles, false)));
             }
         });
+        each("simpleAuthenticationPlugin", plugin -> {
+            if (plugin.flag("anonymousAccessAllowed", false)) {
+                config.access.anonymous(plugin, plugin.text("anonymousUser", "anonymous"),
+                        List.of(plugin.text("anonymousGroup", "anonymous")));
+            }
+        });
+        // Any plugin may authenticate, so only a whole broker without plugins is known to be open.
+        brokers.stream().filter(broker -> broker.name().equals("broker") && !broker.has("plugins"))
+                .flatMap(broker -> broker.search("transportConnector").stream()).findFirst()
+                .ifPresent(connector -> config.access.anonymous(connector, "anonymous", null));
         // A plugin that is a bean or a reference may authorize too.
         if (!brokers.isEmpty() && brokers.stream().flatMap(SourceNode::tree).noneMatch(
                 node -> node.name().toLowerCase(Locale.ROOT).contains("authorization") || (node.name().equals("plugins")

@@ -97,8 +97,7 @@ final class ArtemisTranslator {
             scope.each("security-enabled", enabled -> {
                 if (!enabled.flag()) {
                     config.access.allowAll();
-                    config.expectUsers(enabled);
-                    enabled.note(Kind.UNSUPPORTED, "clients must log in, and permissions apply");
+                    config.access.anonymous(enabled, "anonymous", null);
                 }
             });
             Stream.of("user", "defaultuser").forEach(name -> scope.each(name, this::user));
@@ -292,7 +291,7 @@ final class ArtemisTranslator {
         config.access.user(user, user.get("name").text(), user.get("password"),
                 user.all("role").stream().map(role -> role.get("name").text()).toList());
         if (user.name().equals("defaultuser")) {
-            user.approximated("clients must send this user's name and password");
+            config.access.anonymous(user, user.get("name").text(), List.of());
         }
     }
 

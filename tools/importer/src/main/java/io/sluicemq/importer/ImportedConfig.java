@@ -3,10 +3,14 @@ package io.sluicemq.importer;
 import io.sluicemq.base.WildcardPattern;
 import io.sluicemq.base.option.ConfigProblem;
 import io.sluicemq.server.ConfigInspector;
+import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
 import java.util.List;
+import java.util.Map;
+import java.util.Optional;
 import java.util.Set;
 import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /** The SluiceMQ configuration that the translators of all files fill. */
@@ -28,10 +32,15 @@ final class ImportedConfig {
     private final Set<String> virtualHosts = new LinkedHashSet<>();
     private @Nullable SourceNode needsUsers;
 
+    /** ActiveMQ's key stores, which all of its connectors share. */
+    @Nullable
+    SourceNode sslContext;
+
     ImportedConfig() {
         // Fixes the order of the output.
-        List.of("listeners", "virtual-hosts", "users", "limits", "storage", "amqp10", "stomp", "address-settings",
-                "topics", "virtual-host-limits", "declarations", "diverts", "virtual-topics", "bridges", "federations")
+        List.of("listeners", "virtual-hosts", "users", "groups", "limits", "storage", "amqp10", "stomp",
+                "address-settings", "topics", "virtual-host-limits", "declarations", "diverts",
+                "virtual-topics", "bridges", "federations")
                 .forEach(root::at);
     }
 
@@ -99,18 +108,58 @@ final class ImportedConfig {
                 new OutputNode(source).put("name", name).put("type", type).put("filter", filter));
     }
 
-    /** Adds a listener. One with TLS is commented out, because its keys are in a Java key store. */
+    /** Adds a listener. One with TLS is commented out if the source does not tell how to open its key stores. */
     void listener(SourceNode source, String name, String host, int port, @Nullable String clientAuth) {
         expectUsers(source);
         OutputNode listener = new OutputNode(source).put("host", host.replaceAll("[\\[\\]]", "")).put("port", port);
         root.at("listeners").add(name, listener);
-        if (clientAuth != null) {
+        if (clientAuth != null && !addKeyStores(listener, sslContext == null ? source : sslContext, clientAuth)) {
             listener.at("tls").put("certificate", "server.pem").put("key", "server.key");
             if (!clientAuth.equals("none")) {
                 listener.at("tls").put("client-ca", "clients.pem").put("client-auth", clientAuth);
             }
-            listener.disable("export the key store to the PEM files that the listener names, then enable it");
+            listener.disable("name its key store or PEM files, then enable it");
         }
+    }
+
+    /** Reads the settings under the names of Artemis, HornetQ and ActiveMQ. Returns false if they are incomplete. */
+    private static boolean addKeyStores(OutputNode listener, SourceNode source, String clientAuth) {
+        Map<String, Optional<String>> tls = new LinkedHashMap<>();
+        try {
+            tls.put("certificate", source.find("keyStorePath", "key-store-path", "keyStore").map(ImportedConfig::file));
+            tls.put("store-password", source.find("keyStorePassword", "key-store-password").map(SourceNode::password));
+            tls.put("key-password", source.find("keyStoreKeyPassword").map(SourceNode::password));
+            tls.put("key-alias", source.findText("keyStoreAlias"));
+            if (!clientAuth.equals("none")) {
+                tls.put("client-auth", Optional.of(clientAuth));
+                tls.put("client-ca",
+                        source.find("trustStorePath", "trust-store-path", "trustStore").map(ImportedConfig::file));
+                tls.put("ca-password",
+                        source.find("trustStorePassword", "trust-store-password").map(SourceNode::password));
+            }
+        } catch (RejectedSettingException e) {
+            return false; // a masked password, or a placeholder without a value
+        }
+        if (Stream.of("certificate", "client-ca").anyMatch(key -> Optional.empty().equals(tls.get(key)))) {
+            return false;
+        }
+        tls.forEach((key, value) -> listener.at("tls").put(key, value.orElse(null)));
+        return true;
+    }
+
+    private static String file(SourceNode path) {
+        return path.text().replaceFirst("^file:(//)?", "");
+    }
+
+    /** Lets the clients of all listeners act as a user if they send no credentials. */
+    void anonymousUser(SourceNode source, String user) {
+        OutputNode listeners = root.at("listeners");
+        if (listeners.children().isEmpty()) {
+            listeners.at("amqp");
+        }
+        listeners.children().forEach(listener -> listener.put("anonymous-user", user));
+        source.approximated("clients without credentials act as the user " + user + "; a client that sends"
+                + " credentials needs a user of its own. Add an administrator with 'sluicemq user add'");
     }
 
     /** Returns {@code client-auth} for a listener with TLS. */

@@ -52,6 +52,7 @@ final class RabbitMqTranslator {
         each("vhosts", host -> config.virtualHost(host.get("name").resourceName()));
         each("users", this::user);
         each("permissions", this::permission);
+        each("topic_permissions", this::topicPermission);
         users.forEach((name, user) -> {
             // Without either key, a user would have full access.
             user.put("virtual-hosts", user.has("permissions") ? null : List.of());
@@ -133,6 +134,23 @@ final class RabbitMqTranslator {
         }
         PermissionPatterns.writeDifferenceFromRabbitMq(Objects.requireNonNull(expressions.get("write")))
                 .ifPresent(difference -> source.get("write").approximated(difference));
+    }
+
+    private void topicPermission(SourceNode source) {
+        OutputNode user = users.get(source.get("user").text());
+        OutputNode grant = user == null
+                ? null
+                : user.find("permissions").flatMap(all -> all.find(host(source))).orElse(null);
+        if (grant == null) {
+            throw source.unsupported("its user has no imported permissions in the virtual host");
+        }
+        // An invalid expression is commented out, which leaves the exchange restricted to no keys.
+        OutputNode topic = grant.at("topics").element("exchange", source.get("exchange").text());
+        for (String permission : List.of("write", "read")) {
+            String regex = source.get(permission).text();
+            topic.option(
+                    permission, regex.isEmpty() ? List.of() : List.of("regex:" + re2(regex)), source.get(permission));
+        }
     }
 
     private static OutputNode declaration(SourceNode source) {

@@ -9,11 +9,14 @@ import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Set;
+import java.util.TreeMap;
+import java.util.TreeSet;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Converts the role-based authorization of Artemis, HornetQ and ActiveMQ to permissions per user. SluiceMQ's permissions
+ * Converts the role-based authorization of Artemis, HornetQ and ActiveMQ to one group per role. SluiceMQ's permissions
  * only allow, so a rule that cannot be expressed without widening access is left out.
  */
 final class RolePermissions {
@@ -40,12 +43,18 @@ final class RolePermissions {
         }
     }
 
+    private static final String EVERYONE = "*";
+
     private final Map<String, OutputNode> users = new LinkedHashMap<>();
     private final Map<String, Set<String>> rolesByUser = new HashMap<>();
     private final List<AccessRule> rules = new ArrayList<>();
     private final List<SourceNode> logins = new ArrayList<>();
     private boolean unrestricted;
     private @Nullable SourceNode unknownRestriction;
+    private @Nullable Anonymous anonymous;
+
+    /** @param roles null for full access */
+    private record Anonymous(SourceNode source, String user, @Nullable List<String> roles) {}
 
     void user(SourceNode source, String name, SourceNode password, Collection<String> roles) {
         logins.add(source);
@@ -62,7 +71,7 @@ final class RolePermissions {
 
     /** In ActiveMQ, the role {@code *} stands for every user. */
     private Set<String> rolesOf(String user) {
-        return rolesByUser.computeIfAbsent(user, name -> new HashSet<>(Set.of("*")));
+        return rolesByUser.computeIfAbsent(user, name -> new HashSet<>(Set.of(EVERYONE)));
     }
 
     void rule(AccessRule rule) {
@@ -80,21 +89,32 @@ final class RolePermissions {
         unrestricted = true;
     }
 
+    /**
+     * Records that clients without credentials act as a user.
+     *
+     * @param roles null for full access
+     */
+    void anonymous(SourceNode source, String user, @Nullable List<String> roles) {
+        anonymous = new Anonymous(source, user, roles);
+    }
+
     void addUsers(ImportedConfig config) {
         logins.forEach(config::expectUsers);
-        if (users.isEmpty()) {
-            rules.forEach(rule -> rule.source.skip(Kind.UNSUPPORTED,
-                    "no users were imported; also pass the files that define the users and their roles"));
+        Set<String> groups = addGroups(config);
+        Anonymous anonymous = this.anonymous;
+        if (anonymous != null) {
+            users.computeIfAbsent(anonymous.user,
+                    name -> new OutputNode(anonymous.source).put("name", name).put("no-password", true));
+            Objects.requireNonNullElse(anonymous.roles, List.<String>of())
+                    .forEach(role -> assign(anonymous.user, role));
+            config.anonymousUser(anonymous.source, anonymous.user);
         }
         users.forEach((name, user) -> {
-            if (!unrestricted || !rules.isEmpty()) {
-                OutputNode grant = user.at("permissions")
-                        .element("virtual-host", config.virtualHost(ImportedConfig.DEFAULT_HOST));
-                for (String permission : List.of("configure", "write", "read")) {
-                    grant.put(permission, rules.stream().filter(rule -> grants(rule, permission, name))
-                            .map(AccessRule::names).distinct().toList());
-                }
-                if (grant.children().stream().skip(1).allMatch(list -> list.content().equals(List.of()))) {
+            boolean full = anonymous != null && anonymous.roles == null && anonymous.user.equals(name);
+            if (!full && (!unrestricted || !rules.isEmpty())) {
+                List<String> own = groups.stream().filter(rolesOf(name)::contains).map(RolePermissions::group).toList();
+                user.put("groups", own);
+                if (own.isEmpty()) {
                     user.origin().approximated("no imported rule gives the user a permission");
                 }
             }
@@ -102,12 +122,44 @@ final class RolePermissions {
         });
     }
 
-    private boolean grants(AccessRule rule, String permission, String user) {
-        Set<String> roles = rolesOf(user);
+    private static String group(String role) {
+        return role.equals(EVERYONE) ? "everyone" : role;
+    }
+
+    /** Adds a group for each role that gets a permission, and returns these roles. */
+    private Set<String> addGroups(ImportedConfig config) {
+        Map<String, SourceNode> roles = new TreeMap<>();
+        rules.forEach(rule -> rule.roles.values()
+                .forEach(names -> names.forEach(role -> roles.putIfAbsent(role, rule.source))));
+        Set<String> added = new TreeSet<>();
+        roles.forEach((role, source) -> {
+            OutputNode group = new OutputNode(source).put("name", group(role));
+            OutputNode grant =
+                    group.at("permissions").element("virtual-host", config.virtualHost(ImportedConfig.DEFAULT_HOST));
+            for (String permission : List.of("configure", "write", "read")) {
+                List<String> patterns = rules.stream().filter(rule -> grants(rule, permission, role))
+                        .map(AccessRule::names).distinct().toList();
+                grant.put(permission, patterns);
+                if (!patterns.isEmpty()) {
+                    added.add(role);
+                }
+            }
+            if (role.equals(group(EVERYONE)) && roles.containsKey(EVERYONE)) {
+                source.note(Kind.UNSUPPORTED, "the group everyone stands for the role *; rename the role everyone");
+                added.remove(role);
+            } else if (added.contains(role)) {
+                config.root.at("groups").append(role, group);
+            }
+        });
+        return added;
+    }
+
+    private boolean grants(AccessRule rule, String permission, String role) {
+        Set<String> roles = Set.of(role);
         if (!rule.allows(permission, roles)) {
             return false;
         }
-        String refusal = "user " + user + " does not get " + permission + " permission, because it would include ";
+        String refusal = "role " + role + " does not get " + permission + " permission, because it would include ";
         if (unknownRestriction != null && rule.names().matches(".*[*#].*")) {
             rule.source.note(Kind.UNSUPPORTED,
                     refusal + "the addresses of the rule on line " + unknownRestriction.location().line());

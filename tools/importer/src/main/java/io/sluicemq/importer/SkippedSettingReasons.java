@@ -59,9 +59,7 @@ final class SkippedSettingReasons {
                     "only an empty, automatically created queue is deleted, after the auto-delete-delay"),
             row("config-delete-.*", UNSUPPORTED, "a queue remains until it is deleted"),
             row("(min-|max-)?expiry-delay", UNSUPPORTED, "set the queue argument x-message-ttl, or a policy"),
-            row("(?i)sslContext|(key|trust)-?store.*", UNSUPPORTED, "SluiceMQ reads PEM files; see the key 'tls'"),
-            row("topic_permissions", UNSUPPORTED,
-                    "routing keys are not restricted, so these users have wider access than in RabbitMQ"),
+            row("(?i)sslContext|(key|trust)-?store.*", UNSUPPORTED, "set it in a section 'tls' if it is needed"),
             row("jaas.*Plugin|security-setting-plugin", UNSUPPORTED, "JAAS and LDAP are not supported; pass"
                     + " users.properties and groups.properties, or add users with 'sluicemq user add'"),
             row("import", UNSUPPORTED, "Spring imports are not followed; pass the file if it configures the broker"),

@@ -1,5 +1,7 @@
 package io.sluicemq.importer;
 
+import static org.assertj.core.api.Assertions.assertThat;
+
 import java.io.IOException;
 import org.junit.jupiter.api.Test;
 
@@ -30,7 +32,10 @@ class ActiveMqTranslatorTest extends ImportFixture {
                 """);
 
         assertOutput("""
-                listeners: {openwire: {host: 0.0.0.0, port: 61616}, stomp: {host: 0.0.0.0, port: 61613}}
+                listeners:
+                  openwire: {host: 0.0.0.0, port: 61616, anonymous-user: anonymous}
+                  stomp: {host: 0.0.0.0, port: 61613, anonymous-user: anonymous}
+                users: [{name: anonymous, no-password: true}]
                 limits: {max-connections: 1000, message-memory: 55%}
                 storage: {max-size: 100GiB}
                 address-settings:
@@ -166,14 +171,44 @@ class ActiveMqTranslatorTest extends ImportFixture {
                 """), "credentials.properties", "secret=s");
         String user =
                 "users: [{name: ann, password: s, permissions: [{virtual-host: /, configure: [], write: %s, read: []}]}]";
-        assertOutput(user.formatted("[orders.#]"));
-        assertReported("activemq.xml:4: unsupported: authorizationEntry[>]: user ann does not get read permission");
+        assertOutput("""
+                users: [{name: ann, password: s, groups: [staff]}]
+                groups:
+                  - {name: admins, permissions: [{virtual-host: /, configure: [orders.#], write: [], read: []}]}
+                  - {name: staff, permissions: [{virtual-host: /, configure: [], write: [orders.#], read: []}]}
+                """);
+        assertReported("activemq.xml:4: unsupported: authorizationEntry[>]: role staff does not get read permission");
 
         convert("activemq.xml", plugins.formatted("<authorizationPlugin><map><lDAPAuthorizationMap/></map>"
                 + "</authorizationPlugin>"), "credentials.properties", "secret=s");
-        assertOutput(user.formatted("[]"));
+        assertOutput("users: [{name: ann, password: s, groups: []}]");
 
         convert("activemq.xml", plugins.formatted(""), "credentials.properties", "secret=s");
         assertOutput("users: [{name: ann, password: s}]");
+    }
+
+    @Test
+    void shouldImportTheKeyStoresAndTheAnonymousGroup() throws IOException {
+        convert("activemq.xml", """
+                <broker>
+                  <sslContext><sslContext keyStore="file:/a.ks" keyStorePassword="p" trustStore="/a.ts"/></sslContext>
+                  <transportConnector name="tls" uri="ssl://localhost:61617?needClientAuth=true"/>
+                  <plugins>
+                    <simpleAuthenticationPlugin anonymousAccessAllowed="true"/>
+                    <authorizationPlugin><authorizationEntry queue="in" write="anonymous"/></authorizationPlugin>
+                  </plugins>
+                </broker>
+                """);
+
+        assertReported("activemq.xml:3: unsupported: transportConnector[tls]: commented out: listeners.tls.tls.");
+        assertThat(result.yaml()).contains("certificate: /a.ks", "store-password: p", "client-ca: /a.ts",
+                "anonymous-user: anonymous");
+        assertOutput("""
+                users: [{name: anonymous, no-password: true, groups: [anonymous]}]
+                groups: [{name: anonymous, permissions: [{virtual-host: /, configure: [], write: [in], read: []}]}]
+                address-settings:
+                  - {match: jms.queue.#, dead-letter-address: ActiveMQ.DLQ}
+                  - {match: jms.topic.#, dead-letter-address: ActiveMQ.DLQ, non-durable-subscription-dead-letters: false}
+                """);
     }
 }

@@ -141,7 +141,10 @@ class ArtemisTranslatorTest extends ImportFixture {
 
         assertOutput("""
                 listeners: {netty: {host: localhost, port: 5445}}
-                users: [{name: ann, password: "007", permissions: [{virtual-host: /, configure: [], write: ['#'], read: []}]}]
+                users: [{name: ann, password: "007", groups: [writers]}]
+                groups:
+                  - {name: readers, permissions: [{virtual-host: /, configure: [], write: [], read: ['#']}]}
+                  - {name: writers, permissions: [{virtual-host: /, configure: [], write: ['#'], read: []}]}
                 address-settings: [{match: jms.queue.orders, dead-letter-address: DLQ, max-delivery-attempts: 3}]
                 declarations:
                   - {virtual-host: /, queues: [{name: orders, durable: false, filter: n=1, max-priority: 9}], addresses: [{name: news}]}
@@ -159,18 +162,18 @@ class ArtemisTranslatorTest extends ImportFixture {
 
         assertOutput("""
                 users:
-                  - {name: ann, password: a, permissions: [{virtual-host: /, configure: [], write: ['#', payroll.#], read: []}]}
-                  - {name: bob, password: b, permissions: [{virtual-host: /, configure: [], write: [], read: []}]}
+                  - {name: ann, password: a, groups: [admins]}
+                  - {name: bob, password: b, groups: []}
+                groups: [{name: admins, permissions: [{virtual-host: /, configure: [], write: ['#', payroll.#], read: []}]}]
                 """);
-        assertReported("broker.xml:1: unsupported: security-setting[#]: user bob does not get write permission",
+        assertReported("broker.xml:1: unsupported: security-setting[#]: role staff does not get write permission",
                 "artemis-users.properties:3: unsupported: eve: the password is hashed");
 
         convert("broker.xml", """
                 <security-setting match="#"><permission type="send" roles="staff"/></security-setting>
                 <security-setting match="${restricted}"/>
                 """, "users.properties", "bob=b", "roles.properties", "staff=bob");
-        assertOutput(
-                "users: [{name: bob, password: b, permissions: [{virtual-host: /, configure: [], write: [], read: []}]}]");
+        assertOutput("users: [{name: bob, password: b, groups: []}]");
     }
 
     @Test
@@ -260,5 +263,17 @@ class ArtemisTranslatorTest extends ImportFixture {
                   - {match: a, default-consumer-window-size: 0}
                   - {match: b, default-consumer-window-size: none}
                 """);
+    }
+
+    @Test
+    void shouldImportAKeyStoreAndDisabledSecurity() throws IOException {
+        convert("broker.xml", """
+                <security-enabled>false</security-enabled>
+                <acceptor name="tls">tcp://localhost:5500?sslEnabled=true;keyStorePath=/a.p12;keyStorePassword=p</acceptor>
+                """);
+
+        assertOutput("users: [{name: anonymous, no-password: true}]");
+        assertReported("broker.xml:2: unsupported: acceptor[tls]: commented out: listeners.tls.tls.certificate");
+        assertThat(result.yaml()).contains("certificate: /a.p12", "store-password: p", "anonymous-user: anonymous");
     }
 }

@@ -36,7 +36,8 @@ class RabbitMqTranslatorTest extends ImportFixture {
                 virtual-hosts: [shop]
                 users:
                   - {name: ann, password-hash: %s, role: monitor, max-channels: 5,
-                     permissions: [{virtual-host: shop, configure: [], write: ['regex:.*']}]}
+                     permissions: [{virtual-host: shop, configure: [], write: ['regex:.*'],
+                                    topics: [{exchange: x, write: ['regex:a'], read: ['regex:a']}]}]}
                   - {name: guest, password: guest, loopback-only: true, role: administrator, virtual-hosts: []}
                 virtual-host-limits: [{name: shop, max-queues: 7}]
                 declarations:
@@ -46,7 +47,7 @@ class RabbitMqTranslatorTest extends ImportFixture {
                     bindings: [{source: x, queue: q, routing-key: '#'}]
                     policies: [{name: p, pattern: ^q, apply-to: all, priority: 0, definition: {max-length: 9}}]
                 """.formatted(hash));
-        assertReported("d.json:5: unsupported", "d.json:6: unsupported: topic_permissions", "d.json:8: unsupported",
+        assertReported("d.json:5: unsupported", "d.json:8: unsupported",
                 "d.json:10: unsupported", "d.json:12: unsupported", "d.json:13: unsupported: policies[p]/max-age");
         assertThat(report()).noneMatch(line -> line.contains(hash));
     }

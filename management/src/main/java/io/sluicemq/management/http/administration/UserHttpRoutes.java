@@ -1,6 +1,7 @@
 package io.sluicemq.management.http.administration;
 
 import io.sluicemq.api.admin.BrokerAdmin;
+import io.sluicemq.api.users.AccessDecision;
 import io.sluicemq.api.users.AccountDirectory;
 import io.sluicemq.api.users.AccountKind;
 import io.sluicemq.api.users.AdminRole;
@@ -22,6 +23,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.function.Function;
 import java.util.regex.Pattern;
@@ -52,12 +54,19 @@ public record UserHttpRoutes(BrokerAdmin broker, UserDirectory users, AccountDir
 
     /** Returns the routes of users and groups. The paths of groups extend those that RabbitMQ has for users. */
     public List<HttpRoute> routes() {
-        return Stream.concat(
+        return Stream.of(
+                Stream.of(HttpRoute.get("/api/users/{name}/can/{permission}", AdminRole.ADMINISTRATOR,
+                        "Whether a user has a permission, and the rule that decides", this::explain)
+                        .with("resource", "string", "the name of a queue, exchange or address")
+                        .with("vhost", "string", "the virtual host (default: /)")
+                        .with("key", "string", "a routing key or binding key, if the resource is an exchange")
+                        .with("client_id", "string", "the value of {client-id} in patterns")),
                 routes("", "`password`, `tags` (monitor, operator or administrator; empty for none), `groups`,"
                         + " `loopback_only`, `link`, `limits`; instead of `password`, RabbitMQ's `password_hash` and"
                         + " `hashing_algorithm`"),
                 ofGroups().routes("group-", "`tags` (monitor, operator or administrator; empty for none), `link`,"
                         + " `limits`"))
+                .flatMap(Function.identity())
                 .toList();
     }
 
@@ -266,6 +275,18 @@ public record UserHttpRoutes(BrokerAdmin broker, UserDirectory users, AccountDir
         user.permissions().orElse(Map.of()).forEach((host, patterns) -> patterns.topics().forEach((exchange,
                 keys) -> all.add(json(user.name(), host, keys).put("exchange", exchange).without("configure"))));
         return all;
+    }
+
+    private ApiResponse explain(ApiRequest call) {
+        String user = find(call, users).name();
+        String resource = call.query("resource");
+        if (resource == null || !List.of("configure", "write", "read").contains(call.path("permission"))) {
+            throw ApiException.badRequest("expected the permission configure, write or read, and a resource");
+        }
+        AccessDecision decision = users.explain(user, call.path("permission"),
+                call.requireVirtualHost(Objects.requireNonNullElse(call.query("vhost"), "/")), resource,
+                call.query("key"), Objects.requireNonNullElse(call.query("client_id"), ""));
+        return ApiResponse.of(ApiJson.object().put("allowed", decision.allowed()).put("reason", decision.reason()));
     }
 
     private static ApiResponse array(List<ObjectNode> items) {

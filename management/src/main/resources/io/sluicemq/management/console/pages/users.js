@@ -5,6 +5,7 @@ import * as api from '../api.js';
 import * as f from '../format.js';
 import {argumentsOf, detailList, filters, InputError, link, localPage, pager, panel, table, title} from '../components.js';
 import {actionGroup, create, dialogButton, forAdministrators, limitDialog} from './administration.js';
+import {topicPanel} from './groups.js';
 import {loadPermissions, permissionPanel} from './permissions.js';
 
 /** The tags that grant each role, including RabbitMQ's. The highest role comes first. */
@@ -34,7 +35,7 @@ export const users = forAdministrators({
                     {name: 'Name', cell: each => h('a', {href: link('users', each.name)}, each.name)},
                     {name: 'Role', cell: each => roleOf(each) || h('span', {class: 'muted'}, 'none')},
                     {name: 'Virtual hosts', cell: each => h('span', {class: 'text'},
-                        f.truncate(hostsOf(each.name).join(', '), 120) || h('span', {class: 'muted'}, 'no access'))},
+                        f.truncate(hostsOf(each.name).join(', '), 120) || h('span', {class: 'muted'}, each.groups.length > 0 ? 'through groups' : 'no access'))},
                     {name: 'Defined in', wide: true, cell: origin},
                 ],
             }), pager(list, setParams, 'users')),
@@ -46,11 +47,12 @@ export const user = forAdministrators({
     title: ({rest}) => 'User ' + rest[0],
 
     async load({route}, signal) {
-        const [info, all] = await Promise.all([api.get(api.path('users', route.rest[0]), signal), loadPermissions(signal)]);
-        return {info, all};
+        const [info, all, topics] = await Promise.all([api.get(api.path('users', route.rest[0]), signal), loadPermissions(signal),
+            api.get(api.path('users', route.rest[0], 'topic-permissions'), signal)]);
+        return {info, all, topics};
     },
 
-    view({info, all}, context) {
+    view({info, all, topics}, context) {
         const self = info.name === context.me.name;
         return [
             title(['User ', h('span', {class: 'name'}, info.name)]),
@@ -63,6 +65,7 @@ export const user = forAdministrators({
             panel('Details', detailList([
                 ['Role', roleOf(info) || 'none'],
                 otherTags(info).length > 0 && ['Tags', otherTags(info).join(', ')],
+                info.groups.length > 0 && ['Groups', info.groups.join(', ')],
                 ['Password', info.has_password ? 'set' : 'none; the user needs a client certificate'],
                 ['May connect from', info.loopback_only ? 'loopback only' : 'any address'],
                 ['May run links', info.link ? 'yes' : 'no'],
@@ -70,6 +73,7 @@ export const user = forAdministrators({
                 ['Defined in', origin(info)],
             ])),
             permissionPanel(all, {user: info.name}, context),
+            topicPanel('topic-permissions', info, topics, context),
         ];
     },
 });
@@ -82,13 +86,15 @@ const settingFields = info => [
     {name: 'loopback', label: 'May connect from', value: String(info.loopback_only), options: [['false', 'any address'], ['true', 'loopback only']]},
     {name: 'links', label: 'May run links', value: String(info.link), options: [['false', 'no'], ['true', 'yes']],
         hint: 'Whether another broker’s bridge or federation may log in as this user.'},
+    {name: 'groups', label: 'Groups', value: info.groups.join(', '), hint: 'Names, separated by commas.'},
 ];
 
 /** Keeps the tags unless the role changes, because provisioning tools compare them. */
-const settings = (info, {role, loopback, links}) => ({
+const settings = (info, {role, loopback, links, groups}) => ({
     tags: role === roleOf(info) ? info.tags : [role, ...otherTags(info)].filter(Boolean),
     loopback_only: loopback === 'true',
     link: links === 'true',
+    groups: groups === info.groups.join(', ') ? info.groups : groups.split(',').map(name => name.trim()).filter(Boolean),
 });
 
 const passwordFields = required => [
@@ -104,7 +110,7 @@ function checkedPassword({password, repeated}) {
 }
 
 function addDialog() {
-    const blank = {tags: [], loopback_only: false, link: false};
+    const blank = {tags: [], groups: [], loopback_only: false, link: false};
     let added;
     return {
         heading: 'Add a user', button: 'Add user', next: () => link('users', added),

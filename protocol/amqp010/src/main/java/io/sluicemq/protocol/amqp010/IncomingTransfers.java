@@ -5,6 +5,7 @@ import io.netty.buffer.ByteBufUtil;
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.Completion;
 import io.sluicemq.api.auth.UserPrincipal;
+import io.sluicemq.api.message.BodyStore;
 import io.sluicemq.api.message.DuplicateId;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.producer.PublishRefusal;
@@ -105,7 +106,7 @@ final class IncomingTransfers extends ParkingProducer implements BodyAssembler.L
         long length = transfer.header().properties().number("content-length");
         if (!transfer.hasBody()) {
             publishTransfer(transfer, EMPTY, StoredBody.NONE);
-        } else if (checkSize(transfer, length)) {
+        } else if (checkSize(transfer, length) && (length <= BodyStore.THRESHOLD_BYTES || checkAccess(transfer))) {
             current = transfer;
             if (session.addPartialBytes(transfer.header().bytes().length)) {
                 body.begin(length > 0 ? (int) length : BodyAssembler.UNKNOWN_LENGTH);
@@ -132,6 +133,17 @@ final class IncomingTransfers extends ParkingProducer implements BodyAssembler.L
             current = null;
         }
         body.release();
+    }
+
+    /** Refuses a large message before its body takes space in the journal. */
+    private boolean checkAccess(SessionInput.Transfer transfer) {
+        Message message = toMessage(transfer, EMPTY);
+        if (message != null && connection.session().producers()
+                .checkPublishAccess(message.exchange(), message.routingKey()) instanceof BrokerError refusal) {
+            session.fail(transfer.id(), refusal);
+            return false;
+        }
+        return message != null;
     }
 
     private boolean checkSize(SessionInput.Transfer transfer, long bytes) {

@@ -7,6 +7,7 @@ import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.BrokerError.Kind;
 import io.sluicemq.api.Completion;
 import io.sluicemq.api.consumer.ConsumerOperations.ReplyAddress;
+import io.sluicemq.api.message.BodyStore;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.producer.Producer;
 import io.sluicemq.api.producer.PublishRefusal;
@@ -18,6 +19,7 @@ import io.sluicemq.protocol.amqp091.codec.FrameEncoder;
 import io.sluicemq.protocol.amqp091.codec.MethodId;
 import io.sluicemq.protocol.amqp091.codec.ReplyCode;
 import io.sluicemq.protocol.amqp091.codec.ShortString;
+import io.sluicemq.protocol.common.ClientError;
 import io.sluicemq.protocol.common.consumer.SessionTransaction;
 import io.sluicemq.protocol.common.conversion.QpidAddressConverter;
 import io.sluicemq.protocol.common.producer.BodyAssembler;
@@ -100,12 +102,21 @@ final class ChannelPublishHandler implements BodyAssembler.Listener {
             tooLarge(bodySize, exceeded);
             return;
         }
+        if (bodySize > BodyStore.THRESHOLD_BYTES && connection.session().producers()
+                .checkPublishAccess(exchange.value(), effectiveKey()) instanceof BrokerError refusal) {
+            fail(ReplyCode.ACCESS_REFUSED, ClientError.of(refusal).description()); // before the body takes space in the journal
+            return;
+        }
         metadata = connection.publishMetadata(properties);
         expecting = ExpectedFrame.BODY;
         body.begin((int) bodySize);
         if (bodySize == 0) {
             body.finish();
         }
+    }
+
+    private String effectiveKey() {
+        return exchange.value().isEmpty() ? QpidAddressConverter.toQueueName(routingKey.value()) : routingKey.value();
     }
 
     private void tooLarge(long bodySize, long max) {
@@ -168,7 +179,7 @@ final class ChannelPublishHandler implements BodyAssembler.Listener {
         Message message = new Message(
                 Amqp091MessageFormat.INSTANCE,
                 exchange.value(),
-                exchange.value().isEmpty() ? QpidAddressConverter.toQueueName(routingKey.value()) : routingKey.value(),
+                effectiveKey(),
                 metadata.ccKeys(),
                 header,
                 complete,

@@ -46,17 +46,21 @@ public final class ListenerConfigKeys {
             .example("server.key");
 
     public static final Option<String> TLS_STORE_PASSWORD =
-            Option.of("store-password", OptionType.STRING, "Password of the key store in `certificate`.").secret();
+            Option.of("store-password", OptionType.STRING, "Password of the key store in `certificate`.").secret()
+                    .example("change me");
 
     public static final Option<String> TLS_KEY_PASSWORD = Option.of(
-            "key-password", OptionType.STRING, "Password of an encrypted key. If unset, `store-password`.").secret();
+            "key-password", OptionType.STRING, "Password of an encrypted key. If unset, `store-password`.").secret()
+            .example("change me");
 
     public static final Option<String> TLS_KEY_ALIAS =
-            Option.of("key-alias", OptionType.STRING, "Entry to use if the key store has several keys.");
+            Option.of("key-alias", OptionType.STRING, "Entry to use if the key store has several keys.")
+                    .example("server");
 
     public static final Option<String> TLS_CA_PASSWORD = Option.of(
             "ca-password", OptionType.STRING, "Password of the CA file if it is a PKCS#12 or JKS trust store.")
-            .secret();
+            .secret()
+            .example("change me");
 
     public static final Option<Path> TLS_CLIENT_CA = Option.of(
             "client-ca",
@@ -95,7 +99,8 @@ public final class ListenerConfigKeys {
             "anonymous-user",
             NameOptionType.NAME,
             "User for [clients without credentials](../guides/security.md#clients-without-credentials). If unset,"
-                    + " they are refused.");
+                    + " they are refused.")
+            .example("ann");
 
     public static final Option<List<String>> SASL_MECHANISMS = Option.of(
             "sasl-mechanisms",

@@ -13,7 +13,8 @@ final class QpidJmsContractDriver implements JmsContractDriver {
     @Override
     public Connection open(Settings settings) throws JMSException {
         // PLAIN avoids a SCRAM key derivation per connection.
-        String uri = "amqp://127.0.0.1:" + settings.port() + "?amqp.saslMechanisms=PLAIN&jms.populateJMSXUserID=true";
+        String uri = "amqp://127.0.0.1:" + settings.port() + "?amqp.saslMechanisms=PLAIN,ANONYMOUS"
+                + "&jms.populateJMSXUserID=true";
         var factory = new JmsConnectionFactory(uri);
         return settings.user().isEmpty()
                 ? factory.createConnection()

@@ -1,0 +1,117 @@
+package io.sluicemq.server.http;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import com.rabbitmq.client.Channel;
+import com.rabbitmq.client.Connection;
+import com.rabbitmq.client.ConnectionFactory;
+import com.rabbitmq.client.ShutdownSignalException;
+import io.sluicemq.security.HashedPassword;
+import io.sluicemq.server.SluiceMQ;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/** Groups and topic permissions, managed over HTTP and used by the RabbitMQ client. */
+class HttpGroupsIT {
+
+    @TempDir
+    Path dir;
+
+    private final String password = HashedPassword.generate();
+    private SluiceMQ broker;
+    private HttpTestClient admin;
+
+    @BeforeEach
+    void create() throws Exception {
+        start();
+        put("groups/devices", "{'limits': {'max-queues': 9}}");
+        put("group-permissions/%2F/devices", "{'configure': '', 'read': '', 'write_patterns': ['d.{user}.#']}");
+        put("users/ann", "{'groups': ['devices'], 'hashing_algorithm': 'generated', 'password_hash': '"
+                + HashedPassword.ofGenerated(password).exported().split(":")[1] + "'}");
+    }
+
+    private void start() throws IOException {
+        Path file = Files.writeString(
+                dir.resolve("sluicemq.yaml"), "users: [{name: root, password: secret, role: administrator}]");
+        broker = SluiceMQ.builder().config(file).data(dir.resolve("data")).ioThreads(1).port(0).httpPort(0).start();
+        admin = new HttpTestClient(broker).as("root", "secret");
+    }
+
+    @AfterEach
+    void stop() {
+        admin.close();
+        broker.close();
+    }
+
+    private void put(String path, String json) {
+        HttpTestClient.Response response = admin.put("/api/" + path, json.replace('\'', '"'));
+        assertThat(response.status()).as(response.http().body()).isIn(201, 204);
+    }
+
+    private Connection connect() throws Exception {
+        var factory = new ConnectionFactory();
+        factory.setUri(broker.amqpUri("ann", password, "/"));
+        factory.setHandshakeTimeout(60_000);
+        factory.setAutomaticRecoveryEnabled(false);
+        return factory.newConnection();
+    }
+
+    private static void publish(Connection connection, String key, int bytes) throws Exception {
+        Channel channel = connection.createChannel();
+        channel.basicPublish("amq.topic", key, null, new byte[bytes]);
+        channel.basicQos(1); // fails if the publish was refused
+    }
+
+    private String explain(String query) {
+        return admin.get("/api/users/ann/can/write?" + query).json().path("reason").asString();
+    }
+
+    @Test
+    void shouldApplyAGroupUntilTheUserLeavesIt() throws Exception {
+        Connection connection = connect();
+        var closed = new CompletableFuture<ShutdownSignalException>();
+        connection.addShutdownListener(closed::complete);
+
+        publish(connection, "d.ann.x", 1 << 20);
+        for (int bytes : new int[] {1, 1 << 20}) {
+            assertThatThrownBy(() -> publish(connection, "d.bob.x", bytes)).hasStackTraceContaining("ACCESS_REFUSED");
+        }
+        assertThat(explain("resource=d.ann.x")).isEqualTo("group 'devices' has write 'd.{user}.#'");
+        assertThat(explain("resource=d.bob.x")).endsWith("group 'devices' has only write [d.{user}.#]");
+        assertThat(admin.put("/api/users/ann", "{\"groups\": [\"missing\"]}").status()).isEqualTo(404);
+        put("users/ann", "{'groups': []}");
+
+        assertThat(closed.get(1, TimeUnit.MINUTES)).hasMessageContaining("access to vhost '/' refused");
+    }
+
+    @Test
+    void shouldKeepGroupsAndTopicPermissionsAcrossARestartAndAnImport() throws Exception {
+        put("topic-permissions/%2F/ann", "{'exchange': 'amq.topic', 'write': '^{username}-', 'read': ''}");
+        put("permissions/%2F/ann", "{'configure': '', 'write': '.*', 'read': ''}");
+        String export = admin.get("/api/definitions").http().body();
+        stop();
+        start();
+        assertThat(admin.get("/api/definitions").http().body()).isEqualTo(export);
+        assertThat(admin.delete("/api/groups/devices").status()).isEqualTo(204);
+        assertThat(admin.get("/api/users/ann").json().path("groups")).isEmpty();
+        assertThat(admin.delete("/api/topic-permissions/%2F/ann").status()).isEqualTo(204);
+        assertThat(admin.get("/api/topic-permissions").json()).isEmpty();
+
+        assertThat(admin.post("/api/definitions", export).status()).isEqualTo(204);
+
+        assertThat(admin.get("/api/definitions").http().body()).isEqualTo(export);
+        Connection connection = connect();
+        publish(connection, "ann-1", 1);
+        publish(connection, "d.ann", 1);
+        assertThatThrownBy(() -> publish(connection, "bob-1", 1)).hasStackTraceContaining("ACCESS_REFUSED");
+        connection.abort();
+    }
+}
