@@ -30,7 +30,7 @@ record ArtemisTarget(Path checkout) implements BenchmarkTarget {
     @Override
     public Optional<String> skipReason(BenchmarkScenario scenario) {
         return scenario.skipUnless(BenchmarkProtocol.AMQP091, BenchmarkProtocol.AMQP10, BenchmarkProtocol.CORE,
-                BenchmarkProtocol.STOMP);
+                BenchmarkProtocol.STOMP, BenchmarkProtocol.MQTT);
     }
 
     @Override

@@ -78,7 +78,8 @@ enum BenchmarkScenario {
     OPENWIRE_500("openwire", false),
     OPENWIRE_PERSISTENT_500("openwire", true),
     STOMP_500("stomp", false),
-    STOMP_PERSISTENT_500("stomp", true);
+    STOMP_PERSISTENT_500("stomp", true),
+    MQTT_PERSISTENT_500("mqtt", true);
 
     private final String description;
     private final List<String> options;
@@ -163,7 +164,7 @@ enum BenchmarkScenario {
     /** The client library, unless {@code sluicemq bench} contains it. */
     Optional<MavenLibraries> client() {
         return switch (protocol()) {
-            case AMQP091, AMQP10, STOMP -> Optional.empty();
+            case AMQP091, AMQP10, STOMP, MQTT -> Optional.empty();
             case AMQP010 -> Optional.of(MavenLibraries.QPID_CLIENT);
             case CORE -> Optional.of(MavenLibraries.ARTEMIS_CLIENT);
             case OPENWIRE -> Optional.of(MavenLibraries.ACTIVEMQ);

@@ -33,7 +33,7 @@ import tools.jackson.databind.node.ObjectNode;
 @Command(
         name = "bench",
         sortOptions = false,
-        description = "Benchmark an AMQP, Core, OpenWire or STOMP broker.",
+        description = "Benchmark an AMQP, Core, OpenWire, STOMP or MQTT broker.",
         footer = {
             "",
             "Prints one line per second, then a summary. Exits with 1 if a message was lost, duplicated or",
@@ -73,8 +73,8 @@ public final class BenchCommand implements Callable<Integer> {
     @Option(
             names = "--protocol",
             paramLabel = "NAME",
-            description = "amqp091 (RabbitMQ Java client), amqp10 (Qpid JMS), stomp or, with --client-libs, amqp010,"
-                    + " core or openwire (default: ${DEFAULT-VALUE}).",
+            description = "amqp091 (RabbitMQ Java client), amqp10 (Qpid JMS), stomp, mqtt or, with --client-libs,"
+                    + " amqp010, core or openwire (default: ${DEFAULT-VALUE}).",
             defaultValue = "amqp091")
     private BenchmarkProtocol protocol;
 

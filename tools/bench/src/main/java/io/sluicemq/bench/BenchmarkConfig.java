@@ -1,11 +1,16 @@
 package io.sluicemq.bench;
 
+import java.io.IOException;
+import java.net.Socket;
 import java.net.URI;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.stream.IntStream;
+import javax.net.SocketFactory;
 import javax.net.ssl.SSLContext;
+import javax.net.ssl.SSLParameters;
+import javax.net.ssl.SSLSocket;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -117,5 +122,18 @@ public record BenchmarkConfig(
     /** Returns a producer's targets, each with its own sequence. A fanout or topic exchange is a single target. */
     public int[] targetsOf(int producer) {
         return exchangeKind == BenchmarkExchangeType.DIRECT ? queuesOf(producer, producers) : new int[] {0};
+    }
+
+    /** Connects to the broker of the URI, for a built-in client. */
+    Socket openSocket(int defaultPort) throws IOException {
+        SocketFactory sockets = trust() instanceof SSLContext tls ? tls.getSocketFactory() : SocketFactory.getDefault();
+        Socket socket = sockets.createSocket(uri().getHost(), uri().getPort() < 0 ? defaultPort : uri().getPort());
+        socket.setTcpNoDelay(true);
+        if (socket instanceof SSLSocket tls) {
+            SSLParameters parameters = tls.getSSLParameters();
+            parameters.setEndpointIdentificationAlgorithm("HTTPS");
+            tls.setSSLParameters(parameters);
+        }
+        return socket;
     }
 }

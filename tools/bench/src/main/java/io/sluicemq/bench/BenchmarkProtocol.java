@@ -16,17 +16,20 @@ public enum BenchmarkProtocol {
     /** OpenWire with the ActiveMQ client. */
     OPENWIRE,
     /** STOMP 1.2 with a built-in client. */
-    STOMP;
+    STOMP,
+    /** MQTT 3.1.1 with a built-in client. */
+    MQTT;
 
     /** Returns whether the distribution contains the client library. */
     public boolean isBundled() {
-        return this == AMQP091 || this == AMQP10 || this == STOMP;
+        return this == AMQP091 || this == AMQP10 || this == STOMP || this == MQTT;
     }
 
     /** Returns the client. {@code libraries} is the directory of its JARs, or null if it is bundled. */
     public LoadGeneratorClient.Factory client(@Nullable Path libraries) {
         return switch (this) {
             case AMQP091 -> Amqp091LoadClient::new;
+            case MQTT -> MqttLoadClient::new;
             case STOMP -> StompLoadClient::new;
             case AMQP10, AMQP010, CORE, OPENWIRE -> (plan, failure) -> new JmsLoadClient(this, libraries, plan, failure);
         };

@@ -34,7 +34,7 @@ final class JmsClientLibrary {
         int port = plan.uri().getPort() >= 0 ? plan.uri().getPort() : tls ? TLS_PORT : PORT;
         String server = plan.uri().getHost() + ":" + port;
         return switch (protocol) {
-            case AMQP091, STOMP -> throw new IllegalArgumentException(protocol + " load does not use JMS");
+            case AMQP091, STOMP, MQTT -> throw new IllegalArgumentException(protocol + " load does not use JMS");
             case AMQP10 -> {
                 JmsConnectionFactory factory = new JmsConnectionFactory((tls ? "amqps://" : "amqp://") + server
                         + "?jms.prefetchPolicy.all=" + prefetch

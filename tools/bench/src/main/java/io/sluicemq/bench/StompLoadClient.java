@@ -15,9 +15,6 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.stream.IntStream;
-import javax.net.SocketFactory;
-import javax.net.ssl.SSLParameters;
-import javax.net.ssl.SSLSocket;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -117,8 +114,7 @@ final class StompLoadClient implements LoadGeneratorClient {
         String[] login = Objects.requireNonNullElse(uri.getUserInfo(), "guest:guest").split(":", 2);
         String host = uri.getPath() == null || uri.getPath().length() < 2 ? "/" : uri.getPath().substring(1);
         try {
-            SocketFactory sockets = plan.trust() == null ? SocketFactory.getDefault() : plan.trust().getSocketFactory();
-            Link link = new Link(owner, sockets.createSocket(uri.getHost(), uri.getPort() < 0 ? DEFAULT_PORT : uri.getPort()));
+            Link link = new Link(owner, plan.openSocket(DEFAULT_PORT));
             links.add(link);
             link.call("CONNECT\naccept-version:1.2\nhost:" + host + "\nlogin:" + login[0] + "\npasscode:"
                     + (login.length == 2 ? login[1] : "") + "\nheart-beat:0,0\n");
@@ -187,12 +183,6 @@ final class StompLoadClient implements LoadGeneratorClient {
             this.owner = owner;
             this.socket = socket;
             this.out = new BufferedOutputStream(socket.getOutputStream(), BUFFER_BYTES);
-            socket.setTcpNoDelay(true);
-            if (socket instanceof SSLSocket tls) {
-                SSLParameters parameters = tls.getSSLParameters();
-                parameters.setEndpointIdentificationAlgorithm("HTTPS");
-                tls.setSSLParameters(parameters);
-            }
         }
 
         void write(String head, byte[] body) throws IOException {

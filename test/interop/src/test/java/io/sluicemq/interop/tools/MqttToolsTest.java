@@ -2,14 +2,19 @@ package io.sluicemq.interop.tools;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.sluicemq.bench.BenchCommand;
 import io.sluicemq.interop.lab.InteropExtension;
 import io.sluicemq.interop.lab.InteropFixture;
+import java.io.PrintWriter;
+import java.io.StringWriter;
 import java.util.Map;
 import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
+import picocli.CommandLine;
 
 /** The Mosquitto tools and MQTT.js. */
 @ExtendWith(InteropExtension.class)
@@ -43,6 +48,16 @@ class MqttToolsTest {
         assertThat(run(subscribe + " -c -C 3 -F %r:%p").lines()).containsExactlyInAnyOrder("0:one", "0:two", "1:two");
         run("mosquitto_pub" + common + "-n -r");
         run(subscribe + " -E");
+    }
+
+    @Test
+    void shouldRunTheLoadGenerator(InteropFixture lab) {
+        StringWriter output = new StringWriter();
+        int exitCode = new CommandLine(new BenchCommand()).setCaseInsensitiveEnumValuesAllowed(true)
+                .setOut(new PrintWriter(output, true)).setErr(new PrintWriter(output, true))
+                .execute("--protocol", "mqtt", "--uri", ExternalClientProcess.uri(lab.broker()), "--persistent",
+                        "--durable", "--rate", "200", "--confirm", "20", "--warmup", "0", "--seconds", "1");
+        assertThat(exitCode).as("%s", output).isZero();
     }
 
     private static String run(String command) throws Exception {

@@ -25,6 +25,9 @@ enum NoisyScenario {
     SCHEDULED(ScenarioWorkloads::scheduled, ClientProtocol.AMQP10, ClientProtocol.CORE),
     FULL_STORAGE(ScenarioWorkloads::fullStorage, 256,
             "storage: {max-size: 64MiB, segment-size: 4MiB}\nlimits: {max-message-size: 1MiB}"),
+    MQTT(ScenarioWorkloads::mqtt, 128,
+            "address-settings: [{match: blocked, max-size-messages: 10, address-full-policy: block}]",
+            ClientProtocol.AMQP091),
     EXPENSIVE_SELECTOR(ScenarioWorkloads::expensiveSelector, ClientProtocol.AMQP10);
 
     private interface ScenarioMethod {

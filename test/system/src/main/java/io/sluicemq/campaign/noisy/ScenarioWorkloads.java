@@ -258,4 +258,9 @@ record ScenarioWorkloads(WorkloadClients clients, ClientProtocol protocol) {
         }
         return false;
     }
+
+    /** See {@link MqttNoise}. */
+    void mqtt() throws Exception {
+        MqttNoise.run(clients.broker().port(), clients.virtualHost());
+    }
 }

@@ -225,7 +225,8 @@ final class PermissionRound {
         List<PermissionClient> clients = new ArrayList<>();
         for (ModelUser user : users) {
             clients.addAll(List.of(new Amqp091PermissionClient(this, user), new Amqp010PermissionClient(this, user),
-                    new CorePermissionClient(this, user), new StompPermissionClient(this, user)));
+                    new CorePermissionClient(this, user), new StompPermissionClient(this, user),
+                    new MqttPermissionClient(this, user)));
             if (user.operator() || random.nextInt(4) == 0) {
                 clients.add(new HttpPermissionClient(this, user));
             }

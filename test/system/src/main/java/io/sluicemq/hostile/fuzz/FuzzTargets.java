@@ -2,6 +2,7 @@ package io.sluicemq.hostile.fuzz;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import io.sluicemq.api.admin.Counter;
 import io.sluicemq.api.consumer.Delivery;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.message.MessageFilter;
@@ -26,10 +27,13 @@ import io.sluicemq.protocol.artemis.message.CoreHeader;
 import io.sluicemq.protocol.artemis.message.CoreMessageFormat;
 import io.sluicemq.protocol.artemis.message.IncomingCoreMessage;
 import io.sluicemq.protocol.artemis.message.OutgoingCoreMessage;
+import io.sluicemq.protocol.mqtt.MqttOptions;
+import io.sluicemq.protocol.mqtt.MqttProvider;
 import io.sluicemq.protocol.openwire.message.OpenWireMessageFormat;
 import io.sluicemq.selector.InvalidSelectorException;
 import io.sluicemq.selector.SelectorCompiler;
 import java.lang.reflect.Method;
+import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
@@ -55,11 +59,14 @@ final class FuzzTargets {
             new FuzzedCore("hornetq", CoreDialect.HORNETQ),
             new FuzzedAmqp10());
 
+    /** These cannot reach the exchange through which the others exchange messages. */
+    private static final List<FuzzedProtocol> MQTT = List.of(new FuzzedMqtt(4), new FuzzedMqtt(5));
+
     private FuzzTargets() {}
 
     static List<FuzzTarget> all() {
         List<FuzzTarget> all = new ArrayList<>();
-        for (FuzzedProtocol protocol : PROTOCOLS) {
+        for (FuzzedProtocol protocol : Stream.concat(PROTOCOLS.stream(), MQTT.stream()).toList()) {
             String name = protocol.name();
             byte[] login = protocol.login();
             byte[] header = Arrays.copyOf(login, 8); // protocol detection has matched it
@@ -69,7 +76,9 @@ final class FuzzTargets {
                     input -> converse(protocol, header, input)));
             all.add(new FuzzTarget(name + "-session", protocol.conversations(),
                     input -> converse(protocol, login, input)));
-            all.add(new FuzzTarget(name + "-message", protocol.messages(), input -> convert(protocol, input)));
+            if (PROTOCOLS.contains(protocol)) {
+                all.add(new FuzzTarget(name + "-message", protocol.messages(), input -> convert(protocol, input)));
+            }
         }
         // These need no broker and run much faster.
         all.add(stored("codec-amqp091", PROTOCOLS.getFirst(), Amqp091MessageFormat.INSTANCE));
@@ -78,6 +87,11 @@ final class FuzzTargets {
         all.add(new FuzzTarget(
                 "codec-hornetq", hornetQ.messages().stream().map(hornetQ::publish).toList(), FuzzTargets::translate));
         all.add(stored("codec-amqp010", new FuzzedAmqp010(), Amqp010MessageFormat.INSTANCE));
+        MessageFormat mqtt = new MqttProvider(MqttOptions.DEFAULT).format();
+        byte[] mqttHeader = ByteBuffer.allocate(18 + MQTT.getLast().messages().getFirst().length)
+                .position(18).put(MQTT.getLast().messages().getFirst()).array();
+        all.add(new FuzzTarget("codec-mqtt", List.of(mqttHeader), header -> mqtt.isValidHeader(header) && readAll(
+                new Message(mqtt, "", "", List.of(), header, new byte[1], true, 4, Message.NO_TTL, null))));
         all.add(stored("codec-openwire", new FuzzedOpenWire(), OpenWireMessageFormat.INSTANCE));
         all.add(new FuzzTarget("codec-amqp10", new FuzzedAmqp10().messages(), FuzzTargets::parseSections));
         all.add(new FuzzTarget(
@@ -105,7 +119,7 @@ final class FuzzTargets {
     private static boolean converse(FuzzedProtocol protocol, byte[] prefix, byte[] input) {
         FuzzedBroker broker = new FuzzedBroker();
         broker.connect(protocol).prepare(prefix).send(input);
-        boolean open = broker.counters().channels() > 0;
+        boolean open = broker.counters().channels() + broker.counters().get(Counter.RESUMABLE_SESSIONS) > 0;
         broker.disconnectAll();
         return open;
     }
