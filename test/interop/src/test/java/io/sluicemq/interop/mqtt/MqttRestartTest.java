@@ -14,7 +14,7 @@ import java.nio.file.Path;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** The state of sessions, across restarts and users. */
+/** The state of sessions across a restart. */
 class MqttRestartTest {
     @TempDir
     Path data;

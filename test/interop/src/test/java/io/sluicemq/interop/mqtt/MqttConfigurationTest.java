@@ -1,0 +1,134 @@
+package io.sluicemq.interop.mqtt;
+
+import static io.sluicemq.clients.RawMqttClient.CONNACK;
+import static io.sluicemq.clients.RawMqttClient.KEEP_SESSION;
+import static io.sluicemq.clients.RawMqttClient.PUBACK;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import io.sluicemq.api.admin.Counter;
+import io.sluicemq.clients.RawMqttClient;
+import io.sluicemq.clients.RawMqttClient.Packet;
+import io.sluicemq.clients.RawMqttClient.Will;
+import io.sluicemq.interop.lab.InteropFixture;
+import io.sluicemq.server.SluiceMQ;
+import java.io.EOFException;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/** MQTT with users, settings and a linked broker. */
+@Tag("full")
+class MqttConfigurationTest {
+    private static final String USERS = """
+            users:
+              - {name: ann, password: secret, link: true}
+              - name: device
+                password: secret
+                permissions: [{virtual-host: /, write: ['d.{client-id}.#'], read: ['d.{client-id}.#']}]
+            """;
+
+    private final List<AutoCloseable> resources = new ArrayList<>();
+
+    @TempDir
+    Path directory;
+
+    @AfterEach
+    void close() throws Exception {
+        for (AutoCloseable each : resources.reversed()) {
+            each.close();
+        }
+    }
+
+    private SluiceMQ start(String yaml) throws IOException {
+        Path file = Files.writeString(directory.resolve(resources.size() + ".yaml"), USERS + yaml);
+        SluiceMQ broker = SluiceMQ.builder().config(file).port(0).start();
+        resources.add(broker);
+        return broker;
+    }
+
+    private RawMqttClient dial(SluiceMQ broker, int version) throws IOException {
+        RawMqttClient client = new RawMqttClient(broker.amqpPort(), version, MqttTest.TIMEOUT);
+        resources.add(client);
+        return client;
+    }
+
+    private RawMqttClient connect(SluiceMQ broker, int version, String user, String id) throws IOException {
+        RawMqttClient client = dial(broker, version);
+        client.connect(id, true, "", null, user, "secret");
+        return client;
+    }
+
+    private int refusal(SluiceMQ broker, String user, String password, String id, Will will) throws IOException {
+        RawMqttClient client = dial(broker, 5);
+        client.writeConnect(id, true, "", will, user, password);
+        return client.expect(CONNACK).reason();
+    }
+
+    @Test
+    void shouldConfineADeviceToItsTopicsAndItsSession() throws IOException {
+        SluiceMQ broker = start("");
+        RawMqttClient device = connect(broker, 5, "device", "a");
+        assertThat(device.subscribe("d/a/#", 1, "")).isEqualTo(1);
+        assertThat(device.subscribe("d/+/x", 1, "")).isEqualTo(0x87);
+        assertThat(device.subscribe("$share/g/d/b", 1, "")).isEqualTo(0x87);
+        assertThat(device.send("d/b", 3, "forged")).isEqualTo(0x87);
+        assertThat(device.send("d/b", 4, "forged")).isEqualTo(0x87);
+        assertThat(refusal(broker, "ann", "secret", "a", null)).isEqualTo(0x87);
+        assertThat(refusal(broker, "device", "secret", "c", new Will(0, "", "d/b", ""))).isEqualTo(0x87);
+        assertThat(refusal(broker, "device", "wrong", "a", null)).isEqualTo(0x86);
+        RawMqttClient old = connect(broker, 4, "device", "#");
+        assertThat(old.subscribe("d/#", 1, "")).isEqualTo(0x80);
+        assertThatThrownBy(() -> old.send("d/a", 2, "forged")).isInstanceOf(EOFException.class);
+
+        RawMqttClient ann = connect(broker, 5, "ann", "");
+        ann.subscribe("d/b", 0, "");
+        ann.send("d/a", 2, "own");
+        MqttTest.expect(device, "own", 2);
+    }
+
+    @Test
+    void shouldCapTheSessionExpiryAndDropQos0BeyondTheParkingLimit() throws IOException {
+        SluiceMQ broker = start("""
+                mqtt: {max-session-expiry: 1s}
+                address-settings: [{match: full, max-size-messages: 1, address-full-policy: block}]
+                """);
+        RawMqttClient subscriber = dial(broker, 5);
+        subscriber.writeConnect("s", true, KEEP_SESSION, null, "ann", "secret");
+        assertThat(subscriber.expect(CONNACK).properties()).endsWith("1100000001");
+        subscriber.subscribe("full", 1, "");
+        RawMqttClient client = connect(broker, 5, "ann", "");
+        client.send("full", 2, "unacknowledged");
+        for (int i = 0; i < 2000; i++) {
+            client.publish("full", 0, 0, "", new byte[10_000]);
+        }
+        assertThat(client.send("other", 2, "")).isEqualTo(0x10);
+        assertThat(broker.counters().get(Counter.DROPPED_WHILE_BLOCKED)).isPositive();
+        subscriber.close();
+        InteropFixture.until("the session expires", () -> broker.counters().get(Counter.EXPIRED_SESSIONS) == 1);
+    }
+
+    @Test
+    void shouldReceiveFromALinkedBroker() throws IOException {
+        SluiceMQ upstream = start("");
+        SluiceMQ downstream = start("""
+                federations: [{name: f, urls: ["amqp://127.0.0.1:%d"], user: ann, password: secret, topics: ["t.#"]}]
+                """.formatted(upstream.amqpPort()));
+        RawMqttClient subscriber = connect(downstream, 5, "ann", "");
+        subscriber.subscribe("t/+", 2, "");
+        RawMqttClient publisher = connect(upstream, 5, "ann", "");
+        InteropFixture.until("the subscription crosses the link", () -> {
+            publisher.publish("t/a", 2, 1, "0200000e10" + "2600016e000131", new byte[] {'m'});
+            return publisher.expect(PUBACK).reason() == 0;
+        });
+        Packet packet = MqttTest.expect(subscriber, "m", 2);
+        assertThat(packet.topic()).isEqualTo("t/a");
+        assertThat(packet.properties()).startsWith("2600016e000131" + "0200000");
+    }
+}
