@@ -172,7 +172,8 @@ final class JmsProgramRun {
             position = "end";
             collectRemaining(queues);
         } catch (Exception e) {
-            failure = position + ": " + e + (e instanceof XAException xa ? " (code " + xa.errorCode + ")" : "");
+            failure = position + ": " + e + (e instanceof XAException xa ? " (code " + xa.errorCode + ")" : "")
+                    + (e.getCause() == null ? "" : ", caused by " + e.getCause());
             owed.clear();
         }
         for (Actor actor : List.of(actors.get(0), actors.get(1), recovery, control)) {
