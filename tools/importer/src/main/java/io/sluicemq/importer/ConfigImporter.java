@@ -93,6 +93,7 @@ public final class ConfigImporter {
         new ActiveMqTranslator(config, activeMq).translate();
         new QpidTranslator(config, qpid).translate();
         new RabbitMqTranslator(config, roots(files, Format.JSON)).translate();
+        roots(files, Format.JAAS).forEach(root -> JaasTranslator.translate(root, config));
     }
 
     /** The file's name tells the JAAS files of Artemis and ActiveMQ from the values of placeholders. */

@@ -186,7 +186,8 @@ final class ImportedConfig {
             String yaml = lines.stream().map(line -> line.text() + "\n").collect(Collectors.joining());
             List<ConfigProblem> problems = ConfigInspector.problemsOf(yaml);
             if (problems.isEmpty()) {
-                if (needsUsers != null && !root.at("users").isActive()) {
+                if (needsUsers != null && !root.at("users").isActive()
+                        && !root.find("ldap").map(OutputNode::isActive).orElse(false)) {
                     report.add(new ImportNote(needsUsers.location(), ImportNote.Kind.APPROXIMATED, "",
                             "no users were imported, so only the administrator guest can log in, from the broker's"
                                     + " machine; run 'sluicemq user add', which removes guest"));

@@ -60,7 +60,7 @@ final class SkippedSettingReasons {
             row("config-delete-.*", UNSUPPORTED, "a queue remains until it is deleted"),
             row("(min-|max-)?expiry-delay", UNSUPPORTED, "set the queue argument x-message-ttl, or a policy"),
             row("(?i)sslContext|(key|trust)-?store.*", UNSUPPORTED, "set it in a section 'tls' if it is needed"),
-            row("jaas.*Plugin|security-setting-plugin", UNSUPPORTED, "JAAS and LDAP are not supported; pass"
+            row("jaas.*Plugin|security-setting-plugin", UNSUPPORTED, "JAAS modules are not loaded; pass login.config,"
                     + " users.properties and groups.properties, or add users with 'sluicemq user add'"),
             row("import", UNSUPPORTED, "Spring imports are not followed; pass the file if it configures the broker"),
             row("bean|.*[Pp]lugins?|.*-interceptors", UNSUPPORTED, "SluiceMQ does not load Java classes"));

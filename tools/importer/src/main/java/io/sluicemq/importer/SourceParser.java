@@ -8,6 +8,7 @@ import io.sluicemq.importer.ImportNote.Kind;
 import java.io.ByteArrayInputStream;
 import java.io.IOException;
 import java.io.InputStream;
+import java.io.StreamTokenizer;
 import java.io.StringReader;
 import java.io.UnsupportedEncodingException;
 import java.nio.file.AccessDeniedException;
@@ -39,12 +40,13 @@ import tools.jackson.core.JsonParser;
 import tools.jackson.core.JsonToken;
 import tools.jackson.databind.json.JsonMapper;
 
-/** Parses one XML, JSON or properties file into {@link SourceNode}s. It never opens a DTD, an entity or a URL. */
+/** Parses an XML, JSON, JAAS or properties file into {@link SourceNode}s. It never opens a DTD, entity or URL. */
 final class SourceParser {
 
     enum Format {
         XML,
         JSON,
+        JAAS,
         PROPERTIES
     }
 
@@ -71,15 +73,18 @@ final class SourceParser {
         String start = new String(bytes, ISO_8859_1).replaceFirst("^[\\s\\x00\\xef\\xbb\\xbf\\xfe\\xff]+", "");
         Format format = file.toString().endsWith(".properties")
                 ? Format.PROPERTIES
-                : start.startsWith("{") ? Format.JSON : Format.XML;
+                : start.startsWith("{")
+                        ? Format.JSON
+                        : !start.startsWith("<") && start.contains("LoginModule") ? Format.JAAS : Format.XML;
         if (format == Format.XML && !start.startsWith("<")) {
             parser.error(1,
                     start.isEmpty() ? "the file is empty" : "expected XML, a JSON object or a .properties file");
         }
-        SourceNode root = SourceNode.document(file.toString(), format == Format.XML ? properties : null);
+        SourceNode root = SourceNode.document(file.toString(), format == Format.XML || format == Format.JAAS ? properties : null);
         switch (format) {
             case PROPERTIES -> parser.properties(bytes, root);
             case JSON -> parser.json(bytes, root);
+            case JAAS -> parser.jaas(bytes, root);
             case XML -> parser.xml(bytes, root);
         }
         return new SourceFile(file, format, root);
@@ -161,6 +166,50 @@ final class SourceParser {
                 error(location.line(), "invalid property: " + e.getMessage());
             }
             parsed.forEach((key, value) -> root.add(key.toString(), location, value));
+        }
+    }
+
+    /** Reads entries of the form {@code DOMAIN { CLASS FLAG OPTION=VALUE ...; ... };}. */
+    private void jaas(byte[] bytes, SourceNode root) {
+        StreamTokenizer in = new StreamTokenizer(new StringReader(new String(bytes, UTF_8)));
+        in.resetSyntax();
+        in.whitespaceChars(0, ' ');
+        in.wordChars('!', Character.MAX_VALUE);
+        "{};=/".chars().forEach(in::ordinaryChar);
+        in.quoteChar('"');
+        in.slashSlashComments(true);
+        in.slashStarComments(true);
+        try {
+            while (in.nextToken() != StreamTokenizer.TT_EOF) {
+                SourceNode domain = root.add(word(in), line(in.lineno()), null);
+                expect(in, '{');
+                while (in.nextToken() != '}') {
+                    SourceNode module = domain.add(word(in).replaceFirst(".*\\.", ""), line(in.lineno()), null);
+                    expect(in, StreamTokenizer.TT_WORD); // the control flag
+                    while (in.nextToken() != ';') {
+                        String option = word(in);
+                        expect(in, '=');
+                        in.nextToken();
+                        module.add(option, line(in.lineno()), word(in));
+                    }
+                }
+                expect(in, ';');
+            }
+        } catch (IOException e) {
+            error(in.lineno(), "invalid JAAS configuration: " + e.getMessage());
+        }
+    }
+
+    private static String word(StreamTokenizer in) throws IOException {
+        if (in.ttype != StreamTokenizer.TT_WORD && in.ttype != '"') {
+            throw new IOException("expected a name or a quoted value");
+        }
+        return in.sval;
+    }
+
+    private static void expect(StreamTokenizer in, int type) throws IOException {
+        if (in.nextToken() != type) {
+            throw new IOException("expected " + (type < 0 ? "a control flag" : "'" + (char) type + "'"));
         }
     }
 
