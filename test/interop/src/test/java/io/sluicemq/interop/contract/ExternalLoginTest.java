@@ -34,7 +34,8 @@ class ExternalLoginTest {
         issuer = new TestIssuer();
         directory = new TestDirectory();
         broker = new IdentityBroker(files,
-                IdentityBroker.ACCOUNTS + issuer.configuration("") + directory.configuration(""));
+                IdentityBroker.ACCOUNTS + issuer.configuration("") + directory.configuration("")
+                        + "listeners: {amqp: {port: 0}, scram: {port: 0, sasl-mechanisms: [SCRAM-SHA-256]}}");
     }
 
     @AfterAll
@@ -85,6 +86,14 @@ class ExternalLoginTest {
             }
             QpidClient.openUrl("amqp://" + login[0] + ":" + login[1] + "@/?brokerlist='tcp://127.0.0.1:"
                     + broker.port() + "'").close();
+        }
+    }
+
+    @Test
+    void shouldOfferScramOnAListenerThatListsIt() throws Exception {
+        try (Connection connection = new JmsConnectionFactory(
+                "boss", "local-secret", "amqp://127.0.0.1:" + broker.port("scram")).createConnection()) {
+            connection.start();
         }
     }
 

@@ -52,6 +52,10 @@ public final class IdentityBroker implements AutoCloseable {
         return server.amqpPort();
     }
 
+    public int port(String listener) {
+        return server.port(listener);
+    }
+
     void reload(String configuration) throws Exception {
         Files.writeString(file, configuration);
         server.reload();
