@@ -283,8 +283,12 @@ public final class ExternalUsers implements AutoCloseable {
                 removed = current.isEmpty();
                 identity = current.orElse(identity);
                 resolve();
-                if (watcher != null) {
-                    watcher.run();
+                try {
+                    if (watcher != null) {
+                        watcher.run();
+                    }
+                } catch (RejectedExecutionException e) {
+                    watched.remove(this); // the event loop has stopped, and the session with it
                 }
             }
         }

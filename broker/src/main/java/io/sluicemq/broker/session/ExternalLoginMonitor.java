@@ -4,7 +4,6 @@ import io.sluicemq.api.auth.ExternalLogin;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
 import java.time.Instant;
-import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
@@ -24,17 +23,8 @@ final class ExternalLoginMonitor {
     ExternalLoginMonitor(ServerSession session, ExternalLogin login) {
         this.session = session;
         this.login = login;
-        this.unwatch = login.watch(this::postChange);
+        this.unwatch = login.watch(() -> session.loop().execute(this::onChange));
         schedule();
-    }
-
-    /** Called on any thread. */
-    private void postChange() {
-        try {
-            session.loop().execute(this::onChange);
-        } catch (RejectedExecutionException e) {
-            unwatch.run(); // the engine has stopped, and the session with it
-        }
     }
 
     private void onChange() {
