@@ -8,6 +8,8 @@ import io.sluicemq.api.admin.ProvisioningAdmin;
 import io.sluicemq.api.admin.ResourceAlarmView;
 import io.sluicemq.api.admin.ServerAdmin;
 import io.sluicemq.api.auth.Authenticator.Peer;
+import io.sluicemq.api.users.AccountDirectory;
+import io.sluicemq.api.users.AccountKind;
 import io.sluicemq.api.users.UserDirectory;
 import io.sluicemq.management.http.HttpApi;
 import io.sluicemq.management.http.route.ApiResponse;
@@ -47,9 +49,11 @@ class HealthHttpRoutesTest {
                         }
                     }
                 });
+        UserDirectory users = of(UserDirectory.class, Map.of(
+                "kind", AccountKind.USER, "groups", of(AccountDirectory.class, Map.of("kind", AccountKind.GROUP))));
         ServerAdmin server = of(ServerAdmin.class, Map.of(
-                "notReadyReasons", reasons, "storageWarnings", List.of(), "nodeName", "n", "version", "v", "users",
-                of(UserDirectory.class, Map.of()), "provisioning", of(ProvisioningAdmin.class, Map.of())));
+                "notReadyReasons", reasons, "storageWarnings", List.of(), "nodeName", "n", "version", "v",
+                "identityProviders", List.of(), "users", users, "provisioning", of(ProvisioningAdmin.class, Map.of())));
         HttpApi api = new HttpApi(
                 asked, server, new HealthHttpRoutes(asked, server, Duration.ofMillis(50)).routes(),
                 List.of(), Duration.ofSeconds(1), null);

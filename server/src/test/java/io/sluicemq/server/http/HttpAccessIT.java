@@ -66,7 +66,8 @@ class HttpAccessIT {
 
     /** Routes that need no login on a loopback server. */
     private static final Set<String> OPEN =
-            Set.of("/metrics", "/health/live", "/health/ready", "/health/leader", "/health/storage");
+            Set.of("/metrics", "/health/live", "/health/ready", "/health/leader", "/health/storage",
+                    "/health/identity");
 
     @Test
     void shouldRequireLoginForAllNonPublicRoutes() {
