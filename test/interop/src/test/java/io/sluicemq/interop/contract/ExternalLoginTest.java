@@ -73,6 +73,14 @@ class ExternalLoginTest {
         LoginCheck.exchangeMessage(client, broker.port(), "", issuer.token("olga", "apps"));
     }
 
+    @Test
+    void shouldLogInOverMqtt() throws Exception {
+        String token = issuer.sign(issuer.claims("olga", "apps").claim("padding", "x".repeat(10_000)));
+
+        LoginCheck.exchangeMessage(LoginCheck.MQTT, broker.port(), "other", token);
+        LoginCheck.exchangeMessage(LoginCheck.MQTT, broker.port(), "lea", TestDirectory.PASSWORD);
+    }
+
     /** These clients choose SCRAM if the broker offers it. */
     @Test
     void shouldOfferOnlyMechanismsThatWorkForEveryUser() throws Exception {

@@ -1,21 +1,54 @@
 package io.sluicemq.interop.contract;
 
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.nio.charset.StandardCharsets;
 import java.util.List;
 import java.util.UUID;
+import java.util.concurrent.CompletableFuture;
 import java.util.stream.Stream;
+import org.eclipse.paho.client.mqttv3.MqttClient;
+import org.eclipse.paho.client.mqttv3.MqttConnectOptions;
+import org.eclipse.paho.client.mqttv3.persist.MemoryPersistence;
 
 /** Shows that credentials work. */
 public final class LoginCheck {
 
+    /** MQTT has no queues, so it has no {@link ContractClient}. */
+    static final String MQTT = "MQTT";
+
     private LoginCheck() {}
 
-    /** Returns the names of all clients of the contract suite. */
+    /** Returns the names of all clients of the contract suite, and {@link #MQTT}. */
     public static List<String> clients() {
-        return Stream.of(ContractClient.values()).map(ContractClient::name).toList();
+        return Stream.concat(Stream.of(ContractClient.values()).map(ContractClient::name), Stream.of(MQTT)).toList();
     }
 
     public static void exchangeMessage(String client, int port, String user, String password) throws Exception {
-        exchangeMessage(ContractClient.valueOf(client), port, user, password);
+        if (client.equals(MQTT)) {
+            exchangeMqttMessage(port, user, password);
+        } else {
+            exchangeMessage(ContractClient.valueOf(client), port, user, password);
+        }
+    }
+
+    private static void exchangeMqttMessage(int port, String user, String password) throws Exception {
+        String id = UUID.randomUUID().toString();
+        MqttConnectOptions options = new MqttConnectOptions();
+        options.setMqttVersion(MqttConnectOptions.MQTT_VERSION_3_1_1);
+        options.setUserName(user);
+        options.setPassword(password.toCharArray());
+        MqttClient client = new MqttClient("tcp://127.0.0.1:" + port, id, new MemoryPersistence());
+        CompletableFuture<String> received = new CompletableFuture<>();
+        client.connect(options);
+        try {
+            client.subscribe(id, 0, (_, message) -> received.complete(message.toString()));
+            client.publish(id, "hello".getBytes(StandardCharsets.UTF_8), 1, false);
+            assertThat(received).succeedsWithin(ContractFixture.TIMEOUT).isEqualTo("hello");
+        } finally {
+            client.disconnect(0);
+            client.close(true);
+        }
     }
 
     /** Logs in, sends a message to a new temporary queue and receives it. */
