@@ -10,6 +10,9 @@ import org.jspecify.annotations.Nullable;
  */
 public final class SubscriptionQueueName {
 
+    /** Precedes the client ID in the queue of an MQTT session. It has dots, so that address settings can match it. */
+    public static final String MQTT_SESSION = "amq.mqtt.session.";
+
     private SubscriptionQueueName() {}
 
     /** @param clientId null for a global subscription */
@@ -34,6 +37,9 @@ public final class SubscriptionQueueName {
 
     /** Returns the client ID and the name in a queue name, only the name of a global subscription, or nothing. */
     public static List<String> parse(String queue) {
+        if (queue.startsWith(MQTT_SESSION)) {
+            return List.of(queue.substring(MQTT_SESSION.length()), "session");
+        }
         String[] parts = queue.split(":", 3);
         return parts[0].contains(".") // not a kind, so a colon is part of the name
                 ? List.of()

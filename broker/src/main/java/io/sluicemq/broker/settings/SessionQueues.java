@@ -3,6 +3,7 @@ package io.sluicemq.broker.settings;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import io.sluicemq.api.topology.PublishDestination;
+import io.sluicemq.api.topology.SubscriptionQueueName;
 import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
 import java.util.Map;
 import java.util.UUID;
@@ -26,18 +27,15 @@ public final class SessionQueues {
     }
 
     public static String ofClient(String clientId) {
-        return name("session", clientId);
+        return name(SubscriptionQueueName.MQTT_SESSION + clientId);
     }
 
     /** The group becomes one word, so that no two pairs have the same name. */
     public static String ofGroup(String group, String key) {
-        return name("shared", group.replace("%", "%25").replace(".", "%2E") + "." + key);
+        return name(PREFIX + "shared." + group.replace("%", "%25").replace(".", "%2E") + "." + key);
     }
 
-    private static String name(String kind, String text) {
-        String name = PREFIX + kind + "." + text;
-        return PublishDestination.fits(name)
-                ? name
-                : PREFIX + kind + "-hash." + UUID.nameUUIDFromBytes(text.getBytes(UTF_8));
+    private static String name(String name) {
+        return PublishDestination.fits(name) ? name : PREFIX + "long." + UUID.nameUUIDFromBytes(name.getBytes(UTF_8));
     }
 }

@@ -25,6 +25,7 @@ import io.sluicemq.broker.routing.Exchange;
 import io.sluicemq.broker.routing.RoutingTable;
 import io.sluicemq.broker.routing.RoutingTableUpdateResult;
 import io.sluicemq.broker.settings.DeferralQueue;
+import io.sluicemq.broker.settings.SessionQueues;
 import io.sluicemq.broker.settings.VirtualHostPolicies;
 import java.util.ArrayList;
 import java.util.Comparator;
@@ -174,7 +175,7 @@ public final class DeclarationPlan {
         } else if (ArgumentValidator.BINDING.check(spec.source(), hostName,
                 spec.arguments()) instanceof BrokerError error) {
             return error;
-        } else if (DeferralQueue.isName(destination)) {
+        } else if (DeferralQueue.isName(destination) || SessionQueues.isRetained(destination)) {
             return reserved(kind, destination);
         }
         Binding binding;

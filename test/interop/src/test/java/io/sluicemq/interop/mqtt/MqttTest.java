@@ -301,6 +301,14 @@ class MqttTest {
     }
 
     @Test
+    void shouldCloseASilentConnectionAfterItsKeepAlive() throws IOException {
+        RawMqttClient client = dial(5);
+        client.write(RawMqttClient.encode(0x10, "MQTT", (byte) 5, (byte) 0xC2, 1, (byte) 0, "", "guest", "guest"));
+        client.expect(CONNACK);
+        assertThat(client.expect(DISCONNECT).reason()).isEqualTo(0x8D);
+    }
+
+    @Test
     void shouldRefuseInvalidNamesAndLogins() throws IOException {
         RawMqttClient client = connect();
         for (String filter : List.of("a/#/b", "a+", "$share/g", "$share/+/a", "x".repeat(256))) {

@@ -17,7 +17,7 @@ final class MqttNoise {
     private MqttNoise() {}
 
     /** Subscribers never read, a publisher floods a blocked topic with QoS 0, and another retains ever new topics. */
-    static void run(int port, String virtualHost) throws IOException {
+    static void run(int port, String virtualHost, Runnable onProgress) throws IOException {
         List<RawMqttClient> clients = new ArrayList<>();
         try {
             for (int i = 0; i <= SUBSCRIBERS; i++) {
@@ -31,12 +31,14 @@ final class MqttNoise {
             byte[] body = new byte[16 << 10];
             for (int i = 0; i < 20_000; i++) {
                 publisher.publish(i % 2 == 0 ? "blocked" : "flood", 0, 0, "", body);
+                onProgress.run();
             }
             for (byte[] retained : List.of(new byte[1], new byte[0])) {
                 for (int i = 1; i <= 80_000; i++) {
                     publisher.publish("x".repeat(200) + "/" + i, 3, 1 + i % WINDOW, "", retained);
                     for (int acks = i % WINDOW == 0 ? WINDOW : 0; acks > 0; acks--) {
                         publisher.expect(PUBACK);
+                        onProgress.run();
                     }
                 }
             }

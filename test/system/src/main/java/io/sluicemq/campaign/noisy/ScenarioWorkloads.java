@@ -261,6 +261,6 @@ record ScenarioWorkloads(WorkloadClients clients, ClientProtocol protocol) {
 
     /** See {@link MqttNoise}. */
     void mqtt() throws Exception {
-        MqttNoise.run(clients.broker().port(), clients.virtualHost());
+        MqttNoise.run(clients.broker().port(), clients.virtualHost(), clients::recordProgress);
     }
 }
