@@ -3,7 +3,12 @@ package io.sluicemq.protocol.amqp091;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.sluicemq.api.BrokerError;
+import io.sluicemq.api.Callback;
+import io.sluicemq.api.auth.Authenticator;
+import io.sluicemq.api.auth.SaslExchange;
+import io.sluicemq.api.auth.UserPrincipal;
 import io.sluicemq.api.transport.Protocol;
+import io.sluicemq.base.Loop;
 import io.sluicemq.protocol.amqp091.codec.FieldTable;
 import io.sluicemq.protocol.amqp091.codec.MethodId;
 import io.sluicemq.protocol.amqp091.codec.RawFrame;
@@ -11,6 +16,7 @@ import io.sluicemq.protocol.amqp091.codec.RawFrames;
 import io.sluicemq.testkit.ManualLoop;
 import java.nio.ByteBuffer;
 import java.time.Duration;
+import java.util.List;
 import java.util.Map;
 import org.junit.jupiter.api.Test;
 
@@ -406,5 +412,40 @@ class Amqp091HandshakeTest {
         peer.send(RawFrames.method(1, 99, 1, out -> {}));
         RawFrame close = peer.expectConnectionClose(540, "NOT_IMPLEMENTED");
         assertThat(close.arguments().getInt(close.arguments().limit() - 4)).isEqualTo(99 << 16 | 1);
+    }
+
+    @Test
+    void shouldNotCountTheVerificationOfAPasswordAgainstTheHandshakeTimeout() {
+        Authenticator plain = new Amqp091TestPeer.PlainAuthenticator();
+        Authenticator slow = new Authenticator() {
+            @Override
+            public List<String> mechanisms(Peer from) {
+                return plain.mechanisms(from);
+            }
+
+            @Override
+            public SaslExchange begin(String mechanism, Peer from, Loop on) {
+                return (response, callback) -> on.schedule(Duration.ofMinutes(1).toNanos(),
+                        () -> plain.begin(mechanism, from, on).respond(response, callback));
+            }
+
+            @Override
+            public void renew(UserPrincipal user, byte[] secret, Peer from, Loop on, Callback<UserPrincipal> callback) {
+                throw new UnsupportedOperationException();
+            }
+        };
+        var client = new Amqp091TestPeer(loop, broker, slow, Amqp091TestPeer.OPTIONS);
+        client.send(RawFrames.protocolHeader());
+        client.expect(MethodId.CONNECTION_START);
+        loop.advance(Duration.ofSeconds(4).toNanos());
+        client.send(RawFrames.startOkPlain("guest", "guest"));
+
+        loop.advance(Duration.ofMinutes(1).toNanos());
+
+        client.expect(MethodId.CONNECTION_TUNE);
+        loop.advance(Duration.ofMillis(5_999).toNanos());
+        assertThat(client.wire.aborted).isFalse();
+        loop.advance(Duration.ofMillis(1).toNanos());
+        assertThat(client.wire.aborted).isTrue();
     }
 }
