@@ -88,7 +88,9 @@ enum FailoverJmsLibrary {
     private Object factory(List<Integer> ports, String clientId, boolean xa) throws Exception {
         String tcp = "(" + join(ports, "tcp://127.0.0.1:%d", ",") + ")";
         return switch (this) {
-            case QPID_JMS -> new JmsConnectionFactory("failover:(" + join(ports, "amqp://127.0.0.1:%d", ",") + ")");
+            // Without the timeout, this library waits for ever if its connection fails while it restores a transaction.
+            case QPID_JMS -> new JmsConnectionFactory(
+                    "failover:(" + join(ports, "amqp://127.0.0.1:%d", ",") + ")?jms.requestTimeout=30000");
             case ARTEMIS_HA -> new ActiveMQXAConnectionFactory(tcp + "?ha=true&reconnectAttempts=-1");
             case ARTEMIS_LIST ->
                 new ActiveMQXAConnectionFactory(tcp + "?failoverAttempts=-1&useTopologyForLoadBalancing=false");
