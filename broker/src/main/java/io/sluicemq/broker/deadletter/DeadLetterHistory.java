@@ -22,33 +22,38 @@ final class DeadLetterHistory {
         DeadLetterEvent latest = null;
         for (DeadLetterEvent death : before) {
             if (death.queue().equals(queue) && death.reason() == reason) {
+                // An operator's retry may publish to this exchange and key, so the sender must not choose them.
                 latest = new DeadLetterEvent(
                         queue,
                         reason,
-                        death.count() + 1,
+                        Math.min(death.count(), Long.MAX_VALUE - 1) + 1,
                         death.firstTimeMillis(),
-                        death.exchange(),
-                        death.routingKeys(),
+                        death.senderSupplied() ? message.exchange() : death.exchange(),
+                        death.senderSupplied() ? keysOf(message) : death.routingKeys(),
                         death.originalExpiration());
             } else {
                 after.add(death);
             }
         }
         if (latest == null) {
-            List<String> keys = new ArrayList<>(1 + message.extraKeys().size());
-            keys.add(message.routingKey());
-            keys.addAll(message.extraKeys());
             latest = new DeadLetterEvent(
                     queue,
                     reason,
                     1,
                     nowMillis,
                     message.exchange(),
-                    PackedStringList.pack(List.copyOf(keys)),
+                    keysOf(message),
                     first ? message.format().originalExpiration(message) : null);
         }
         after.addFirst(latest.withDescription(source.description()));
         return List.copyOf(after);
+    }
+
+    private static List<String> keysOf(Message message) {
+        List<String> keys = new ArrayList<>(1 + message.extraKeys().size());
+        keys.add(message.routingKey());
+        keys.addAll(message.extraKeys());
+        return PackedStringList.pack(List.copyOf(keys));
     }
 
     /** Whether the history, newest first, leads back to {@code queue} without involving a consumer. */

@@ -99,6 +99,13 @@ class HttpMessagesIT {
     }
 
     @Test
+    void shouldRejectAnImportedHistoryThatIsFarLargerThanItsMessage() {
+        assertThat(post("q/import", "{^format^:^amqp-1-0^,^header^:^^,^body^:^^,^deaths^:[{^queue^:^q^,"
+                + "^reason^:^rejected^,^description^:^" + "x".repeat(40_000) + "^}]}").reason())
+                .contains("deaths is too large");
+    }
+
+    @Test
     void shouldAcceptWhatRabbitMqToolsAdd() {
         assertThat(http.get("/api/queues?disable_stats=true&lengths_age=60").status()).isEqualTo(200);
         assertThat(http.put(QUEUES + "q", json("{^name^:^q^,^vhost^:^/^,^messages_ready^:-1,^x^:null}")).status())

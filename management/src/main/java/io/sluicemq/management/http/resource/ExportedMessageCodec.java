@@ -30,6 +30,8 @@ final class ExportedMessageCodec {
             "queue", "reason", "count", "time_ms", "exchange", "routing_keys", "original_expiration",
             "sender_supplied", "description");
 
+    private static final int MAX_HISTORY_CHARACTERS = 32 * 1024;
+
     /** Keeps sums of times from overflowing. */
     private static final long MAX_MILLIS = 1L << 60;
 
@@ -62,6 +64,10 @@ final class ExportedMessageCodec {
         byte[] header = bytes(line, "header");
         if (!format.isValidHeader(header)) {
             throw ApiException.badRequest("header is not valid in the format " + format.name());
+        }
+        // A message's size does not include its history, of which a sender supplies at most what its header holds.
+        if (line.json().path("deaths").toString().length() > MAX_HISTORY_CHARACTERS + 8L * header.length) {
+            throw ApiException.badRequest("deaths is too large for this message");
         }
         Message message = new Message(
                 format, "", "", List.of(), header, new byte[0], line.flag("durable", true),
