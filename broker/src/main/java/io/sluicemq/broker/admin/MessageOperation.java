@@ -238,7 +238,9 @@ final class MessageOperation {
     }
 
     private boolean publish(LocalTransaction transaction, Message message, String exchange, String routingKey) {
-        return transaction.publish(message.republished(exchange, routingKey, now())).queueCount() > 0;
+        Message copy = message.republished(exchange, routingKey, now());
+        // A direct reply is not stored, and is dropped if its requester has gone.
+        return !session.producers().isDirectReply(copy) && transaction.publish(copy).queueCount() > 0;
     }
 
     private long now() {

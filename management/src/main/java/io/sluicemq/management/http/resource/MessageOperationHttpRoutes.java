@@ -40,6 +40,7 @@ public final class MessageOperationHttpRoutes {
         private final String id = UUID.randomUUID().toString();
         private final long startedMillis = System.currentTimeMillis();
         private final String user;
+        private final String userId;
         private final String virtualHost;
         private final String queue;
         private final String selector;
@@ -51,6 +52,7 @@ public final class MessageOperationHttpRoutes {
 
         Operation(ApiRequest call, String selector, MessageAction action) {
             this.user = call.login().user().name();
+            this.userId = call.login().user().id();
             this.virtualHost = call.virtualHost();
             this.queue = call.path("name");
             this.selector = LogSanitizer.sanitize(selector, MAX_SELECTOR_CHARACTERS);
@@ -135,7 +137,7 @@ public final class MessageOperationHttpRoutes {
         CompletableFuture<MessageOperationStatus> result;
         synchronized (operations) {
             List<Operation> running = operations.stream().filter(each -> !each.ended.isDone()).toList();
-            long own = running.stream().filter(each -> each.user.equals(operation.user)).count();
+            long own = running.stream().filter(each -> each.userId.equals(operation.userId)).count();
             if (running.size() >= MAX_RUNNING || own >= MAX_RUNNING_PER_USER) {
                 throw ApiException.busy("too many operations on messages are running");
             }
@@ -170,7 +172,7 @@ public final class MessageOperationHttpRoutes {
         boolean all = call.login().hasRole(AdminRole.ADMINISTRATOR);
         synchronized (operations) {
             return operations.reversed().stream().filter(
-                    each -> each.virtualHost.equals(host) && (all || each.user.equals(call.login().user().name())))
+                    each -> each.virtualHost.equals(host) && (all || each.userId.equals(call.login().user().id())))
                     .toList();
         }
     }
