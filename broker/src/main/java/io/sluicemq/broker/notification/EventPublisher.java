@@ -132,8 +132,9 @@ public final class EventPublisher implements EventSource.Subscribers {
             return true;
         }
         return event.fields().get(Field.QUEUE) instanceof String name && table.queue(name) instanceof QueueProxy queue
-                && (queue.ownership().is(Ownership.Kind.INTERNAL) || event.kind() == Kind.MESSAGE_EXPIRED
-                        && table.hasBinding(ServiceNames.EVENT_TOPIC_EXCHANGE, name, null));
+                && (queue.ownership().is(Ownership.Kind.INTERNAL)
+                        || (event.kind() == Kind.MESSAGE_EXPIRED || event.kind() == Kind.MESSAGE_DEAD_LETTERED)
+                                && table.hasBinding(ServiceNames.EVENT_TOPIC_EXCHANGE, name, null));
     }
 
     /** Drops the new message rather than the oldest, because the queue may also hold messages of producers. */
