@@ -43,6 +43,8 @@ class IncidentsConsoleTest {
             run("document.querySelector('" + form + " [name=" + fields[i] + "]').value = '" + fields[i + 1] + "'");
         }
         run("document.querySelector('" + form + " [type=submit]').click()");
+        // A poll may show the result before the response closes the dialog.
+        eventually().until(() -> browser.eval("!document.querySelector('dialog')").asBoolean());
     }
 
     private void logIn(String url) {
