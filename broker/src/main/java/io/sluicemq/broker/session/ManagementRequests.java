@@ -100,7 +100,8 @@ final class ManagementRequests {
             session.connectionMemory().adjust(-pending.remove().message.memoryBytes());
             startNext();
         });
-        PortableMessage content = request.message.format().toPortable(request.message);
+        // Without the body, which may be compressed and comes from a user who may have no role.
+        PortableMessage content = request.message.format().toPortable(request.message.withBody(new byte[0]));
         BrokerError error = null;
         if (content.text(Property.REPLY_TO) instanceof String address && !session.isClosed()) {
             error = reply(content, address, response.replies(), stored);

@@ -21,6 +21,7 @@ import io.sluicemq.api.admin.MessageView;
 import io.sluicemq.api.admin.OperationRejectedException;
 import io.sluicemq.api.admin.QueueDescriptor;
 import io.sluicemq.api.admin.QueueView;
+import io.sluicemq.api.message.DecodedMessage;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.message.PortableMessage;
 import io.sluicemq.api.message.PortableMessage.Body;
@@ -57,6 +58,7 @@ import tools.jackson.databind.JsonNode;
 final class ArtemisRequests {
 
     private static final byte TEXT_MESSAGE = 5;
+    private static final int MAX_INFLATED_BYTES = 128 * 1024;
     private static final Pattern RESOURCE = Pattern.compile("(?:core\\.|jms\\.)?(queue|address)\\.(.+)");
 
     private final String brokerId;
@@ -125,15 +127,27 @@ final class ArtemisRequests {
     }
 
     private static JsonNode argumentsOf(Message message) {
+        DecodedMessage decoded = message.format().decode(message, message.bodyBytes(), MAX_INFLATED_BYTES);
+        if (decoded.wholeBody() != null) {
+            throw new IllegalArgumentException("the arguments exceed " + MAX_INFLATED_BYTES + " bytes");
+        }
+        Body body = decoded.portable().body();
         String text = "";
-        if (message.format().toPortable(message).body() instanceof Body.Data data && data.length() > 0) {
+        if (body instanceof Body.Data data && data.length() > 0) {
             // A Core message without a type has a flag for null, a length, and UTF-16.
             byte flag = data.bytes()[data.from()];
             int skipped = flag == 0 || flag == 1 ? Math.min(1 + Integer.BYTES, data.length()) : 0;
             text = new String(
                     data.bytes(), data.from() + skipped, data.length() - skipped, skipped > 0 ? UTF_16LE : UTF_8);
         }
-        return ApiJson.readRequest(("{\"a\":" + (text.isBlank() ? "[]" : text) + "}").getBytes(UTF_8)).path("a");
+        JsonNode arguments =
+                ApiJson.readRequest(("{\"a\":" + (text.isBlank() ? "[]" : text) + "}").getBytes(UTF_8)).path("a");
+        // An argument that could not be read would be an empty filter, which selects every message.
+        if (body instanceof Body.Fields || body instanceof Body.Elements || !arguments.isArray()
+                || !arguments.valueStream().allMatch(JsonNode::isValueNode)) {
+            throw new IllegalArgumentException("the body must be a JSON array of strings, numbers and booleans");
+        }
+        return arguments;
     }
 
     // ---- the broker, which is the caller's virtual host
@@ -337,7 +351,9 @@ final class ArtemisRequests {
                     ? queue.readyMessages()
                     : request.apply(name, selected.in(Set.of(MessageState.READY)), MessageAction.of(Kind.COUNT));
             case "removemessages", "removeallmessages" -> {
-                call.upTo(1);
+                if (call.upTo(1).arguments.isEmpty() && call.name.equals("removemessages")) {
+                    throw new IllegalArgumentException("removeMessages needs a filter");
+                }
                 yield request.apply(name, selected, MessageAction.of(Kind.DELETE));
             }
             case "movemessages" ->

@@ -5,7 +5,6 @@ import io.sluicemq.api.admin.BrokerAdmin;
 import io.sluicemq.api.admin.ManagementService;
 import io.sluicemq.api.admin.OperationRejectedException;
 import io.sluicemq.api.message.Message;
-import io.sluicemq.api.users.AdminRole;
 import io.sluicemq.base.AuditLogger;
 import io.sluicemq.base.LogEvent;
 import io.sluicemq.management.http.route.ApiException;
@@ -14,13 +13,19 @@ import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
+import java.util.concurrent.Semaphore;
 import java.util.function.UnaryOperator;
 
 /** Runs each request on a virtual thread, so that its handler can wait without delaying an event loop. */
 public final class PeerManagement implements ManagementService, AutoCloseable {
 
+    private static final int MAX_RUNNING_REQUESTS = 4;
+    private static final int MAX_OPERATIONS = 16;
+
     private final ExecutorService executor = Executors.newVirtualThreadPerTaskExecutor();
     private final AuditLogger refusals = new AuditLogger(LogEvent.ACCESS_REFUSED, "access");
+    private final PeerRequest.Permits permits =
+            new PeerRequest.Permits(new Semaphore(MAX_RUNNING_REQUESTS, true), new Semaphore(MAX_OPERATIONS));
     private final BrokerAdmin admin;
     private final ArtemisRequests artemis;
     private final ActiveMqRequests activeMq;
@@ -34,12 +39,12 @@ public final class PeerManagement implements ManagementService, AutoCloseable {
 
     @Override
     public CompletableFuture<Response> handle(AdminCaller caller, String virtualHost, Message message) {
-        PeerRequest request = new PeerRequest(admin, caller, virtualHost, message, refusals);
+        PeerRequest request = new PeerRequest(admin, caller, virtualHost, message, refusals, permits);
         boolean core = !message.address().startsWith("ActiveMQ.");
         return CompletableFuture.supplyAsync(() -> {
             try {
-                request.require(AdminRole.MONITOR);
-                return new Response(core ? List.of(artemis.handle(request)) : activeMq.handle(request), null);
+                return new Response(
+                        core ? List.of(request.serve(artemis::handle)) : request.serve(activeMq::handle), null);
             } catch (RuntimeException e) {
                 String error = e instanceof OperationRejectedException rejected
                         ? ApiException.of(rejected.error()).getMessage()

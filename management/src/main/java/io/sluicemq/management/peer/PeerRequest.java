@@ -25,13 +25,25 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
+import java.util.concurrent.Semaphore;
+import java.util.function.Function;
 import java.util.function.Predicate;
 import java.util.function.ToLongFunction;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /** A management message and its caller's access to the broker. The methods block, and throw if the request fails. */
-record PeerRequest(BrokerAdmin admin, AdminCaller caller, String virtualHost, Message message, AuditLogger refusals) {
+record PeerRequest(
+        BrokerAdmin admin, AdminCaller caller, String virtualHost, Message message, AuditLogger refusals,
+        Permits permits) {
+
+    /**
+     * Bounds the memory of all requests together.
+     *
+     * @param requests one for each request that is building its reply; the others wait
+     * @param operations one for each operation on messages, which may take long; the others fail
+     */
+    record Permits(Semaphore requests, Semaphore operations) {}
 
     /** The most messages that one request returns, as replies or in a list. */
     static final int MAX_MESSAGES = 1000;
@@ -56,6 +68,17 @@ record PeerRequest(BrokerAdmin admin, AdminCaller caller, String virtualHost, Me
             throw new IllegalStateException("the broker is stopping", e);
         } catch (ExecutionException e) {
             throw e.getCause() instanceof RuntimeException cause ? cause : new IllegalStateException(e);
+        }
+    }
+
+    /** Runs the handler once the request has its permit. */
+    <T> T serve(Function<PeerRequest, T> handler) {
+        require(AdminRole.MONITOR);
+        permits.requests.acquireUninterruptibly();
+        try {
+            return handler.apply(this);
+        } finally {
+            permits.requests.release();
         }
     }
 
@@ -104,7 +127,17 @@ record PeerRequest(BrokerAdmin admin, AdminCaller caller, String virtualHost, Me
     /** Returns the number of messages that the action has applied to. */
     long apply(String queue, MessageSelection selection, MessageAction action) {
         require(AdminRole.OPERATOR);
-        MessageOperationStatus status = await(admin.apply(caller, virtualHost, queue, selection, action));
+        if (!permits.operations.tryAcquire()) {
+            throw new IllegalStateException("too many operations on messages are running");
+        }
+        MessageOperationStatus status;
+        permits.requests.release(); // a blocked move must not delay other connections
+        try {
+            status = await(admin.apply(caller, virtualHost, queue, selection, action));
+        } finally {
+            permits.operations.release();
+            permits.requests.acquireUninterruptibly();
+        }
         if (status.error() instanceof BrokerError error) {
             throw new IllegalStateException(
                     "stopped after " + status.processed() + " messages: " + ApiException.of(error).getMessage());

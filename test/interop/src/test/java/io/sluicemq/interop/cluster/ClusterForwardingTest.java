@@ -7,6 +7,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 
+import com.rabbitmq.client.AMQP;
 import com.rabbitmq.client.Channel;
 import com.rabbitmq.client.Connection;
 import com.rabbitmq.client.ConnectionFactory;
@@ -30,7 +31,10 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.Base64;
 import java.util.List;
+import java.util.Map;
+import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.LinkedBlockingQueue;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import javax.management.ObjectName;
@@ -131,6 +135,33 @@ class ClusterForwardingTest {
         assertThat(AdminSocketClient.request(cluster.data("b"), "GET", "/api/x", null).status()).isEqualTo(404);
         assertThat(askFollower("POST", "/api/internal/configuration", "guest", "{}").statusCode()).isEqualTo(404);
         assertThatThrownBy(cluster.node("b")::counters).hasMessageContaining("the leader is a");
+    }
+
+    @Test
+    void shouldServeManagementRequestsAndEventsThroughAFollowerAfterAFailover() throws Exception {
+        Channel setup = cluster.connect("b").createChannel();
+        setup.queueDeclare("events", true, false, false, null);
+        setup.queueBind("events", "amq.rabbitmq.event", "queue.deleted");
+        publish(setup, "managed", "m");
+        cluster.lead("c");
+        await().atMost(TIMEOUT).until(() -> "c".equals(cluster.admin("b").status().leader()));
+        Channel channel = cluster.connect("b").createChannel();
+        BlockingQueue<String> replies = new LinkedBlockingQueue<>();
+        channel.basicConsume("amq.rabbitmq.reply-to", true,
+                (_, reply) -> replies.add(new String(reply.getBody(), StandardCharsets.UTF_8)), _ -> {});
+        BlockingQueue<String> deleted = new LinkedBlockingQueue<>();
+        channel.basicConsume("events", true,
+                (_, event) -> deleted.add(event.getProperties().getHeaders().get("name").toString()), _ -> {});
+
+        channel.basicPublish("", "activemq.management", new AMQP.BasicProperties.Builder()
+                .replyTo("amq.rabbitmq.reply-to")
+                .headers(Map.of("_AMQ_ResourceName", "queue.managed", "_AMQ_OperationName", "removeAllMessages"))
+                .build(), new byte[0]);
+
+        await().atMost(TIMEOUT).untilAsserted(() -> assertThat(replies).containsExactly("[1]"));
+        channel.queueDelete("managed");
+        await().atMost(TIMEOUT).until(() -> deleted.contains("managed"));
+        channel.queueDelete("events");
     }
 
     /** JSON needs six bytes for each control character, so the response exceeds even a frame between nodes. */

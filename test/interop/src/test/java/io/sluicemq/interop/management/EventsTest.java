@@ -45,8 +45,6 @@ import org.junit.jupiter.params.provider.EnumSource;
 @Tag("full")
 class EventsTest extends ManagedBroker {
 
-    private static final Duration TIMEOUT = Duration.ofMillis(TIMEOUT_MILLIS);
-
     @Test
     void shouldListDestinationsInADestinationSource() throws Exception {
         Channel channel = channel("app", "/");

@@ -12,6 +12,7 @@ import jakarta.jms.MessageConsumer;
 import jakarta.jms.Session;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.Deque;
 import org.apache.activemq.ActiveMQConnectionFactory;
@@ -26,6 +27,7 @@ abstract class ManagedBroker {
 
     static final String PASSWORD = "secret";
     static final long TIMEOUT_MILLIS = 30_000;
+    static final Duration TIMEOUT = Duration.ofMillis(TIMEOUT_MILLIS);
 
     private static final String CONFIGURATION = """
             storage: {segment-size: 4MiB}

@@ -3,11 +3,14 @@ package io.sluicemq.interop.management;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.awaitility.Awaitility.await;
 
 import ch.qos.logback.classic.Level;
 import com.rabbitmq.client.AMQP;
 import com.rabbitmq.client.Channel;
+import com.rabbitmq.client.GetResponse;
 import io.sluicemq.testkit.LogCapture;
+import jakarta.jms.Connection;
 import jakarta.jms.Destination;
 import jakarta.jms.JMSException;
 import jakarta.jms.MapMessage;
@@ -15,10 +18,18 @@ import jakarta.jms.Message;
 import jakarta.jms.MessageConsumer;
 import jakarta.jms.MessageProducer;
 import jakarta.jms.Session;
+import jakarta.jms.StreamMessage;
 import jakarta.jms.TextMessage;
+import java.time.Instant;
+import java.util.Date;
+import java.util.List;
 import java.util.Map;
+import java.util.Objects;
+import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.TimeUnit;
+import org.apache.activemq.ActiveMQConnection;
 import org.apache.activemq.ScheduledMessage;
 import org.apache.activemq.artemis.api.core.QueueConfiguration;
 import org.apache.activemq.artemis.api.core.RoutingType;
@@ -136,6 +147,104 @@ class ManagementRequestsTest extends ManagedBroker {
                 .isEqualTo(2);
         assertThatThrownBy(() -> monitor.createConsumer(monitor.createQueue("activemq.management")))
                 .isInstanceOf(JMSException.class);
+    }
+
+    @Test
+    @Tag("full")
+    void shouldNotTakeMalformedArgumentsForAnEmptyFilter() throws Exception {
+        Session session = session(Client.CORE, "operator");
+        send(session, "orders", 2);
+
+        for (String arguments : List.of("\"n = 0\"", "{\"filter\": \"n = 0\"}", "[[\"n = 0\"]]", "[]", "")) {
+            assertThat(invoke(session, "queue.orders", "removeMessages", arguments)
+                    .getBooleanProperty("_AMQ_OperationSucceeded")).as(arguments).isFalse();
+        }
+        StreamMessage list = session.createStreamMessage();
+        list.writeString("n = 0");
+        JMSManagementHelper.putAttribute(list, "queue.orders", "removeMessages");
+        assertThat(next(ask(session, session.createQueue("hornetq.management"), list))
+                .getBooleanProperty("_AMQ_OperationSucceeded")).isFalse();
+
+        assertThat(invoke(session, "queue.orders", "getMessageCount", "").getText()).isEqualTo("[2]");
+    }
+
+    @Test
+    @Tag("full")
+    void shouldLimitTheSizeOfARequestAlsoIfItIsCompressed() throws Exception {
+        Connection connection = connect(Client.OPENWIRE, "operator");
+        Session session = connection.createSession(false, Session.AUTO_ACKNOWLEDGE);
+        send(session, "orders", 2);
+        String padded = " ".repeat(100_000) + "[\"n = 0\"]";
+
+        assertThatThrownBy(() -> invoke(session, "queue.orders", "removeMessages", padded))
+                .hasMessageContaining("bytes of a management request");
+        ((ActiveMQConnection) connection).setUseCompression(true);
+        assertThat(invoke(session, "queue.orders", "removeMessages", " ".repeat(1 << 20) + padded).getText())
+                .contains("arguments exceed");
+        assertThat(invoke(session, "queue.orders", "removeMessages", "[\"n = 0\"]").getText()).isEqualTo("[1]");
+    }
+
+    @Test
+    @Tag("full")
+    void shouldRetryDeadLettersAndNotMoveThemToAReplyAddress() throws Exception {
+        Channel channel = channel("operator", "/");
+        channel.queueDeclare("dead", true, false, false, null);
+        channel.queueDeclare("q", true, false, false,
+                Map.of("x-dead-letter-exchange", "", "x-dead-letter-routing-key", "dead"));
+        channel.basicConsume("amq.rabbitmq.reply-to", true, (_, _) -> {}, _ -> {});
+        channel.basicPublish(
+                "", "q", new AMQP.BasicProperties.Builder().replyTo("amq.rabbitmq.reply-to").build(), new byte[1]);
+        GetResponse request = await().atMost(TIMEOUT).until(() -> channel.basicGet("q", false), Objects::nonNull);
+        channel.basicReject(request.getEnvelope().getDeliveryTag(), false);
+        await().atMost(TIMEOUT).until(() -> channel.messageCount("dead") == 1);
+        Session session = session(Client.CORE, "operator");
+
+        assertThat(invoke(session, "queue.dead", "moveMessages", "[\"\", \"" + request.getProps().getReplyTo() + "\"]")
+                .getText()).contains("to no queue");
+        assertThat(invoke(session, "queue.dead", "retryMessages", "").getText()).isEqualTo("[1]");
+        assertThat(channel.messageCount("q")).isEqualTo(1);
+    }
+
+    @Test
+    @Tag("full")
+    void shouldNotRetryToADestinationThatTheSenderHasForged() throws Exception {
+        Channel operator = channel("operator", "/");
+        operator.queueDeclare("own.dead", true, false, false, null);
+        operator.queueDeclare("payments", true, false, false, null);
+        Channel limited = channel("limited", "/");
+        limited.queueDeclare("own.q", true, false, false,
+                Map.of("x-message-ttl", 0, "x-dead-letter-exchange", "", "x-dead-letter-routing-key", "own.dead"));
+        Map<String, Object> forged = Map.of("queue", "own.q", "reason", "expired", "count", 1L,
+                "time", Date.from(Instant.EPOCH), "exchange", "", "routing-keys", List.of("payments"));
+        limited.basicPublish("", "own.q",
+                new AMQP.BasicProperties.Builder().headers(Map.of("x-death", List.of(forged))).build(), new byte[1]);
+        await().atMost(TIMEOUT).until(() -> operator.messageCount("own.dead") == 1);
+        limited.queueDelete("own.q");
+
+        assertThat(invoke(session(Client.CORE, "operator"), "queue.own.dead", "retryMessages", "").getText())
+                .isEqualTo("[0]");
+        assertThat(operator.messageCount("payments")).isZero();
+    }
+
+    @Test
+    @Tag("full")
+    void shouldLimitBlockedOperationsAndStillAnswerQueries() throws Exception {
+        Session session = session(Client.CORE, "operator");
+        send(session, "small", 1);
+        send(session, "orders", 17);
+        BlockingQueue<String> replies = new LinkedBlockingQueue<>();
+        for (int n = 0; n < 17; n++) {
+            Channel channel = channel("operator", "/");
+            channel.basicConsume("amq.rabbitmq.reply-to", true,
+                    (_, reply) -> replies.add(new String(reply.getBody(), UTF_8)), _ -> {});
+            channel.basicPublish("", "activemq.management", new AMQP.BasicProperties.Builder()
+                    .replyTo("amq.rabbitmq.reply-to")
+                    .headers(Map.of("_AMQ_ResourceName", "queue.orders", "_AMQ_OperationName", "moveMessages"))
+                    .build(), ("[\"n = " + n + "\", \"small\"]").getBytes(UTF_8));
+        }
+
+        assertThat(replies.poll(TIMEOUT_MILLIS, TimeUnit.MILLISECONDS)).contains("too many operations");
+        assertThat(invoke(session, "queue.orders", "getMessageCount", "").getText()).isEqualTo("[17]");
     }
 
     @Test
