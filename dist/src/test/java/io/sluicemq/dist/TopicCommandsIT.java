@@ -128,6 +128,8 @@ class TopicCommandsIT {
             assertThat(run("why --since 1h -o json")).doesNotContainPattern("\"end\" ?: null");
             run("declare vhost old");
             assertThat(run("get events admin_action")).containsOnlyOnce("declared the queue").doesNotContain("secret");
+            // A shutdown waits only briefly for the last save.
+            await().atMost(Duration.ofSeconds(60)).until(() -> !Files.readString(saved).contains("secret"));
             broker.close();
         }
         Files.writeString(saved, "{\"blocking\": 1");
