@@ -3,6 +3,7 @@ package io.sluicemq.base;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
+import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -16,17 +17,17 @@ public final class DeferredLoopWork {
 
     private final Loop loop;
     private final Runnable requestEnd;
-    private final TaskFailureHandler failures;
+    private final Consumer<Runnable> guard;
     private final List<@Nullable Batch> batches = new ArrayList<>();
     private List<Runnable> hooks = new ArrayList<>();
     private List<Runnable> spareHooks = new ArrayList<>();
     private boolean endRequested;
 
     /** Creates the state for {@code loop}; {@code requestEnd} must schedule {@link #end} after the current work. */
-    public DeferredLoopWork(Loop loop, Runnable requestEnd, TaskFailureHandler failures) {
+    public DeferredLoopWork(Loop loop, Runnable requestEnd, Consumer<Runnable> guard) {
         this.loop = loop;
         this.requestEnd = requestEnd;
-        this.failures = failures;
+        this.guard = guard;
     }
 
     /** Implements {@link Loop#send} for a target other than the owning loop. */
@@ -37,7 +38,7 @@ public final class DeferredLoopWork {
         }
         Batch batch = batches.get(index);
         if (batch == null) {
-            batch = new Batch(target, failures);
+            batch = new Batch(target, guard);
             batches.set(index, batch);
             requestEnd();
         }
@@ -56,7 +57,7 @@ public final class DeferredLoopWork {
         List<Runnable> due = hooks;
         hooks = spareHooks;
         for (int i = 0; i < due.size(); i++) {
-            failures.runGuarded(due.get(i));
+            guard.accept(due.get(i));
         }
         due.clear();
         spareHooks = due;
@@ -81,13 +82,13 @@ public final class DeferredLoopWork {
     private static final class Batch implements Runnable {
 
         private final Loop target;
-        private final TaskFailureHandler failures;
+        private final Consumer<Runnable> guard;
         private Runnable[] items = new Runnable[16];
         private int size;
 
-        Batch(Loop target, TaskFailureHandler failures) {
+        Batch(Loop target, Consumer<Runnable> guard) {
             this.target = target;
-            this.failures = failures;
+            this.guard = guard;
         }
 
         void add(Runnable item) {
@@ -100,7 +101,7 @@ public final class DeferredLoopWork {
         @Override
         public void run() {
             for (int i = 0; i < size; i++) {
-                failures.runGuarded(items[i]);
+                guard.accept(items[i]);
             }
         }
     }

@@ -41,7 +41,7 @@ final class NettyLoop implements Loop {
         this.index = index;
         this.eventLoop = eventLoop;
         this.failures = failures;
-        this.iteration = new DeferredLoopWork(this, this::requestEnd, failures);
+        this.iteration = new DeferredLoopWork(this, this::requestEnd, this::runGuarded);
         eventLoop.end = this::end;
     }
 
