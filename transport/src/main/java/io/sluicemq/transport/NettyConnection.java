@@ -258,9 +258,9 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Tran
         }
     }
 
-    /** Delivers retained input in a later task, then resumes reading. */
+    /** Delivers retained input in a later task, then resumes reading. The end of the input waits for that task too. */
     private void redeliver() {
-        if (input == null) {
+        if (input == null && !draining) {
             continueReading();
         } else if (!redeliveryDue) {
             redeliveryDue = true;

@@ -33,6 +33,9 @@ public interface TransportConnection {
      */
     default void onCommandsRead(int count) {}
 
+    /** Reports whether the output ends within a frame, for a transport that sends each frame as one message. */
+    default void setFrameIncomplete(boolean incomplete) {}
+
     /** Stops reading. Unconsumed input is retained. */
     void pauseReading();
 

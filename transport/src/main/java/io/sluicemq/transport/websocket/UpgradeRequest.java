@@ -61,7 +61,7 @@ final class UpgradeRequest {
     }
 
     String acceptance() {
-        List<String> offered = List.of(header("sec-websocket-protocol").split("\\s*,\\s*"));
+        List<String> offered = List.of(header("sec-websocket-protocol").split("[\\s,]+"));
         return "HTTP/1.1 101 Switching Protocols\r\nUpgrade: websocket\r\nConnection: Upgrade\r\n"
                 + "Sec-WebSocket-Accept: " + digest(header("sec-websocket-key") + KEY_SUFFIX) + "\r\n"
                 + SUBPROTOCOLS.stream().filter(offered::contains).findFirst()

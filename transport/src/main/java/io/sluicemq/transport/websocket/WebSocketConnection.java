@@ -45,6 +45,7 @@ final class WebSocketConnection implements TransportConnection {
     private @Nullable ByteBuf out;
 
     private boolean textFrames;
+    private boolean frameIncomplete;
     private boolean fragmented;
     private boolean paused;
     private boolean inputEnded;
@@ -58,6 +59,11 @@ final class WebSocketConnection implements TransportConnection {
 
     void setTextFrames(boolean value) {
         textFrames = value;
+    }
+
+    @Override
+    public void setFrameIncomplete(boolean incomplete) {
+        frameIncomplete = incomplete;
     }
 
     boolean acceptsInput() {
@@ -114,9 +120,7 @@ final class WebSocketConnection implements TransportConnection {
 
     private void send(ByteBuf bytes) {
         if (bytes.isReadable() && !closed) {
-            // The parts of a large body arrive separately, and a single byte outside a frame is a heartbeat.
-            boolean last = !textFrames || bytes.getByte(bytes.writerIndex() - 1) == 0
-                    || (!fragmented && bytes.readableBytes() == 1);
+            boolean last = !textFrames || !frameIncomplete;
             boolean text = textFrames && last && !fragmented && ByteBufUtil.isText(bytes, UTF_8);
             writeFrame((last ? FINAL : 0) | (fragmented ? CONTINUATION : text ? TEXT : BINARY), bytes);
             fragmented = !last;

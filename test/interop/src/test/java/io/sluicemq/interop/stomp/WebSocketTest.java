@@ -123,8 +123,8 @@ class WebSocketTest extends StompTestBase {
                     .buildAsync(URI.create("ws://127.0.0.1:" + lab.broker().port()), new Collector(messages)).get();
             try {
                 String send = "SEND\ndestination:/queue/" + queue + "\n\n%s\0";
-                String large = "x".repeat(1 << 20);
-                socket.sendBinary(ByteBuffer.wrap((CONNECT + send.formatted("text") + send.formatted("\u00ff") + send.formatted(large)
+                String large = "\0".repeat(1 << 20);
+                socket.sendBinary(ByteBuffer.wrap((CONNECT + send.formatted("text") + send.formatted("\u00ff") + send.replace("\n\n", "\ncontent-length:" + large.length() + "\n\n").formatted(large)
                         + "SUBSCRIBE\nid:1\ndestination:/queue/" + queue + "\n\n\0").getBytes(ISO_8859_1)), true).get();
                 assertThat(messages.poll(TIMEOUT.toSeconds(), TimeUnit.SECONDS)).startsWith("text:CONNECTED");
                 for (String expected : List.of("text:text", "binary:\u00ff", "binary:" + large)) {

@@ -43,6 +43,7 @@ final class FramedOutput {
             connection.pauses().add(WaitReason.OUTPUT);
         }
         items.addLast(new Item(frames, body, body.remainingBytes(), Unpooled.buffer(0)));
+        connection.transport().setFrameIncomplete(true);
         connection.output().setHeld(true);
         pump();
     }
@@ -87,6 +88,7 @@ final class FramedOutput {
         if (missingBytes == 0) {
             out.writeBytes(item.frames().suffix(size == remaining));
         }
+        connection.transport().setFrameIncomplete(item.body().remainingBytes() > 0);
         return true;
     }
 

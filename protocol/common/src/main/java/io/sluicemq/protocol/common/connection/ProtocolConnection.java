@@ -94,7 +94,7 @@ public abstract class ProtocolConnection implements ProtocolEngine, SessionListe
         this.loop = transport.loop();
         this.log = log;
         this.limits = limits;
-        this.idle = new IdleMonitor(transport, this::sendHeartbeat, this::onIdleTimeout);
+        this.idle = new IdleMonitor(transport, this::sendHeartbeat, this::onSilence);
         this.pauses = new ReadPauseTracker(transport, this::onReadsPaused, idle::onRead);
         this.inbound = new InboundFlowControl(this, pauses);
         this.parkedPublishes = new ParkedPublishLimiter(this, pauses);
@@ -150,6 +150,13 @@ public abstract class ProtocolConnection implements ProtocolEngine, SessionListe
     /** Names the connection's state in log lines. */
     protected String stateName() {
         return phase.name().toLowerCase(Locale.ROOT);
+    }
+
+    /** A client that has closed its socket sends no heartbeats, and its input has a timeout of its own. */
+    private void onSilence() {
+        if (drainTimeout == null) {
+            onIdleTimeout();
+        }
     }
 
     protected void onIdleTimeout() {
@@ -488,6 +495,7 @@ public abstract class ProtocolConnection implements ProtocolEngine, SessionListe
         }
         drainTimeout = loop.schedule(MAX_DRAIN_NANOS, this::abort);
         muted = !parkedPublishes.isEmpty();
+        output.stop(); // a delivery that needs no acknowledgement would be lost
         if (hasSession()) {
             session().producers().deferBlockedPublishes(DEFERRAL_DELAY);
         }
