@@ -37,10 +37,12 @@ public abstract class Completion implements Runnable {
         return loop;
     }
 
-    /** Counts this completion in the owning loop's metrics. Call once on that loop, before {@link #seal}. */
+    /** Counts this completion in the owning loop's metrics, only once. Call on that loop, before it completes. */
     public final void trackWith(ConfirmMetrics metrics) {
-        confirmMetrics = metrics;
-        metrics.onRequested(this);
+        if (confirmMetrics == null) { // a send to several destinations has one completion
+            confirmMetrics = metrics;
+            metrics.onRequested(this);
+        }
     }
 
     /** Adds a pending step. Call on the owning loop, before {@link #seal} or while another step is pending. */

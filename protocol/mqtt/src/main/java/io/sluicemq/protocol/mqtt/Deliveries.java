@@ -288,17 +288,7 @@ final class Deliveries {
     private void write(Held packet) {
         Body.Data body = packet.body();
         if (FramedBody.isLarge(packet.message().chunks(), body)) {
-            connection.write(new FramedBody(Integer.MAX_VALUE) {
-                @Override
-                protected byte[] prefix(int size, boolean first, boolean last) {
-                    return packet.start();
-                }
-
-                @Override
-                protected byte[] suffix(boolean last) {
-                    return NO_BYTES;
-                }
-            }, packet.message().chunks(), body);
+            connection.write(FramedBody.whole(packet.start(), () -> NO_BYTES), packet.message().chunks(), body);
         } else {
             connection.out().writeBytes(packet.start()).writeBytes(body.bytes(), body.from(), body.length());
         }

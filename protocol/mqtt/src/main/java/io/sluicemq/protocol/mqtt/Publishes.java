@@ -310,11 +310,6 @@ final class Publishes extends ParkingProducer {
     }
 
     @Override
-    protected void onFlowChanged(boolean active) {
-        // MQTT has no signal for this.
-    }
-
-    @Override
     protected void close(BrokerError error) {
         open = false;
         loop().execute(() -> connection.fail(ReasonCode.QUOTA_EXCEEDED, ClientError.of(error).description()));

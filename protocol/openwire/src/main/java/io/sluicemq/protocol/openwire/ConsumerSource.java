@@ -181,7 +181,7 @@ final class ConsumerSource extends CreditedConsumer {
         } else {
             byte[] tail = writeTail(new OpenWireWriter(), delivery, header).toBytes();
             buffer.setInt(start, buffer.writerIndex() - start - Integer.BYTES + length + tail.length);
-            connection.write(new LargeContent(tail), chunks, body);
+            connection.write(FramedBody.whole(new byte[0], () -> tail), chunks, body);
         }
     }
 
@@ -239,25 +239,6 @@ final class ConsumerSource extends CreditedConsumer {
         }
         boolean declared = header.expiration() > 0 || delivery.expiresAtMillis() == Delivery.NEVER;
         return declared ? header.expiration() : delivery.expiresAtMillis();
-    }
-
-    private static final class LargeContent extends FramedBody {
-        private final byte[] tail;
-
-        LargeContent(byte[] tail) {
-            super(Integer.MAX_VALUE);
-            this.tail = tail;
-        }
-
-        @Override
-        protected byte[] prefix(int size, boolean first, boolean last) {
-            return new byte[0];
-        }
-
-        @Override
-        protected byte[] suffix(boolean last) {
-            return tail;
-        }
     }
 
     // ---- disconnection

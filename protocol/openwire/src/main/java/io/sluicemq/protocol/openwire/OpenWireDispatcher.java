@@ -228,11 +228,6 @@ final class OpenWireDispatcher implements CommandQueue.Handler<CommandEnvelope> 
     }
 
     @Override
-    public boolean isBlocked(CommandEnvelope request) {
-        return false;
-    }
-
-    @Override
     public void onReleased() {
         connection.endCleanup();
     }

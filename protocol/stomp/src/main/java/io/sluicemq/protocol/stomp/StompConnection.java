@@ -9,6 +9,7 @@ import io.sluicemq.api.auth.UserPrincipal;
 import io.sluicemq.api.session.Broker;
 import io.sluicemq.api.transport.TransportConnection;
 import io.sluicemq.base.LogEvent;
+import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.protocol.common.ClientError;
 import io.sluicemq.protocol.common.ProtocolContext;
@@ -17,6 +18,7 @@ import io.sluicemq.protocol.common.connection.LoginSequence;
 import io.sluicemq.protocol.common.connection.ProtocolConnection;
 import java.util.Comparator;
 import java.util.List;
+import java.util.Objects;
 import java.util.SplittableRandom;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
@@ -38,11 +40,13 @@ final class StompConnection extends ProtocolConnection {
 
     private static final Pattern HEARTBEATS = Pattern.compile("(\\d{1,9})\\s*,\\s*(\\d{1,9})");
     private static final long MIN_HEARTBEAT_MILLIS = 1000;
-    private static final int MAX_ID_CHARACTERS = 255;
     private static final int MAX_ERROR_CHARACTERS = 1000;
 
-    private final ProtocolSettings settings;
-    private final StompOptions options;
+    /** How long an ERROR frame waits for the receipts of earlier frames, which may never come. */
+    private static final long ERROR_WAIT_NANOS = TimeUnit.SECONDS.toNanos(5);
+
+    final ProtocolSettings settings;
+    final StompOptions options;
     private final LoginSequence login;
     private final StompInput input;
 
@@ -51,13 +55,14 @@ final class StompConnection extends ProtocolConnection {
 
     private long lastMessageId;
     private StompVersion version = StompVersion.V1_0;
-    private @Nullable String clientId;
+    private String identity = id;
     private @Nullable StompSession channel;
     private boolean inputEnded;
 
     /** The receipt and the error of the frame that ends the connection. */
     private @Nullable String lastReceipt;
     private @Nullable String error;
+    private Loop.Timer errorTimeout = () -> {};
 
     StompConnection(TransportConnection transport, ProtocolContext context, StompOptions options) {
         super(transport, context, LOG);
@@ -65,14 +70,6 @@ final class StompConnection extends ProtocolConnection {
         this.options = options;
         this.login = new LoginSequence(this, context.broker(), context.authenticator());
         this.input = new StompInput(this);
-    }
-
-    ProtocolSettings settings() {
-        return settings;
-    }
-
-    StompOptions options() {
-        return options;
     }
 
     StompVersion version() {
@@ -83,14 +80,20 @@ final class StompConnection extends ProtocolConnection {
         return login.user();
     }
 
-    @Nullable
-    String clientId() {
-        return clientId;
+    boolean hasClientId() {
+        return !identity.equals(id);
     }
 
     /** Returns the client ID or, if the client has none, an ID that no other connection has. */
     String identity() {
-        return clientId == null ? id : clientId;
+        return identity;
+    }
+
+    /** Charges connection memory, or throws a {@link StompException} at its limit. */
+    void reserve(int bytes) {
+        if (session().connectionMemory().reserve(bytes) instanceof BrokerError refusal) {
+            throw new StompException(ClientError.of(refusal).description());
+        }
     }
 
     String newMessageId() {
@@ -105,7 +108,7 @@ final class StompConnection extends ProtocolConnection {
                 frames++;
             }
         } catch (StompException e) {
-            rejectInput(input.receipt(), String.valueOf(e.getMessage()));
+            rejectInput(String.valueOf(e.getMessage()));
         }
         if (isClosing() || inputEnded) {
             in.skipBytes(in.readableBytes());
@@ -114,27 +117,37 @@ final class StompConnection extends ProtocolConnection {
     }
 
     /** The frames before malformed input are still executed. */
-    private void rejectInput(@Nullable String receipt, String reason) {
+    void rejectInput(String reason) {
+        String receipt = input.receipt();
         inputEnded = true;
         if (channel == null) {
             fail(receipt, reason);
         } else {
-            channel.afterFrames(() -> fail(receipt, reason));
+            channel.submit(receipt, 0, _ -> fail(receipt, reason));
         }
     }
 
     void onFrame(StompFrame frame) {
         if (channel != null) {
-            channel.submit(frame);
-        } else if (frame.command().equals("CONNECT") || frame.command().equals("STOMP")) {
-            connect(frame);
+            channel.submit(frame.receipt(), frame.sizeBytes(), request -> channel().execute(frame, request));
+        } else {
+            connect(frame); // the protocol's signature is this frame's command
         }
+    }
+
+    /** Refuses a SEND frame for its destination before its large body takes space in the journal. */
+    void onLargeBody(StompFrame head) {
+        channel().submit(head.receipt(), 0, request -> channel().producer.resolve(head, request, _ -> {}));
+    }
+
+    private StompSession channel() {
+        return Objects.requireNonNull(channel);
     }
 
     // ---- login
 
     private void connect(StompFrame frame) {
-        List<String> accepted = List.of(frame.headers().getOrDefault("accept-version", "1.0").split("\\s*,\\s*"));
+        List<String> accepted = List.of(frame.headers().getOrDefault("accept-version", "1.0").split("[\\s,]+"));
         StompVersion newest = Stream.of(StompVersion.values())
                 .filter(each -> accepted.contains(each.label))
                 .max(Comparator.naturalOrder())
@@ -143,10 +156,8 @@ final class StompConnection extends ProtocolConnection {
         if (!heartbeats.matches()) {
             throw new StompException("the header 'heart-beat' must be two numbers of milliseconds");
         }
-        clientId = frame.header("client-id") instanceof String name && !name.isEmpty() ? name : null;
-        if (identity().length() > MAX_ID_CHARACTERS) {
-            throw new StompException("the client ID exceeds " + MAX_ID_CHARACTERS + " characters");
-        }
+        identity = frame.header("client-id") instanceof String given && !given.isEmpty() ? given : id;
+        frame.checkLength("client-id", StompFrame.MAX_ID_CHARACTERS);
         Consumer<BrokerError> refused = failure -> fail(frame.receipt(), failure);
         Consumer<String> open = host -> login.connect(
                 new Broker.SessionSpec(host, login.user(), transport().name(), StompProvider.NAME + " " + newest.label,
@@ -158,11 +169,12 @@ final class StompConnection extends ProtocolConnection {
                 },
                 refused);
         // Many clients send the server's host name in this header.
+        String name = frame.header("login");
+        String secret = frame.header("passcode");
         if (frame.header("host") instanceof String host && settings.virtualHosts().contains(host)) {
-            login.withPassword(frame.header("login"), frame.header("passcode"), Callback.of(_ -> open.accept(host), refused));
+            login.withPassword(name, secret, Callback.of(_ -> open.accept(host), refused));
         } else {
-            login.withQualifiedName(
-                    frame.header("login"), frame.header("passcode"), settings.virtualHosts(), Callback.of(open, refused));
+            login.withQualifiedName(name, secret, settings.virtualHosts(), Callback.of(open, refused));
         }
     }
 
@@ -191,9 +203,7 @@ final class StompConnection extends ProtocolConnection {
         if (phase() != Phase.CLOSED) {
             StringBuilder frame = new StringBuilder(command).append('\n');
             for (int i = 0; i < headers.length; i += 2) {
-                if (headers[i + 1] instanceof String value) {
-                    version.appendHeader(frame, String.valueOf(headers[i]), value);
-                }
+                version.appendHeader(frame, String.valueOf(headers[i]), headers[i + 1]);
             }
             out().writeCharSequence(frame.append("\n\0"), UTF_8);
         }
@@ -228,9 +238,10 @@ final class StompConnection extends ProtocolConnection {
         error = reason.substring(0, Math.min(reason.length(), MAX_ERROR_CHARACTERS));
         lastReceipt = receipt;
         log().log(LogEvent.CONNECTION_ERROR, "Connection error in state {}: {}", stateName(), error);
-        if (channel == null || channel.isBlocked()) {
+        if (channel == null || channel.producer.isBlocked()) {
             closeForced(error);
         } else {
+            errorTimeout = loop().schedule(ERROR_WAIT_NANOS, () -> onCloseRequested(String.valueOf(error)));
             onPeerClose();
         }
     }
@@ -254,7 +265,7 @@ final class StompConnection extends ProtocolConnection {
             close();
         } else if (!inputEnded) {
             inputEnded = true;
-            channel.afterFrames(() -> disconnect(null));
+            channel.submit(null, 0, _ -> disconnect(null));
         }
     }
 
@@ -281,12 +292,13 @@ final class StompConnection extends ProtocolConnection {
     @Override
     protected void onClosing() {
         if (channel != null) {
-            channel.stopConsuming();
+            channel.subscriptions.release(); // also if its own messages are still blocked
         }
     }
 
     @Override
     protected void onChannelsStopped() {
+        errorTimeout.cancel();
         input.release();
     }
 

@@ -18,12 +18,11 @@ import io.sluicemq.protocol.common.connection.FramedBody;
 import io.sluicemq.protocol.common.connection.OutgoingBody;
 import io.sluicemq.protocol.common.consumer.CreditedConsumer;
 import io.sluicemq.protocol.common.conversion.ForeignMessageCache;
-import java.util.ArrayList;
-import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
-import java.util.Set;
+import java.util.SortedMap;
+import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
 /** One queue from which a subscription receives, and its unacknowledged deliveries. */
@@ -49,10 +48,10 @@ final class StompConsumer extends CreditedConsumer {
 
     /** A delivery that the client has not acknowledged, or has acknowledged in a transaction that is not complete. */
     final class Unacknowledged {
-        final String id;
         final Delivery delivery;
+        private final String id;
         private final int bytes;
-        private boolean inTransaction;
+        private final long sequence = ++lastSequence;
 
         private Unacknowledged(String id, Delivery delivery, int bytes) {
             this.id = id;
@@ -62,38 +61,30 @@ final class StompConsumer extends CreditedConsumer {
 
         /** Returns the entries that an acknowledgement of this one covers, and returns their credit. */
         List<Unacknowledged> take() {
-            List<Unacknowledged> covered = new ArrayList<>(1);
-            if (!inTransaction) {
-                for (Unacknowledged each : options.mode() == AckMode.CLIENT ? unacknowledged : List.of(this)) {
-                    if (!each.inTransaction) {
-                        each.inTransaction = true;
-                        covered.add(each);
-                        count(-1, -each.bytes);
-                    }
-                    if (each == this) {
-                        break;
-                    }
-                }
-            }
+            long from = options.mode() == AckMode.CLIENT && outstanding.containsKey(sequence) ? 0 : sequence;
+            List<Unacknowledged> covered = List.copyOf(outstanding.subMap(from, sequence + 1).values());
+            covered.forEach(each -> {
+                outstanding.remove(each.sequence);
+                outstandingBytes -= each.bytes;
+            });
             scheduleUpdate();
             return covered;
         }
 
         /** Call once a delivery that was {@linkplain #take taken} is settled. */
         void forget() {
-            unacknowledged.remove(this);
             byId.remove(id);
             connection.session().connectionMemory().adjust(-ENTRY_BYTES - id.length());
         }
 
         /** Reverses {@link #take}. */
         void restore() {
-            inTransaction = false;
-            count(1, bytes);
-            scheduleUpdate();
             if (closed) {
                 forget();
                 connection.settleLater(delivery, Delivery.Outcome.REQUEUED);
+            } else {
+                add(this);
+                scheduleUpdate();
             }
         }
 
@@ -108,21 +99,20 @@ final class StompConsumer extends CreditedConsumer {
     }
 
     private static final int ENTRY_BYTES = 192;
-    private static final int MAX_ID_CHARACTERS = 255;
-    private static final byte[] END_OF_FRAME = {0};
 
+    final Options options;
+    final StompDestination destination;
+    final JmsSourceResolver.Source source;
     private final StompConnection connection;
-    private final Options options;
-    private final StompDestination destination;
-    private final JmsSourceResolver.Source source;
     private final boolean wildcard;
     private final String destinationText;
 
     /** The unacknowledged deliveries of the whole connection, because STOMP 1.0 and 1.2 name no subscription in an ACK. */
     private final Map<String, Unacknowledged> byId;
 
-    private final Set<Unacknowledged> unacknowledged = new LinkedHashSet<>(0);
-    private long outstanding;
+    /** This consumer's entries that no transaction has taken, in the order of their delivery. */
+    private final SortedMap<Long, Unacknowledged> outstanding = new TreeMap<>();
+    private long lastSequence;
     private long outstandingBytes;
     private boolean updateDue;
     private boolean closed;
@@ -137,14 +127,6 @@ final class StompConsumer extends CreditedConsumer {
         this.byId = byId;
         this.wildcard = destination.isTopicPattern();
         this.destinationText = destination.toString();
-    }
-
-    StompDestination destination() {
-        return destination;
-    }
-
-    String queue() {
-        return source.queue();
     }
 
     ConnectionDetails.Link details() {
@@ -166,9 +148,9 @@ final class StompConsumer extends CreditedConsumer {
         }
     }
 
-    private void count(int messages, long bytes) {
-        outstanding += messages;
-        outstandingBytes += bytes;
+    private void add(Unacknowledged entry) {
+        outstanding.put(entry.sequence, entry);
+        outstandingBytes += entry.bytes;
     }
 
     /** Updates the credit once for all the acknowledgements of an iteration. */
@@ -184,7 +166,7 @@ final class StompConsumer extends CreditedConsumer {
         if (options.mode() == AckMode.AUTO || options.browser()) {
             setCredit(UNLIMITED, UNLIMITED);
         } else {
-            setCredit(Math.max(0, options.prefetch() - outstanding),
+            setCredit(Math.max(0, options.prefetch() - outstanding.size()),
                     options.prefetchBytes() == UNLIMITED ? UNLIMITED : options.prefetchBytes() - outstandingBytes);
         }
     }
@@ -197,7 +179,7 @@ final class StompConsumer extends CreditedConsumer {
         ChunkedBody chunks = message.chunks();
         int length = OutgoingBody.length(chunks, body);
         boolean large = length > 0 && FramedBody.isLarge(chunks, body);
-        String id = converted.header().id() instanceof String own && own.length() <= MAX_ID_CHARACTERS
+        String id = converted.header().id() instanceof String own && own.length() <= StompFrame.MAX_ID_CHARACTERS
                 && !byId.containsKey(own) ? own : connection.newMessageId();
         // JMS clients on STOMP take a message without a length for text.
         boolean hasLength = !converted.header().text() || large || hasZeroByte(body);
@@ -205,7 +187,10 @@ final class StompConsumer extends CreditedConsumer {
         out.writeCharSequence(head(delivery, id, converted.header(), hasLength ? length : -1), UTF_8);
         Runnable onWritten = track(delivery, id, length, large);
         if (large) {
-            connection.write(new LargeBody(onWritten), chunks, body);
+            connection.write(FramedBody.whole(new byte[0], () -> {
+                onWritten.run();
+                return new byte[] {0};
+            }), chunks, body);
         } else {
             out.writeBytes(body.bytes(), body.from(), length).writeByte(0);
             onWritten.run();
@@ -220,20 +205,12 @@ final class StompConsumer extends CreditedConsumer {
     private StringBuilder head(Delivery delivery, String id, StompHeader header, int length) {
         StompVersion version = connection.version();
         StringBuilder head = new StringBuilder(256).append("MESSAGE\n");
-        if (options.id() != null) {
-            version.appendHeader(head, "subscription", options.id());
-        }
+        version.appendHeader(head, "subscription", options.id());
         version.appendHeader(head, "message-id", id);
         version.appendHeader(head, "destination", destinationOf(delivery.message()));
-        if (version == StompVersion.V1_2 && options.mode() != AckMode.AUTO) {
-            version.appendHeader(head, "ack", id);
-        }
-        if (delivery.redelivered()) {
-            head.append("redelivered:true\n");
-        }
-        if (length >= 0) {
-            head.append("content-length:").append(length).append('\n');
-        }
+        version.appendHeader(head, "ack", version == StompVersion.V1_2 && options.mode() != AckMode.AUTO ? id : null);
+        version.appendHeader(head, "redelivered", delivery.redelivered() ? "true" : null);
+        version.appendHeader(head, "content-length", length < 0 ? null : Integer.toString(length));
         header.headers().forEach((name, value) -> version.appendHeader(head, name, value));
         return head.append('\n');
     }
@@ -256,36 +233,15 @@ final class StompConsumer extends CreditedConsumer {
         }
         delivery.releaseMessage();
         Unacknowledged entry = new Unacknowledged(id, delivery, length);
-        unacknowledged.add(entry);
+        add(entry);
         byId.put(id, entry);
-        count(1, length);
         connection.session().connectionMemory().adjust(ENTRY_BYTES + id.length());
         return () -> {
-            if (options.mode() == AckMode.AUTO && unacknowledged.contains(entry) && !entry.take().isEmpty()) {
+            if (options.mode() == AckMode.AUTO && !entry.take().isEmpty()) {
                 entry.forget();
                 connection.settleLater(delivery, Delivery.Outcome.ACCEPTED);
             }
         };
-    }
-
-    private static final class LargeBody extends FramedBody {
-        private final Runnable onWritten;
-
-        LargeBody(Runnable onWritten) {
-            super(Integer.MAX_VALUE);
-            this.onWritten = onWritten;
-        }
-
-        @Override
-        protected byte[] prefix(int size, boolean first, boolean last) {
-            return new byte[0];
-        }
-
-        @Override
-        protected byte[] suffix(boolean last) {
-            onWritten.run();
-            return END_OF_FRAME;
-        }
     }
 
     /** Requeues the unacknowledged deliveries, and deletes a subscription that ends with its consumer. */
@@ -298,9 +254,9 @@ final class StompConsumer extends CreditedConsumer {
         // A later task, because the queue may be dispatching.
         cancel(() -> connection.loop().execute(() -> {
             closed = true;
-            List.copyOf(unacknowledged).stream()
-                    .filter(each -> !each.inTransaction)
-                    .forEach(each -> each.settle(Delivery.Outcome.REQUEUED, finished));
+            while (!outstanding.isEmpty()) {
+                outstanding.pollFirstEntry().getValue().settle(Delivery.Outcome.REQUEUED, finished);
+            }
             if (source.deleteOnClose()) {
                 connection.session().addresses().deleteTemporary(source.queue(), Callback.always(finished::seal));
             } else {

@@ -61,7 +61,8 @@ record StompDestination(Kind kind, String name, @Nullable String key) {
             return new StompDestination(kind, kind == Kind.EXISTING_QUEUE ? name.replace("%2F", "/") : name, null);
         }
         String[] parts = name.split("/", 2);
-        return new StompDestination(kind, parts[0].replace("%2F", "/"), parts.length == 1 ? "" : parts[1].replace("%2F", "/"));
+        return new StompDestination(kind, parts[0].replace("%2F", "/"),
+                parts.length == 1 ? "" : parts[1].replace("%2F", "/"));
     }
 
     /**
@@ -79,12 +80,12 @@ record StompDestination(Kind kind, String name, @Nullable String key) {
             default -> throw new StompException("a routing type must be ANYCAST or MULTICAST");
         };
         Kind first = parse(text).kind();
-        String[] parts = first == Kind.QUEUE || first == Kind.TOPIC ? text.split(",", -1) : new String[]{text};
+        String[] parts = first == Kind.QUEUE || first == Kind.TOPIC ? text.split(",", -1) : new String[] {text};
         if (parts.length > DestinationSyntax.MAX_PARTS) {
             throw new StompException("a destination has more than " + DestinationSyntax.MAX_PARTS + " names");
         }
         return Stream.of(parts).map(part -> parse(parts.length == 1 ? part : part.trim()))
-                .map(part -> part.kind == Kind.BARE ? part.as(first == Kind.BARE ? bare : first) : part)
+                .map(part -> part.kind == Kind.BARE ? parse(first == Kind.BARE ? bare : first, part.name) : part)
                 .map(StompDestination::validated)
                 .distinct()
                 .toList();
@@ -94,7 +95,8 @@ record StompDestination(Kind kind, String name, @Nullable String key) {
     static StompDestination ofReplyTo(String address, boolean declaredTopic) {
         QpidAddressConverter.Route route = QpidAddressConverter.toRoute(address, declaredTopic);
         return switch (route.exchange()) {
-            case "" -> new StompDestination(route.key().startsWith("amq.") ? Kind.REMOTE_QUEUE : Kind.QUEUE, route.key(), null);
+            case "" -> new StompDestination(route.key().startsWith("amq.") ? Kind.REMOTE_QUEUE : Kind.QUEUE,
+                    route.key(), null);
             case AddressOperations.TOPIC_EXCHANGE -> new StompDestination(Kind.TOPIC, route.key(), null);
             case String name when name.startsWith(TopologyOperations.TEMPORARY_TOPIC_PREFIX) ->
                 new StompDestination(Kind.REMOTE_TOPIC, name, null);
@@ -107,10 +109,6 @@ record StompDestination(Kind kind, String name, @Nullable String key) {
             throw new StompException("a destination must have 1 to " + PublishDestination.MAX_KEY_BYTES + " bytes");
         }
         return this;
-    }
-
-    private StompDestination as(Kind other) {
-        return new StompDestination(other, name, key);
     }
 
     /** Returns whether a subscription to this name receives several topics. */
@@ -133,6 +131,7 @@ record StompDestination(Kind kind, String name, @Nullable String key) {
     @Override
     public String toString() {
         boolean escaped = kind == Kind.EXCHANGE || kind == Kind.EXISTING_QUEUE;
-        return kind.prefix() + (escaped ? name.replace("/", "%2F") : name) + (key == null || key.isEmpty() ? "" : "/" + key);
+        return kind.prefix() + (escaped ? name.replace("/", "%2F") : name)
+                + (key == null || key.isEmpty() ? "" : "/" + key);
     }
 }

@@ -31,12 +31,15 @@ import org.jspecify.annotations.Nullable;
 final class StompDestinations {
 
     /** RabbitMQ's headers that are arguments of a new queue. */
-    private static final Set<String> NUMBER_ARGUMENTS =
-            Set.of("x-message-ttl", "x-expires", "x-max-length", "x-max-length-bytes", "x-max-priority", "x-delivery-limit");
+    private static final Set<String> NUMBER_ARGUMENTS = Set.of(
+            "x-message-ttl", "x-expires", "x-max-length", "x-max-length-bytes", "x-max-priority", "x-delivery-limit");
     private static final Set<String> TEXT_ARGUMENTS = Set.of(
             "x-dead-letter-exchange", "x-dead-letter-routing-key", "x-overflow", "x-queue-type", "x-max-age");
 
+    private static final int TEMPORARY_NAME_BYTES = 1024;
+
     private final StompConnection connection;
+    private final TopologyOperations topology;
     private final AddressOperations addresses;
 
     /** The broker's name for each temporary destination. The broker limits their number, and deletes them. */
@@ -44,6 +47,7 @@ final class StompDestinations {
 
     StompDestinations(StompConnection connection) {
         this.connection = connection;
+        this.topology = connection.session().topology();
         this.addresses = connection.session().addresses();
     }
 
@@ -54,10 +58,10 @@ final class StompDestinations {
             return;
         }
         destination.validated();
+        connection.reserve(TEMPORARY_NAME_BYTES); // the name stays even if its queue is deleted
         Callback<String> created = request.then(name -> {
-            var shared = new StompDestination(destination.isTopic() ? Kind.REMOTE_TOPIC : Kind.REMOTE_QUEUE, name, null);
-            temporary.put(destination, shared);
-            next.accept(shared);
+            Kind kind = destination.isTopic() ? Kind.REMOTE_TOPIC : Kind.REMOTE_QUEUE;
+            next.accept(temporary.computeIfAbsent(destination, _ -> new StompDestination(kind, name, null)));
         });
         if (destination.isTopic()) {
             addresses.createTemporaryTopic(UUID.randomUUID().toString(), created);
@@ -73,7 +77,7 @@ final class StompDestinations {
             case TOPIC -> Destination.address(name, RoutingType.MULTICAST);
             case EXISTING_QUEUE, REMOTE_QUEUE, TEMPORARY_QUEUE -> Destination.exact(name, RoutingType.ANYCAST);
             case EXCHANGE, REMOTE_TOPIC, TEMPORARY_TOPIC -> Destination.exact(name, RoutingType.MULTICAST);
-            case BARE -> new Destination(name, null, connection.options().bareNamesAreTopics()
+            case BARE -> new Destination(name, null, connection.options.bareNamesAreTopics()
                     ? Destination.Lookup.DEFAULT_MULTICAST
                     : Destination.Lookup.DEFAULT_ANYCAST);
         };
@@ -83,18 +87,20 @@ final class StompDestinations {
     void openRoute(StompDestination destination, StompFrame frame, StompRequest request, Consumer<Route> next) {
         if (destination.kind() == Kind.EXCHANGE) {
             addresses.openRoute(new PublishDestination(
-                    destination.name(), destination.key(), PublishDestination.UnroutableOutcome.ACCEPTED), request.then(next));
+                    destination.name(), destination.key(), PublishDestination.UnroutableOutcome.ACCEPTED),
+                    request.then(next));
             return;
         }
         if (DestinationSyntax.isWildcard(destination.name())) {
             throw StompException.unsupported("sending to a wildcard destination");
         }
         toShared(destination, request, shared -> declare(shared, frame, request, () -> addresses.openRoute(
-                toBroker(shared), connection.settings().autoCreateQueues(), request.then(next, error -> {
+                toBroker(shared), connection.settings.autoCreateQueues(), request.then(next, error -> {
                     // A requester that has disconnected must not end the connection of its responder.
                     if (shared.isRemote() && error instanceof BrokerError.NotFound && request.receipt() == null
                             && frame.header("transaction") == null) {
-                        connection.log().log(LogEvent.SESSION_ERROR, "Discarded a reply: {}", ClientError.of(error).description());
+                        connection.log().log(LogEvent.SESSION_ERROR, "Discarded a reply: {}",
+                                ClientError.of(error).description());
                         frame.stored().release();
                     } else {
                         connection.fail(request.receipt(), error);
@@ -105,24 +111,25 @@ final class StompDestinations {
     /** Checks that an exchange exists, or creates a missing queue from the frame's headers as RabbitMQ does. */
     private void declare(StompDestination destination, StompFrame frame, StompRequest request, Runnable next) {
         if (destination.kind() == Kind.EXCHANGE) {
-            connection.session().topology().findExchange(destination.name(), request.thenRun(next));
-        } else if (destination.kind() != Kind.QUEUE || !connection.settings().autoCreateQueues()
+            topology.findExchange(destination.name(), request.thenRun(next));
+        } else if (destination.kind() != Kind.QUEUE || !connection.settings.autoCreateQueues()
                 || addresses.queueExists(destination.name())
                 || (queueArguments(frame).isEmpty() && frame.header("durable", "auto-delete", "exclusive") == null)) {
             next.run();
         } else {
-            connection.session().topology().declareQueue(queueSpec(destination.name(), frame, true), request.then(_ -> next.run()));
+            topology.declareQueue(queueSpec(destination.name(), frame, true), request.then(_ -> next.run()));
         }
     }
 
     private static QueueSpec queueSpec(String name, StompFrame frame, boolean durableByDefault) {
         boolean durable = frame.header("durable") == null ? durableByDefault : frame.isTrue("durable");
-        boolean autoDelete = frame.header("auto-delete") == null ? !durableByDefault : frame.isTrue("auto-delete");
-        return new QueueSpec(name, durable, frame.isTrue("exclusive"), autoDelete, new HashMap<>(queueArguments(frame)));
+        boolean autoDelete =
+                frame.header("auto-delete") == null ? !durableByDefault && !durable : frame.isTrue("auto-delete");
+        return new QueueSpec(name, durable, frame.isTrue("exclusive"), autoDelete, queueArguments(frame));
     }
 
-    private static Map<String, Object> queueArguments(StompFrame frame) {
-        Map<String, Object> arguments = new HashMap<>();
+    private static Map<String, @Nullable Object> queueArguments(StompFrame frame) {
+        Map<String, @Nullable Object> arguments = new HashMap<>();
         frame.headers().forEach((name, value) -> {
             if (NUMBER_ARGUMENTS.contains(name)) {
                 arguments.put(name, frame.number(0, name));
@@ -148,7 +155,7 @@ final class StompDestinations {
                 ? new StompDestination(Kind.TOPIC, DestinationSyntax.toBindingKey(destination.name()), null)
                 : destination;
         toShared(named, request, shared -> declare(shared, frame, request, () -> addresses.openSource(
-                toBroker(shared), connection.settings().autoCreateQueues(), request.<@Nullable String>then(queue -> {
+                toBroker(shared), connection.settings.autoCreateQueues(), request.<@Nullable String>then(queue -> {
                     if (queue != null) {
                         next.accept(new JmsSourceResolver.Source(queue, false, selector, false));
                     } else if (frame.header("x-queue-name") instanceof String name) {
@@ -164,7 +171,6 @@ final class StompDestinations {
         AddressOperations.TopicRoute route = addresses.topic(topic.name());
         var binding = new TopologyOperations.BindingSpec(
                 route.exchange(), spec.name(), false, topic.key() == null ? route.bindingKey() : topic.key(), Map.of());
-        TopologyOperations topology = connection.session().topology();
         topology.declareQueue(spec, request.then(_ -> topology.bind(binding, request.thenRun(next))));
     }
 
@@ -172,7 +178,8 @@ final class StompDestinations {
             @Nullable SubscriptionIdentity durable, StompRequest request, Consumer<JmsSourceResolver.Source> next) {
         // RabbitMQ's durable subscriptions have no client ID, and several connections may consume from one.
         var subscription = new JmsSourceResolver.Request(
-                new JmsDestination(topic.name(), true, topic.isRemote()), durable, durable != null && durable.clientId() == null,
+                new JmsDestination(topic.name(), true, topic.isRemote()), durable,
+                durable != null && durable.clientId() == null,
                 selector, frame.isTrue("activemq.noLocal", "no-local") ? connection.identity() : null);
         int maxPending = Math.clamp(frame.number(0, "activemq.maximumPendingMessageLimit"), 0, Integer.MAX_VALUE);
         new JmsSourceResolver(connection.session(), new JmsDestinations(connection.session(), false))
@@ -183,7 +190,6 @@ final class StompDestinations {
 
     /** Deletes the queue of a durable subscription. */
     void deleteSubscription(String queue, StompRequest request) {
-        TopologyOperations topology = connection.session().topology();
         if (!addresses.queueExists(queue) || !topology.mayInspectQueue(queue)) {
             throw new StompException("no durable subscription '" + queue + "'");
         }

@@ -13,6 +13,14 @@ import org.jspecify.annotations.Nullable;
  */
 record StompFrame(String command, Map<String, String> headers, byte[] body, StoredBody stored, int sizeBytes) {
 
+    static final int MAX_ID_CHARACTERS = 255;
+    static final int MAX_NAME_CHARACTERS = 1024;
+
+    /** Creates a frame without a body. */
+    StompFrame(String command, Map<String, String> headers) {
+        this(command, headers, new byte[0], StoredBody.NONE, 0);
+    }
+
     /** Returns the value of the first of these headers that the frame has, or null. */
     @Nullable
     String header(String... names) {
@@ -31,6 +39,13 @@ record StompFrame(String command, Map<String, String> headers, byte[] body, Stor
             throw new StompException(command + " requires the header '" + names[0] + "'");
         }
         return value;
+    }
+
+    /** Limits a header that the connection retains. */
+    void checkLength(String name, int maxCharacters) {
+        if (headers.getOrDefault(name, "").length() > maxCharacters) {
+            throw new StompException("the header '" + name + "' exceeds " + maxCharacters + " characters");
+        }
     }
 
     boolean isTrue(String... names) {

@@ -3,10 +3,10 @@ package io.sluicemq.protocol.stomp;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import io.netty.buffer.ByteBuf;
+import io.sluicemq.api.message.BodyStore;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.protocol.common.producer.BodyAssembler;
 import io.sluicemq.protocol.common.producer.StoredBody;
-import java.util.Map;
 import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
@@ -26,8 +26,6 @@ final class StompInput implements BodyAssembler.Listener {
     /** The estimated heap of a parsed header in addition to its text. */
     private static final int HEADER_OVERHEAD_BYTES = 128;
 
-    private static final byte[] EMPTY = {};
-
     private final StompConnection connection;
     private final BodyAssembler body;
 
@@ -36,8 +34,7 @@ final class StompInput implements BodyAssembler.Listener {
     private int scannedBytes;
 
     // The frame whose body is arriving.
-    private @Nullable String command;
-    private Map<String, String> headers = Map.of();
+    private @Nullable StompFrame frame;
     private int headBytes;
     private long declaredBytes;
     private long receivedBytes;
@@ -53,13 +50,13 @@ final class StompInput implements BodyAssembler.Listener {
      * @throws StompException if the frame is malformed or too large
      */
     boolean read(ByteBuf in) {
-        return (command != null || readHead(in)) && readBody(in);
+        return (frame != null || readHead(in)) && readBody(in);
     }
 
     /** Returns the receipt of the frame whose body is arriving, or null. */
     @Nullable
     String receipt() {
-        return headers.get("receipt");
+        return frame == null ? null : frame.receipt();
     }
 
     private boolean readHead(ByteBuf in) {
@@ -94,12 +91,14 @@ final class StompInput implements BodyAssembler.Listener {
             throw new StompException("a frame has more than " + MAX_HEADERS + " headers, or a zero byte in one");
         }
         int firstLine = head.indexOf('\n') + 1;
-        headers = connection.version().parseHeaders(head, firstLine);
-        String length = headers.get("content-length");
-        declaredBytes = length == null ? BodyAssembler.UNKNOWN_LENGTH : parseLength(length.trim());
+        frame = new StompFrame(head.substring(0, firstLine).trim(), connection.version().parseHeaders(head, firstLine));
+        frame.checkLength("receipt", StompFrame.MAX_ID_CHARACTERS);
+        if (frame.number(0, "content-length") < 0) {
+            throw new StompException("the header 'content-length' must not be negative");
+        }
+        declaredBytes = frame.number(BodyAssembler.UNKNOWN_LENGTH, "content-length");
         receivedBytes = 0;
         checkSize(declaredBytes);
-        command = head.substring(0, firstLine).trim();
         headBytes = 2 * head.length() + lines * HEADER_OVERHEAD_BYTES;
         lines = 0;
         scannedBytes = 0;
@@ -109,19 +108,8 @@ final class StompInput implements BodyAssembler.Listener {
         }
     }
 
-    private static long parseLength(String text) {
-        try {
-            if (Long.parseLong(text) >= 0) {
-                return Long.parseLong(text);
-            }
-        } catch (NumberFormatException e) {
-            // reported below
-        }
-        throw new StompException("the header 'content-length' must be a number of bytes");
-    }
-
     private boolean hasContent() {
-        return "SEND".equals(command) && connection.running();
+        return frame != null && frame.command().equals("SEND") && connection.running();
     }
 
     private void checkSize(long bytes) {
@@ -140,6 +128,10 @@ final class StompInput implements BodyAssembler.Listener {
         if (declaredBytes < 0) {
             checkSize(receivedBytes);
         }
+        if (receivedBytes > BodyStore.THRESHOLD_BYTES && receivedBytes - part <= BodyStore.THRESHOLD_BYTES
+                && hasContent()) {
+            connection.onLargeBody(Objects.requireNonNull(frame));
+        }
         body.append(in, in.readerIndex(), part);
         if (!in.skipBytes(part).isReadable() || connection.isClosing()) {
             return false;
@@ -150,23 +142,22 @@ final class StompInput implements BodyAssembler.Listener {
         if (hasContent()) {
             body.finish();
         } else {
-            onComplete(EMPTY, StoredBody.NONE);
+            onComplete(new byte[0], StoredBody.NONE);
         }
         return true;
     }
 
     @Override
     public void onComplete(byte[] bytes, StoredBody stored) {
-        var frame = new StompFrame(Objects.requireNonNull(command), headers, bytes, stored, headBytes + bytes.length);
+        StompFrame head = Objects.requireNonNull(frame);
         connection.inbound().addPartialBytes(-headBytes);
-        command = null;
-        headers = Map.of();
-        connection.onFrame(frame);
+        frame = null;
+        connection.onFrame(new StompFrame(head.command(), head.headers(), bytes, stored, headBytes + bytes.length));
     }
 
     @Override
     public void onFailed(String reason) {
-        connection.fail(receipt(), reason);
+        connection.rejectInput(reason);
     }
 
     void release() {

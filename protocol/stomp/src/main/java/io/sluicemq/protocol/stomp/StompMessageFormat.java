@@ -45,21 +45,24 @@ final class StompMessageFormat extends JmsMessageFormat<StompHeader> {
 
     /** The headers that hold a standard property as text. */
     private static final Map<Property, String> TEXT_PROPERTIES = new EnumMap<>(Map.of(
-            Property.SUBJECT, "type", Property.CONTENT_TYPE, "content-type", Property.CONTENT_ENCODING, "content-encoding",
-            Property.GROUP_ID, JmsRules.GROUP_ID));
+            Property.SUBJECT, "type", Property.CONTENT_TYPE, "content-type",
+            Property.CONTENT_ENCODING, "content-encoding", Property.GROUP_ID, JmsRules.GROUP_ID));
 
     /** The headers that are not application headers. A message of another protocol cannot set them as such. */
     private static final Set<String> RESERVED = Set.of("type", "content-type", "content-encoding", "content-length",
-            "correlation-id", "reply-to", "priority", "persistent", "expires", "timestamp", "message-id", "amqp-message-id",
-            "destination", "subscription", "ack", "redelivered", JmsRules.GROUP_ID, JmsRules.GROUP_SEQUENCE);
+            "correlation-id", "reply-to", "priority", "persistent", "expires", "timestamp", "message-id", "ack",
+            "amqp-message-id", "destination", "subscription", "redelivered", JmsRules.GROUP_ID,
+            JmsRules.GROUP_SEQUENCE);
 
-    private static final ForeignMessageCache<StompHeader> FOREIGN = new ForeignMessageCache<>(StompMessageFormat::fromPortable);
+    private static final ForeignMessageCache<StompHeader> FOREIGN =
+            new ForeignMessageCache<>(StompMessageFormat::fromPortable);
 
     private StompMessageFormat() {}
 
     /** ActiveMQ would turn the body into a map or an object message, or the reverse. */
     static void checkTransformation(StompFrame frame) {
-        if (frame.header("transformation") instanceof String name && name.startsWith("jms-") && !name.equals("jms-byte")) {
+        if (frame.header("transformation") instanceof String name && name.startsWith("jms-")
+                && !name.equals("jms-byte")) {
             throw StompException.unsupported("the header 'transformation'");
         }
     }
@@ -108,10 +111,12 @@ final class StompMessageFormat extends JmsMessageFormat<StompHeader> {
             case MESSAGE_ID -> headers.getOrDefault("amqp-message-id", header.id());
             case USER_ID -> JmsRules.userId(headers.get(JmsRules.USER_ID));
             case SUBJECT, CONTENT_TYPE, CONTENT_ENCODING, GROUP_ID -> headers.get(TEXT_PROPERTIES.get(property));
-            case REPLY_TO -> headers.get("reply-to") instanceof String text ? toAddress(StompDestination.parse(text)) : null;
+            case REPLY_TO ->
+                headers.get("reply-to") instanceof String text ? toAddress(StompDestination.parse(text)) : null;
             case CORRELATION_ID -> headers.get("correlation-id") instanceof String id ? JmsMessageIds.parse(id) : null;
             case EXPIRY_TIME -> number(headers.get("expires")) instanceof Long millis ? JmsRules.time(millis) : null;
-            case CREATION_TIME -> number(headers.get("timestamp")) instanceof Long millis ? JmsRules.time(millis) : null;
+            case CREATION_TIME ->
+                number(headers.get("timestamp")) instanceof Long millis ? JmsRules.time(millis) : null;
             case GROUP_SEQUENCE -> number(headers.get(JmsRules.GROUP_SEQUENCE)) instanceof Long sequence
                     ? JmsRules.groupSequence(sequence.intValue())
                     : null;
@@ -120,7 +125,9 @@ final class StompMessageFormat extends JmsMessageFormat<StompHeader> {
     }
 
     private static String toAddress(StompDestination destination) {
-        return destination.key() == null ? destination.name() : QpidAddressConverter.toPlain(destination.name(), destination.key());
+        return destination.key() == null
+                ? destination.name()
+                : QpidAddressConverter.toPlain(destination.name(), destination.key());
     }
 
     private static @Nullable Long number(@Nullable String text) {
@@ -147,7 +154,8 @@ final class StompMessageFormat extends JmsMessageFormat<StompHeader> {
         (header.text() ? JmsMessageType.TEXT : JmsMessageType.BYTES).declare(properties, annotations);
         if (header.headers().get("reply-to") instanceof String text) {
             StompDestination replyTo = StompDestination.parse(text);
-            annotations.put(PortableMessage.JMS_REPLY_TO, new JmsDestination(text, replyTo.isTopic(), replyTo.isRemote()).kind());
+            annotations.put(PortableMessage.JMS_REPLY_TO,
+                    new JmsDestination(text, replyTo.isTopic(), replyTo.isRemote()).kind());
         }
         Map<String, @Nullable Object> headers = applicationHeaders(header);
         headers.keySet().removeIf(DeadLetterHeaders::isHistory);
@@ -194,10 +202,12 @@ final class StompMessageFormat extends JmsMessageFormat<StompHeader> {
         addHistory(headers, source.deaths());
         // Only an ID of a JMS client is known to be unique, as an acknowledgement requires.
         String id = JmsMessageIds.correlationId(source.get(Property.MESSAGE_ID));
-        boolean unique = source.get(Property.MESSAGE_ID) instanceof UUID || (source.text(Property.MESSAGE_ID) instanceof String text && text.startsWith("ID:"));
+        boolean unique = source.get(Property.MESSAGE_ID) instanceof UUID
+                || (source.text(Property.MESSAGE_ID) instanceof String text && text.startsWith("ID:"));
         put(headers, "amqp-message-id", unique ? null : id);
         return new ForeignMessageCache.Converted<>(
-                new StompHeader(unique ? id : null, JmsMessageType.of(source) == JmsMessageType.TEXT, headers), content.body());
+                new StompHeader(unique ? id : null, JmsMessageType.of(source) == JmsMessageType.TEXT, headers),
+                content.body());
     }
 
     /** Adds a header as text. Null, and a list or a table, are omitted. */

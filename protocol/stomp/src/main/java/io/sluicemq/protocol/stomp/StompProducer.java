@@ -39,7 +39,6 @@ final class StompProducer extends ParkingProducer implements CommandQueue.Handle
 
     private static final int MAX_BLOCKED_COMMITS = 16;
     private static final int COMMIT_BYTES = 256;
-    private static final int MAX_CACHED_NAME_CHARACTERS = 300;
 
     private final StompConnection connection;
     private final StompDestinations destinations;
@@ -52,10 +51,10 @@ final class StompProducer extends ParkingProducer implements CommandQueue.Handle
     /** The bodies of the messages in the backlog, in order. */
     private final ArrayDeque<StoredBody> parkedBodies = new ArrayDeque<>(0);
 
-    // The latest destination, and what it resolved to.
-    private String destination = "";
-    private @Nullable String routingType;
-    private List<Route> routes = List.of();
+    /** The latest destination that had one route, and its type. */
+    private record Resolved(String name, @Nullable String type, List<Route> routes) {}
+
+    private @Nullable Resolved latest;
 
     private int pendingCompletions;
     private int blockedCommits;
@@ -71,48 +70,35 @@ final class StompProducer extends ParkingProducer implements CommandQueue.Handle
     }
 
     void send(StompFrame frame, @Nullable StompTransaction transaction, StompRequest request) {
-        if (frame.header("reply-to") instanceof String text && StompDestination.parse(text).isTemporary()) {
-            StompDestination replyTo = StompDestination.parse(text);
-            destinations.toShared(replyTo, request, shared -> subscriptions.subscribeImplicitly(replyTo, request, () -> {
+        StompDestination replyTo = StompDestination.parse(frame.headers().getOrDefault("reply-to", ""));
+        if (replyTo.isTemporary()) {
+            destinations.toShared(replyTo, request, shared -> {
                 frame.headers().put("reply-to", shared.toString());
-                send(frame, transaction, request);
-            }));
-            return;
+                subscriptions.subscribeImplicitly(replyTo, request, () -> send(frame, transaction, request));
+            });
+        } else {
+            resolve(frame, request, routes -> admit(frame, transaction, routes));
         }
+    }
+
+    /** Authorizes, and if necessary creates, the destinations of a SEND frame. */
+    void resolve(StompFrame frame, StompRequest request, Consumer<List<Route>> done) {
         String name = frame.required("destination");
         String type = frame.header("destination-type");
-        if (name.equals(destination) && Objects.equals(type, routingType) && areValid(routes)) {
-            admit(frame, transaction, routes);
+        if (latest != null && name.equals(latest.name()) && Objects.equals(type, latest.type())
+                && latest.routes().getFirst().isValid()) {
+            done.accept(latest.routes());
             return;
         }
-        List<StompDestination> parts = StompDestination.parseList(name, type);
-        resolve(parts, new ArrayList<>(parts.size()), frame, request, found -> {
-            destination = name.length() <= MAX_CACHED_NAME_CHARACTERS ? name : "";
-            routingType = type;
-            routes = destination.isEmpty() ? List.of() : found;
-            admit(frame, transaction, found);
-        });
-    }
-
-    private static boolean areValid(List<Route> routes) {
-        for (int i = 0; i < routes.size(); i++) {
-            if (!routes.get(i).isValid()) {
-                return false;
-            }
-        }
-        return true;
-    }
-
-    /** Opens one route at a time. Each continues in a later task, so that a long list cannot overflow the stack. */
-    private void resolve(
-            List<StompDestination> parts, List<Route> found, StompFrame frame, StompRequest request, Consumer<List<Route>> done) {
-        destinations.openRoute(parts.get(found.size()), frame, request, route -> {
-            found.add(route);
-            if (found.size() == parts.size()) {
-                done.accept(found);
-            } else {
-                request.later(() -> resolve(parts, found, frame, request, done));
-            }
+        List<Route> routes = new ArrayList<>(1);
+        request.forEach(StompDestination.parseList(name, type), (part, next) -> {
+            destinations.openRoute(part, frame, request, route -> {
+                routes.add(route);
+                next.run();
+            });
+        }, () -> {
+            latest = name.indexOf(',') < 0 ? new Resolved(name, type, routes) : null;
+            done.accept(routes);
         });
     }
 
@@ -120,8 +106,8 @@ final class StompProducer extends ParkingProducer implements CommandQueue.Handle
         String receipt = frame.receipt();
         StompSend send = new StompSend(frame, connection);
         Completion completion = completionOf(receipt);
-        for (int i = 0; i < targets.size(); i++) {
-            PublishDestination target = targets.get(i).current();
+        for (Route route : targets) {
+            PublishDestination target = route.current();
             Message message = send.toMessage(target);
             if (backlog.mustWait() || hasAlarm(target, transaction != null)) {
                 park(target, message, frame, transaction, completion);
@@ -134,16 +120,14 @@ final class StompProducer extends ParkingProducer implements CommandQueue.Handle
     }
 
     /** A waiting body in the journal counts like one in memory, so that an alarm cannot make the client fill the disk. */
-    private void park(PublishDestination target, Message message, StompFrame frame, @Nullable StompTransaction transaction,
-            Completion completion) {
+    private void park(PublishDestination target, Message message, StompFrame frame,
+            @Nullable StompTransaction transaction, Completion completion) {
         StoredBody body = frame.stored().share();
         parkedBodies.add(body);
         completion.addPending();
         backlog.park(new Step(target, transaction != null, frame.sizeBytes(), () -> {
             backlogStoredBytes -= body.length();
-            if (transaction == null || transaction.isOpen()) {
-                publishOne(body.attachTo(message), transaction, completion);
-            }
+            publishOne(body.attachTo(message), transaction, completion);
             parkedBodies.removeFirst().release();
             completion.succeed(loop());
         }));
@@ -152,7 +136,8 @@ final class StompProducer extends ParkingProducer implements CommandQueue.Handle
     }
 
     private void publishOne(Message message, @Nullable StompTransaction transaction, Completion completion) {
-        if (publish(message, completion, transaction) instanceof PublishRefusal refusal) {
+        if ((transaction == null || transaction.isOpen())
+                && publish(message, completion, transaction) instanceof PublishRefusal refusal) {
             completion.addPending();
             completion.fail(loop(), explain(refusal, message));
             if (transaction != null) {
@@ -164,18 +149,15 @@ final class StompProducer extends ParkingProducer implements CommandQueue.Handle
     /** Returns a completion that sends a receipt or an error. A DISCONNECT frame waits for it, even without a receipt. */
     Completion completionOf(@Nullable String receipt) {
         pendingCompletions++;
-        return new Completion(loop()) {
-            @Override
-            protected void complete(@Nullable BrokerError error) {
-                if (error == null) {
-                    connection.sendReceipt(receipt);
-                } else {
-                    connection.fail(receipt, error);
-                }
-                pendingCompletions--;
-                connection.continueClose();
+        return Completion.of(loop(), error -> {
+            if (error == null) {
+                connection.sendReceipt(receipt);
+            } else {
+                connection.fail(receipt, error);
             }
-        };
+            pendingCompletions--;
+            connection.continueClose();
+        });
     }
 
     void commit(StompTransaction transaction, @Nullable String receipt) {
@@ -184,7 +166,7 @@ final class StompProducer extends ParkingProducer implements CommandQueue.Handle
         backlog.submit(new Step(null, true, COMMIT_BYTES, () -> {
             committing.remove(transaction);
             if (transaction.isOpen()) {
-                new Commit(completion).start(transaction);
+                new Commit().start(transaction, completion);
             } else {
                 completion.fail(loop(), new BrokerError.Unavailable("a message of the transaction was refused"));
             }
@@ -193,15 +175,10 @@ final class StompProducer extends ParkingProducer implements CommandQueue.Handle
 
     /** Keeps later messages behind a commit, unless it is blocked: they may be for other addresses. */
     private final class Commit {
-        private final Completion completion;
         private boolean blocked;
         private boolean overtaken;
 
-        Commit(Completion completion) {
-            this.completion = completion;
-        }
-
-        void start(StompTransaction transaction) {
+        void start(StompTransaction transaction, Completion completion) {
             backlog.beginRequest();
             Loop.Timer timer = loop().schedule(COMMIT_WAIT_NANOS, () -> {
                 blocked = true;
@@ -229,6 +206,7 @@ final class StompProducer extends ParkingProducer implements CommandQueue.Handle
         return pendingCompletions > 0;
     }
 
+    /** Returns whether a message waits for capacity or for the end of an alarm. */
     boolean isBlocked() {
         return parkedMessages() > 0 || blockedCommits > 0 || connection.inbound().hasAlarm();
     }
@@ -266,18 +244,8 @@ final class StompProducer extends ParkingProducer implements CommandQueue.Handle
     }
 
     @Override
-    public void onReleased() {
-        // A pending commit keeps the broker session open by itself.
-    }
-
-    @Override
     public boolean isOpen() {
         return !ended;
-    }
-
-    @Override
-    protected void onFlowChanged(boolean active) {
-        // A STOMP client cannot be asked to stop.
     }
 
     @Override

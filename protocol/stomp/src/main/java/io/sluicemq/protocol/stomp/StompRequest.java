@@ -3,6 +3,8 @@ package io.sluicemq.protocol.stomp;
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.Callback;
 import io.sluicemq.protocol.common.connection.CommandQueue;
+import java.util.List;
+import java.util.function.BiConsumer;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
@@ -13,8 +15,6 @@ import org.jspecify.annotations.Nullable;
  * @param receipt the receipt that the frame requests, or null
  */
 record StompRequest(StompConnection connection, CommandQueue<?> commands, @Nullable String receipt) {
-
-    private static final int MAX_NAME_CHARACTERS = 1024;
 
     /** Returns the callback of a request to the broker. The next step runs if that succeeds, and may throw. */
     <T extends @Nullable Object> Callback<T> then(Consumer<T> next) {
@@ -30,15 +30,20 @@ record StompRequest(StompConnection connection, CommandQueue<?> commands, @Nulla
         return this.<@Nullable Void>then(_ -> next.run());
     }
 
-    /** Continues in a later task. */
-    void later(Runnable next) {
-        Callback<@Nullable Void> resumed = thenRun(next);
-        connection.loop().execute(() -> resumed.onSuccess(null));
+    /** Opens the items one at a time. Each continues in a later task, so that a long list cannot overflow the stack. */
+    <T> void forEach(List<T> items, BiConsumer<T, Runnable> open, Runnable done) {
+        open.accept(items.getFirst(), items.size() == 1 ? done : () -> {
+            Callback<@Nullable Void> resumed = thenRun(() -> forEach(items.subList(1, items.size()), open, done));
+            connection.loop().execute(() -> resumed.onSuccess(null));
+        });
     }
 
+    /** Runs a step unless the connection is closing, when a new consumer would never be cancelled. */
     void guard(Runnable step) {
         try {
-            step.run();
+            if (connection.running()) {
+                step.run();
+            }
         } catch (StompException e) {
             connection.fail(receipt, String.valueOf(e.getMessage()));
         }
@@ -46,13 +51,5 @@ record StompRequest(StompConnection connection, CommandQueue<?> commands, @Nulla
 
     void complete() {
         connection.sendReceipt(receipt);
-    }
-
-    /** Returns a name that the connection retains, after checking its length. */
-    static String checkName(String name) {
-        if (name.length() > MAX_NAME_CHARACTERS) {
-            throw new StompException("a name or ID exceeds " + MAX_NAME_CHARACTERS + " characters");
-        }
-        return name;
     }
 }

@@ -16,8 +16,8 @@ import java.util.Objects;
 final class StompSend {
 
     /** These headers describe a frame, and not its message. */
-    private static final List<String> FRAME_HEADERS = List.of("destination", "destination-type", "receipt", "transaction",
-            "content-length", "subscription", "ack", "redelivered", "message-id", "expiration", "amq-msg-type");
+    private static final List<String> FRAME_HEADERS = List.of("destination", "destination-type", "receipt", "ack",
+            "transaction", "content-length", "subscription", "redelivered", "message-id", "expiration", "amq-msg-type");
 
     private final StompConnection connection;
     private final StompFrame frame;
@@ -41,9 +41,8 @@ final class StompSend {
         this.priority = Math.clamp(frame.number(PortableMessage.DEFAULT_JMS_PRIORITY, "priority"), 0, 255);
         this.delayMillis = delayMillis();
         long expires = frame.number(0, "expires");
-        this.ttlMillis = expires > 0
-                ? Math.max(0, expires - nowMillis)
-                : Math.clamp(frame.number(Message.NO_TTL, "expiration"), Message.NO_TTL, ScheduledSend.MAX_DELAY_MILLIS);
+        long ttl = expires > 0 ? Math.max(0, expires - nowMillis) : frame.number(Message.NO_TTL, "expiration");
+        this.ttlMillis = Math.clamp(ttl, Message.NO_TTL, ScheduledSend.MAX_DELAY_MILLIS);
         this.header = encodeHeader();
     }
 
@@ -71,7 +70,7 @@ final class StompSend {
             headers.keySet().removeIf(name -> name.startsWith(ScheduledSend.PREFIX));
         }
         if (ttlMillis != Message.NO_TTL) {
-            headers.put("expires", Long.toString(nowMillis + delayMillis + Math.min(ttlMillis, ScheduledSend.MAX_DELAY_MILLIS)));
+            headers.put("expires", Long.toString(nowMillis + delayMillis + ttlMillis));
         }
         headers.putIfAbsent("timestamp", Long.toString(nowMillis + delayMillis));
         StringBuilder text = new StringBuilder(256);
@@ -86,8 +85,8 @@ final class StompSend {
     }
 
     Message toMessage(PublishDestination target) {
-        return new Message(StompMessageFormat.INSTANCE, target.exchange(), keyOf(target), List.of(), header, frame.body(),
-                durable, priority, ttlMillis, connection.session())
+        return new Message(StompMessageFormat.INSTANCE, target.exchange(), keyOf(target), List.of(), header,
+                frame.body(), durable, priority, ttlMillis, connection.session())
                 .scope(target.scope())
                 .group(frame.headers().get(JmsRules.GROUP_ID))
                 .duplicateId(DuplicateId.ofHeader(frame.headers().get(DuplicateId.HEADER)))

@@ -9,50 +9,44 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /** Executes the frames of an open connection in order. A frame waits while an earlier one creates a destination. */
 @LoopOwned
 final class StompSession implements ProtocolChannel, CommandQueue.Handler<StompSession.Command> {
 
-    record Command(@Nullable String receipt, int sizeBytes, Runnable action) {}
+    record Command(@Nullable String receipt, int sizeBytes, Consumer<StompRequest> action) {}
 
     private static final int MAX_TRANSACTIONS = 256;
 
+    final StompProducer producer;
+    final StompSubscriptions subscriptions;
     private final StompConnection connection;
     private final CommandQueue<Command> commands;
-    private final StompDestinations destinations;
-    private final StompProducer producer;
-    private final StompSubscriptions subscriptions;
     private final Map<String, StompTransaction> transactions = new HashMap<>(0);
     private boolean stopped;
 
     StompSession(StompConnection connection) {
         this.connection = connection;
         this.commands = new CommandQueue<>(connection, this);
-        this.destinations = new StompDestinations(connection);
+        StompDestinations destinations = new StompDestinations(connection);
         this.subscriptions = new StompSubscriptions(connection, destinations);
         this.producer = new StompProducer(connection, destinations, subscriptions);
     }
 
-    void submit(StompFrame frame) {
-        commands.submit(new Command(frame.receipt(), frame.sizeBytes(), () -> execute(frame)));
-    }
-
-    /** Runs an action after the frames that have been submitted. */
-    void afterFrames(Runnable action) {
-        commands.submit(new Command(null, 0, action));
+    /** Runs an action after the earlier ones, and counts the given heap usage while it waits. */
+    void submit(@Nullable String receipt, int sizeBytes, Consumer<StompRequest> action) {
+        commands.submit(new Command(receipt, sizeBytes, action));
     }
 
     @Override
     public void process(Command command) {
-        if (connection.running()) {
-            new StompRequest(connection, commands, command.receipt()).guard(command.action());
-        }
+        StompRequest request = new StompRequest(connection, commands, command.receipt());
+        request.guard(() -> command.action().accept(request));
     }
 
-    private void execute(StompFrame frame) {
-        StompRequest request = new StompRequest(connection, commands, frame.receipt());
+    void execute(StompFrame frame, StompRequest request) {
         switch (frame.command()) {
             case "SEND" -> producer.send(frame, transactionOf(frame), request);
             case "SUBSCRIBE" -> subscriptions.subscribe(frame, request);
@@ -71,7 +65,8 @@ final class StompSession implements ProtocolChannel, CommandQueue.Handler<StompS
     }
 
     private void begin(StompFrame frame) {
-        String name = StompRequest.checkName(frame.required("transaction"));
+        frame.checkLength("transaction", StompFrame.MAX_NAME_CHARACTERS);
+        String name = frame.required("transaction");
         if (transactions.containsKey(name)) {
             throw new StompException("transaction '" + name + "' has already begun");
         }
@@ -91,24 +86,13 @@ final class StompSession implements ProtocolChannel, CommandQueue.Handler<StompS
     }
 
     private StompTransaction end(StompFrame frame) {
-        String name = frame.required("transaction");
-        StompTransaction transaction = Objects.requireNonNull(transactionOf(frame));
-        transactions.remove(name);
-        return transaction;
+        StompTransaction transaction = transactionOf(frame);
+        transactions.remove(frame.required("transaction"));
+        return Objects.requireNonNull(transaction);
     }
 
     boolean hasIncompleteCommands() {
         return commands.mustWait() || producer.hasIncompleteWork();
-    }
-
-    /** Returns whether a message waits for capacity or for the end of an alarm. */
-    boolean isBlocked() {
-        return producer.isBlocked();
-    }
-
-    /** A client that is disconnecting processes no further messages, even if its own are still blocked. */
-    void stopConsuming() {
-        subscriptions.release();
     }
 
     @Override
@@ -154,11 +138,6 @@ final class StompSession implements ProtocolChannel, CommandQueue.Handler<StompS
     @Override
     public int sizeBytes(Command command) {
         return command.sizeBytes();
-    }
-
-    @Override
-    public boolean isBlocked(Command command) {
-        return false;
     }
 
     @Override

@@ -1,6 +1,7 @@
 package io.sluicemq.protocol.stomp;
 
-import io.sluicemq.api.BrokerError;
+import static io.sluicemq.protocol.common.consumer.CreditedConsumer.UNLIMITED;
+
 import io.sluicemq.api.Callback;
 import io.sluicemq.api.Completion;
 import io.sluicemq.api.consumer.ConsumerSpec;
@@ -9,18 +10,13 @@ import io.sluicemq.api.message.MessageFilter;
 import io.sluicemq.api.session.ConnectionDetails;
 import io.sluicemq.api.topology.SubscriptionQueueName;
 import io.sluicemq.base.LoopOwned;
-import io.sluicemq.protocol.common.ClientError;
 import io.sluicemq.protocol.common.address.SubscriptionIdentity;
-import io.sluicemq.protocol.common.consumer.CreditedConsumer;
-import io.sluicemq.protocol.common.producer.StoredBody;
 import java.util.ArrayList;
 import java.util.HashMap;
-import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
-import java.util.Set;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
@@ -36,17 +32,14 @@ final class StompSubscriptions {
     /** The estimated heap of a consumer in this module. */
     private static final int CONSUMER_BYTES = 4096;
 
-    private static final String[] DURABLE_NAME =
-            {"durable-subscription-name", "durable-subscriber-name", "activemq.subscriptionName", "activemq.subcriptionName"};
+    private static final String[] DURABLE_NAME = {"durable-subscription-name", "durable-subscriber-name",
+        "activemq.subscriptionName", "activemq.subcriptionName"};
 
     private final StompConnection connection;
     private final StompDestinations destinations;
 
     /** The consumers of each subscription by its ID, or by its destination in STOMP 1.0. */
     private final Map<String, List<StompConsumer>> subscriptions = new LinkedHashMap<>(0);
-
-    /** The IDs of the subscriptions that a {@code reply-to} header has created. */
-    private final Set<String> implicit = new HashSet<>(0);
 
     private final Map<String, StompConsumer.Unacknowledged> unacknowledged = new HashMap<>(0);
 
@@ -73,8 +66,8 @@ final class StompSubscriptions {
 
     void subscribe(StompFrame frame, StompRequest request) {
         String destination = frame.required("destination");
-        if (implicit.remove(destination)) {
-            close(destination, request, () -> subscribe(frame, request));
+        if (subscriptions.containsKey(destination) && StompDestination.parse(destination).isTemporary()) {
+            close(destination, request, () -> subscribe(frame, request)); // replaces the implicit subscription
         } else {
             subscribe(frame, request, request::complete);
         }
@@ -83,17 +76,16 @@ final class StompSubscriptions {
     /** As in RabbitMQ, a temporary reply destination gets a subscription whose ID is its name. */
     void subscribeImplicitly(StompDestination replyTo, StompRequest request, Runnable next) {
         String name = replyTo.toString();
-        if (subscriptions.containsKey(name) || consumers().anyMatch(each -> each.destination().equals(replyTo))) {
+        if (subscriptions.containsKey(name) || consumers().anyMatch(each -> each.destination.equals(replyTo))) {
             next.run();
         } else {
-            implicit.add(name);
-            subscribe(new StompFrame("SUBSCRIBE", Map.of("id", name, "destination", name), new byte[0], StoredBody.NONE, 0),
-                    request, next);
+            subscribe(new StompFrame("SUBSCRIBE", Map.of("id", name, "destination", name)), request, next);
         }
     }
 
     private void subscribe(StompFrame frame, StompRequest request, Runnable done) {
-        String id = StompRequest.checkName(frame.required("id", "destination"));
+        frame.checkLength(frame.header("id") == null ? "destination" : "id", StompFrame.MAX_NAME_CHARACTERS);
+        String id = frame.required("id", "destination");
         if (subscriptions.containsKey(id)) {
             throw new StompException("subscription '" + id + "' already exists");
         }
@@ -101,41 +93,31 @@ final class StompSubscriptions {
         if (frame.isTrue("activemq.retroactive")) {
             throw StompException.unsupported("activemq.retroactive");
         }
-        List<StompDestination> parts = StompDestination.parseList(frame.required("destination"), frame.header("subscription-type"));
+        List<StompDestination> parts =
+                StompDestination.parseList(frame.required("destination"), frame.header("subscription-type"));
         if (parts.size() > 1 && durableIdentity(frame, parts.getFirst()) != null) {
             throw StompException.unsupported("a durable subscription to a composite destination");
         }
         List<StompConsumer> consumers = new ArrayList<>(parts.size());
         subscriptions.put(id, consumers);
-        open(parts, consumers, frame, request, () -> {
+        request.forEach(parts, (part, next) -> open(part, consumers, frame, request, next), () -> {
             done.run();
             consumers.forEach(StompConsumer::start);
         });
     }
 
-    /** Opens one consumer at a time. */
     private void open(
-            List<StompDestination> parts, List<StompConsumer> consumers, StompFrame frame, StompRequest request, Runnable done) {
-        StompDestination part = parts.get(consumers.size());
+            StompDestination part, List<StompConsumer> all, StompFrame frame, StompRequest request, Runnable done) {
         StompConsumer.Options options = optionsOf(frame);
-        int priority = Math.clamp(
-                frame.number(0, "activemq.priority", "consumer-priority", "x-priority"), Integer.MIN_VALUE, Integer.MAX_VALUE);
+        long priority = frame.number(0, "activemq.priority", "consumer-priority", "x-priority");
         destinations.openSource(part, frame, selectorOf(frame), durableIdentity(frame, part), request, source -> {
-            if (connection.session().connectionMemory().reserve(CONSUMER_BYTES) instanceof BrokerError refusal) {
-                throw new StompException(ClientError.of(refusal).description());
-            }
-            StompConsumer consumer = new StompConsumer(connection, options, part, source, unacknowledged);
-            consumers.add(consumer);
+            connection.reserve(CONSUMER_BYTES);
+            all.add(new StompConsumer(connection, options, part, source, unacknowledged));
             var spec = new ConsumerSpec(source.queue(), frame.required("id", "destination"), options.browser(),
-                    source.exclusive(), false, 0, ConsumerSpec.CreditMode.LIMIT, priority, options.browser(), source.filter(),
+                    source.exclusive(), false, 0, ConsumerSpec.CreditMode.LIMIT,
+                    Math.clamp(priority, Integer.MIN_VALUE, Integer.MAX_VALUE), options.browser(), source.filter(),
                     frame.isTrue("activemq.exclusive") ? Map.of(ConsumerSpec.SINGLE_ACTIVE, true) : Map.of());
-            consumer.subscribe(spec, request.then(_ -> {
-                if (consumers.size() == parts.size()) {
-                    done.run();
-                } else {
-                    request.later(() -> open(parts, consumers, frame, request, done));
-                }
-            }));
+            all.getLast().subscribe(spec, request.then(_ -> done.run()));
         });
     }
 
@@ -150,16 +132,17 @@ final class StompSubscriptions {
         long count = frame.number(DEFAULT_PREFETCH, "prefetch-count");
         long prefetch = frame.number(count == 0 ? MAX_PREFETCH : count, "activemq.prefetchSize");
         long window = frame.number(-1, "consumer-window-size");
-        return new StompConsumer.Options(frame.header("id"), mode, window == 0 ? 1 : Math.clamp(prefetch, 1, MAX_PREFETCH),
-                window > 0 ? Math.min(window, CreditedConsumer.UNLIMITED) : CreditedConsumer.UNLIMITED, frame.isTrue("browser"));
+        return new StompConsumer.Options(frame.header("id"), mode,
+                Math.clamp(prefetch, 1, window == 0 ? 1 : MAX_PREFETCH),
+                window > 0 ? Math.min(window, UNLIMITED) : UNLIMITED, frame.isTrue("browser"));
     }
 
     /** All STOMP headers are text, so a selector converts them as ActiveMQ's does. */
     private @Nullable MessageFilter selectorOf(StompFrame frame) {
         String text = frame.headers().getOrDefault("selector", "");
+        String prefix = text.startsWith(MessageFilter.CONVERT_TEXT) ? "" : MessageFilter.CONVERT_TEXT;
         try {
-            return text.isBlank() ? null : connection.settings().selectors().apply(
-                    text.startsWith(MessageFilter.CONVERT_TEXT) ? text : MessageFilter.CONVERT_TEXT + text);
+            return text.isBlank() ? null : connection.settings.selectors().apply(prefix + text);
         } catch (IllegalArgumentException e) {
             throw new StompException("invalid selector: " + e.getMessage());
         }
@@ -172,10 +155,10 @@ final class StompSubscriptions {
      */
     private @Nullable SubscriptionIdentity durableIdentity(StompFrame frame, @Nullable StompDestination destination) {
         if (frame.header(DURABLE_NAME) instanceof String name) {
-            if (connection.clientId() == null) {
+            if (!connection.hasClientId()) {
                 throw new StompException("a durable subscription requires the header 'client-id' in the CONNECT frame");
             }
-            return new SubscriptionIdentity(connection.clientId(), name, true);
+            return new SubscriptionIdentity(connection.identity(), name, true);
         }
         return destination != null && frame.isTrue("durable", "persistent") && !frame.isTrue("auto-delete")
                 ? new SubscriptionIdentity(null, destination + " " + frame.required("id"), true)
@@ -187,16 +170,15 @@ final class StompSubscriptions {
         String id = frame.header("id") instanceof String given ? given : idOf(frame.header("destination"));
         List<StompConsumer> consumers = subscriptions.getOrDefault(id, List.of());
         StompConsumer first = consumers.isEmpty() ? null : consumers.getFirst();
-        SubscriptionIdentity durable = durableIdentity(frame, first == null ? null : first.destination());
-        boolean toTopic = first == null || SubscriptionQueueName.isDurable(first.queue())
-                || first.queue().equals(frame.header("x-queue-name"));
+        SubscriptionIdentity durable = durableIdentity(frame, first == null ? null : first.destination);
+        boolean toTopic = first == null || SubscriptionQueueName.isDurable(first.source.queue())
+                || first.source.queue().equals(frame.header("x-queue-name"));
         if (first == null && durable == null) {
             throw new StompException("no subscription '" + id + "'");
         }
-        implicit.remove(id);
         close(id, request, () -> {
             if (durable != null && toTopic) {
-                destinations.deleteSubscription(first == null ? durable.queueName() : first.queue(), request);
+                destinations.deleteSubscription(first == null ? durable.queueName() : first.source.queue(), request);
             } else {
                 request.complete();
             }
@@ -205,10 +187,8 @@ final class StompSubscriptions {
 
     /** STOMP 1.0 may name a subscription by its destination. */
     private String idOf(@Nullable String destination) {
-        return subscriptions.entrySet().stream()
-                .filter(entry -> entry.getValue().stream().anyMatch(each -> each.destination().toString().equals(destination)))
-                .map(Map.Entry::getKey)
-                .findFirst()
+        return consumers().filter(each -> each.destination.toString().equals(destination))
+                .map(each -> each.options.id()).filter(Objects::nonNull).findFirst()
                 .orElse(Objects.requireNonNullElse(destination, ""));
     }
 
@@ -255,7 +235,7 @@ final class StompSubscriptions {
         if (frame.header("requeue") != null) {
             return frame.isTrue("requeue") ? Delivery.Outcome.REQUEUED : Delivery.Outcome.REJECTED;
         }
-        return connection.options().nackRequeues() ? Delivery.Outcome.REQUEUED : Delivery.Outcome.POISONED;
+        return connection.options.nackRequeues() ? Delivery.Outcome.REQUEUED : Delivery.Outcome.POISONED;
     }
 
     /** Cancels all consumers. */

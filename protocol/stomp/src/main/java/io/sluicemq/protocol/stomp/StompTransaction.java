@@ -7,7 +7,6 @@ import io.sluicemq.api.message.Message;
 import io.sluicemq.api.producer.PublishResult;
 import io.sluicemq.api.session.BrokerSession;
 import io.sluicemq.base.LoopOwned;
-import io.sluicemq.protocol.common.ClientError;
 import io.sluicemq.protocol.common.connection.TransactionalPublisher;
 import java.util.ArrayList;
 import java.util.List;
@@ -27,9 +26,7 @@ final class StompTransaction implements TransactionalPublisher {
     private boolean open = true;
 
     StompTransaction(StompConnection connection) {
-        if (connection.session().connectionMemory().reserve(HEAP_BYTES) instanceof BrokerError refusal) {
-            throw new StompException(ClientError.of(refusal).description());
-        }
+        connection.reserve(HEAP_BYTES);
         this.connection = connection;
         this.work = connection.session().beginTransaction(reason -> connection.fail(null, reason));
     }
@@ -50,7 +47,7 @@ final class StompTransaction implements TransactionalPublisher {
         if (outcome == Delivery.Outcome.POISONED) { // not valid in the broker's transactions
             poisoned.addAll(deliveries);
             work.markActive();
-        } else {
+        } else if (!deliveries.isEmpty()) { // a repeated acknowledgement must not use memory
             work.settle(deliveries, outcome);
         }
     }

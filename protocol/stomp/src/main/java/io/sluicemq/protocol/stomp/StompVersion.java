@@ -2,6 +2,7 @@ package io.sluicemq.protocol.stomp;
 
 import java.util.LinkedHashMap;
 import java.util.Map;
+import org.jspecify.annotations.Nullable;
 
 /** The protocol versions, which differ in how they encode headers (STOMP 1.2, "Value Encoding"). */
 enum StompVersion {
@@ -58,10 +59,13 @@ enum StompVersion {
         return plain.toString();
     }
 
-    /** Appends a header line. A character that this version cannot encode becomes a space. */
-    void appendHeader(StringBuilder to, String name, String value) {
-        if (!name.isEmpty()) {
-            escape(to, this == V1_0 ? name.replace(':', ' ') : name).append(':');
+    /**
+     * Appends a header line, unless the value is null or a reader would take the name for another one, such as
+     * {@code content-length}. A character that this version cannot encode becomes a space.
+     */
+    void appendHeader(StringBuilder to, String name, @Nullable String value) {
+        if (value != null && !name.isEmpty() && (this != V1_0 || (name.indexOf(':') < 0 && name.trim().equals(name)))) {
+            escape(to, name).append(':');
             escape(to, value).append('\n');
         }
     }

@@ -202,10 +202,43 @@ class StompDialectTest extends StompTestBase {
             client.send("/queue/" + queue, text, "x-max-length", "2");
         }
         assertThat(lab.drain(queue)).containsExactly("2", "3");
-        client.subscribe("s", "/topic/" + named, "x-queue-name", named, "durable", "true", "auto-delete", "false");
+        client.subscribe("s", "/topic/" + named, "x-queue-name", named, "durable", "true");
         client.call("UNSUBSCRIBE", "id", "s");
         client.send("/topic/" + named, "kept");
         assertThat(lab.drain(named)).containsExactly("kept");
+    }
+
+    @Test
+    void shouldServeManagementRequestsAndAdvisories() throws Exception {
+        String queue = lab.queue();
+        lab.send(queue, "1", "2");
+        StompClient client = connect();
+        client.send("activemq.management", "[]", "reply-to", "/temp-queue/r", "_AMQ_ResourceName", "queue." + queue,
+                "_AMQ_Attribute", "messageCount");
+        assertThat(expect(client, "/temp-queue/r", "[2]").headers()).containsEntry("_AMQ_OperationSucceeded", "true");
+        String advisory = "/topic/ActiveMQ.Advisory.Consumer.Queue." + queue;
+        client.subscribe("advisory", advisory);
+        client.subscribe("s", "/queue/" + queue);
+        assertThat(client.receive("advisory").headers()).containsEntry("consumerCount", "1");
+        assertThatThrownBy(() -> client.send(advisory, "forged")).hasMessageContaining("only the broker");
+    }
+
+    @Test
+    void shouldAcknowledgeCumulativelyInTheOriginalOrderAfterAnAbort() throws Exception {
+        String queue = lab.queue();
+        lab.send(queue, "1", "2", "3");
+        StompClient client = connect();
+        client.subscribe("s", "/queue/" + queue, "ack", "client");
+        String first = expect(client, "s", "1").header("ack");
+        String second = expect(client, "s", "2").header("ack");
+        expect(client, "s", "3");
+        client.call("BEGIN", "transaction", "t");
+        client.call("ACK", "id", first, "transaction", "t");
+        client.call("ACK", "id", first, "transaction", "t");
+        client.call("ABORT", "transaction", "t");
+        client.call("ACK", "id", second);
+        client.disconnect();
+        assertThat(lab.drain(queue)).containsExactly("3");
     }
 
     @ParameterizedTest
@@ -269,7 +302,7 @@ class StompDialectTest extends StompTestBase {
         client.send(queue, "later", "AMQ_SCHEDULED_DELAY", "3600000");
         client.send(queue, "later", "AMQ_SCHEDULED_TIME", Long.toString(System.currentTimeMillis() + 3_600_000));
         client.send(queue, "expired", "expires", "1");
-        client.send(queue, "soon", "AMQ_SCHEDULED_DELAY", "1");
+        client.send(queue, "soon", "AMQ_SCHEDULED_DELAY", "1", "expires", Long.toString(Long.MAX_VALUE));
         client.subscribe("s", queue);
         assertThat(expect(client, "s", "soon").headers()).doesNotContainKey("AMQ_SCHEDULED_DELAY");
     }

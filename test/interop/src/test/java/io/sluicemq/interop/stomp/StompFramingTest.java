@@ -61,9 +61,11 @@ class StompFramingTest extends StompTestBase {
     @Test
     @Tag("full")
     void shouldSendHeartbeatsAndCloseASilentClient() throws Exception {
-        Socket socket = dial(CONNECT.replace("\n\n", "\nheart-beat:10,10\n\n"));
-        assertThat(read(socket, "CONNECTED").header("heart-beat")).isEqualTo("1000,1000");
-        assertThat(new String(socket.getInputStream().readAllBytes(), UTF_8)).matches("\n+");
+        Socket silent = dial(CONNECT.replace("\n\n", "\nheart-beat:10,0\n\n"));
+        Socket listening = dial(CONNECT.replace("\n\n", "\nheart-beat:0,10\n\n"));
+        assertThat(read(listening, "CONNECTED").header("heart-beat")).isEqualTo("1000,0");
+        assertThat(listening.getInputStream().read()).isEqualTo('\n');
+        assertThat(new String(silent.getInputStream().readAllBytes(), UTF_8)).doesNotContain("ERROR");
     }
 
     static Stream<Arguments> malformed() {
@@ -80,6 +82,8 @@ class StompFramingTest extends StompTestBase {
                 Arguments.of(CONNECT + "SEND\ndestination:/topic/t\ncontent-length:1\n\nab\0", "longer than"),
                 Arguments.of(CONNECT + "SEND\ndestination:/topic/t\ncontent-length:9999999999\n\n", "max size"),
                 Arguments.of(CONNECT + "SEND\n\n\0", "'destination'"),
+                Arguments.of(CONNECT + "BEGIN\ntransaction:t\nreceipt:" + "r".repeat(256) + "\n\n\0", "255 characters"),
+                Arguments.of(CONNECT + "SEND\ndestination:/amq/queue/missing\n\n" + "x".repeat(140_000), "no queue"),
                 Arguments.of(CONNECT + CONNECT, "already open"),
                 Arguments.of(CONNECT + IntStream.rangeClosed(0, 256).mapToObj(n -> "BEGIN\ntransaction:" + n + "\n\n\0")
                         .collect(Collectors.joining()), "256 open transactions"));
@@ -105,6 +109,40 @@ class StompFramingTest extends StompTestBase {
         assertThat(read(socket, "RECEIPT").header("receipt-id")).isEqualTo("before");
         assertThat(read(socket, "ERROR").header("receipt-id")).isEqualTo("bad");
         assertThat(lab.drain(queue)).containsExactly("before");
+    }
+
+    @Test
+    void shouldNotCompleteASubscriptionAfterAnEarlierFrameHasFailed() throws Exception {
+        String full = lab.queue();
+        String queue = lab.queue();
+        lab.limit(AddressOptions.match(full).maxSizeMessages(1).fullPolicy(AddressFullPolicy.FAIL));
+        lab.send(full, "1");
+        lab.send(queue, "kept");
+        Socket socket = dial(CONNECT + sends(full, 1) + "SUBSCRIBE\nid:1\nack:client\ndestination:/queue/" + queue + "\n\n\0");
+        assertThat(new String(socket.getInputStream().readAllBytes(), UTF_8)).contains("ERROR");
+        assertThat(lab.channel().consumerCount(queue)).isZero();
+        assertThat(lab.drain(queue)).containsExactly("kept");
+    }
+
+    @Test
+    void shouldOmitAHeaderThatVersion10WouldReadUnderAnotherName() throws Exception {
+        String queue = "/queue/" + lab.queue();
+        connect().send(queue, "m", "content-length:", "9", "\ncontent-length", "9", "content-length ", "9", "kept", "a\nb");
+        Socket socket = dial("CONNECT\nlogin:guest\npasscode:guest\n\n\0SUBSCRIBE\ndestination:" + queue + "\n\n\0");
+        read(socket, "CONNECTED");
+        assertThat(read(socket, "MESSAGE").headers()).containsEntry("kept", "a b").doesNotContainValue("9");
+    }
+
+    @Test
+    @Tag("full")
+    void shouldReportAnErrorWhileACommitIsBlocked() throws Exception {
+        String full = lab.queue();
+        lab.limit(AddressOptions.match(full).maxSizeMessages(1).fullPolicy(AddressFullPolicy.BLOCK));
+        lab.send(full, "1");
+        Socket socket = dial(CONNECT + "BEGIN\ntransaction:t\n\n\0SEND\ntransaction:t\ndestination:/queue/" + full
+                + "\n\n2\0COMMIT\ntransaction:t\n\n\0PUBLISH\n\n\0");
+        read(socket, "CONNECTED");
+        assertThat(read(socket, "ERROR").header("message")).contains("unknown command");
     }
 
     private static String sends(String queue, int count) {

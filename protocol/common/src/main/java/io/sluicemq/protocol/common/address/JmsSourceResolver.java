@@ -69,7 +69,7 @@ public final class JmsSourceResolver {
     }
 
     /** Adds arguments to the queue of a new subscription. */
-    public JmsSourceResolver withArguments(Map<String, ? extends Object> more) {
+    public JmsSourceResolver withArguments(Map<String, ? extends @Nullable Object> more) {
         arguments.putAll(more);
         return this;
     }

@@ -28,12 +28,14 @@ public final class CommandQueue<C> {
         int sizeBytes(C command);
 
         /** Returns {@link InboundFlowControl#isBlockedByAlarm} for a publish, and false for other commands. */
-        boolean isBlocked(C command);
+        default boolean isBlocked(C command) {
+            return false;
+        }
 
         void process(C command);
 
         /** Called once after {@link CommandQueue#release}, when no request is pending. */
-        void onReleased();
+        default void onReleased() {}
     }
 
     private final ProtocolConnection connection;

@@ -2,6 +2,7 @@ package io.sluicemq.protocol.common.connection;
 
 import io.sluicemq.api.message.ChunkedBody;
 import io.sluicemq.api.message.PortableMessage.Body;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -18,6 +19,21 @@ public abstract class FramedBody {
     /** @param frameBytes the maximum number of body bytes in a frame */
     protected FramedBody(int frameBytes) {
         this.frameBytes = frameBytes;
+    }
+
+    /** Returns the framing of a body that is one frame. The suffix is requested once the whole body is written. */
+    public static FramedBody whole(byte[] prefix, Supplier<byte[]> suffix) {
+        return new FramedBody(Integer.MAX_VALUE) {
+            @Override
+            protected byte[] prefix(int size, boolean first, boolean last) {
+                return prefix;
+            }
+
+            @Override
+            protected byte[] suffix(boolean last) {
+                return suffix.get();
+            }
+        };
     }
 
     /** Returns whether a body must be passed to {@link ProtocolConnection#write} instead of being copied. */

@@ -65,7 +65,7 @@ public abstract class ParkingProducer extends Producer {
     protected abstract boolean isOpen();
 
     /** Stops or resumes the client. The values alternate, starting with false, while the producer is open. */
-    protected abstract void onFlowChanged(boolean active);
+    protected void onFlowChanged(boolean active) {}
 
     /** Closes the producer's channel because it exceeded the limit on parked publishes. */
     protected abstract void close(BrokerError error);
