@@ -75,8 +75,7 @@ final class StompMessageFormat extends JmsMessageFormat<StompHeader> {
     @Override
     public boolean isValidHeader(byte[] header) {
         try {
-            view(header);
-            return true;
+            return StompSend.FRAME_HEADERS.stream().noneMatch(view(header).headers()::containsKey);
         } catch (StompException e) {
             return false;
         }

@@ -16,7 +16,7 @@ import java.util.Objects;
 final class StompSend {
 
     /** These headers describe a frame, and not its message. */
-    private static final List<String> FRAME_HEADERS = List.of("destination", "destination-type", "receipt", "ack",
+    static final List<String> FRAME_HEADERS = List.of("destination", "destination-type", "receipt", "ack",
             "transaction", "content-length", "subscription", "redelivered", "message-id", "expiration", "amq-msg-type");
 
     private final StompConnection connection;

@@ -12,6 +12,7 @@ import io.sluicemq.server.SluiceMQ;
 import java.net.Socket;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
@@ -113,12 +114,13 @@ class StompFramingTest extends StompTestBase {
 
     @Test
     void shouldNotCompleteASubscriptionAfterAnEarlierFrameHasFailed() throws Exception {
-        String full = lab.queue();
+        String full = lab.queue(Map.of("x-max-length", 1, "x-overflow", "reject-publish"));
         String queue = lab.queue();
-        lab.limit(AddressOptions.match(full).maxSizeMessages(1).fullPolicy(AddressFullPolicy.FAIL));
+        String composite = IntStream.range(0, 20).mapToObj(n -> ",/topic/" + queue + n).collect(Collectors.joining());
         lab.send(full, "1");
         lab.send(queue, "kept");
-        Socket socket = dial(CONNECT + sends(full, 1) + "SUBSCRIBE\nid:1\nack:client\ndestination:/queue/" + queue + "\n\n\0");
+        Socket socket = dial(CONNECT + sends(full, 1) + "SUBSCRIBE\nid:1\nack:client\ndestination:/queue/"
+                + queue + composite + "\n\n\0");
         assertThat(new String(socket.getInputStream().readAllBytes(), UTF_8)).contains("ERROR");
         assertThat(lab.channel().consumerCount(queue)).isZero();
         assertThat(lab.drain(queue)).containsExactly("kept");
@@ -158,6 +160,18 @@ class StompFramingTest extends StompTestBase {
         dial(CONNECT + sends(queue, 100) + end).close();
         awaitDepth(queue, 100);
         assertThat(lab.drain(queue)).containsExactly(InteropFixture.numbers(1, 100));
+    }
+
+    /** The fixture checks that the connection and the body are released. */
+    @Test
+    @Tag("full")
+    void shouldReleaseAConsumerThatClosesWithinALargeBody() throws Exception {
+        String queue = lab.queue();
+        connect().send("/queue/" + queue, "x".repeat(16 << 20));
+        try (Socket socket = dial(CONNECT + "SUBSCRIBE\nid:1\nack:client\ndestination:/queue/" + queue + "\n\n\0")) {
+            assertThat(socket.getInputStream().readNBytes(1000)).hasSize(1000);
+        }
+        awaitDepth(queue, 1);
     }
 
     @Test

@@ -494,12 +494,23 @@ public abstract class ProtocolConnection implements ProtocolEngine, SessionListe
             return false;
         }
         drainTimeout = loop.schedule(MAX_DRAIN_NANOS, this::abort);
-        muted = !parkedPublishes.isEmpty();
+        muted = !parkedPublishes.isEmpty() || framed.isHeld();
         output.stop(); // a delivery that needs no acknowledgement would be lost
+        if (framed.isHeld()) {
+            framed.discard();
+            loop.execute(this::resumeAfterDiscard); // the transport has not yet learned that the input continues
+        }
         if (hasSession()) {
             session().producers().deferBlockedPublishes(DEFERRAL_DELAY);
         }
         return true;
+    }
+
+    private void resumeAfterDiscard() {
+        if (phase != Phase.CLOSED) {
+            pauses.remove(WaitReason.OUTPUT);
+            resumeChannels();
+        }
     }
 
     /** A client that has only half-closed its socket must not receive a confirm for a message beyond a limit. */
