@@ -69,7 +69,9 @@ record EffectiveSettingsReport(AddressSettings settings, Map<String, Map<String,
     List<EffectiveSetting> ofQueue(String virtualHost, QueueSpec queue) {
         QueueSettings resolved;
         try {
-            resolved = new QueueSettings(settings, virtualHost, queue, QueueOptions.parse(queue, virtualHost));
+            // No setting depends on the selector, so it is not parsed.
+            QueueOptions declared = QueueOptions.parse(queue, virtualHost, _ -> null);
+            resolved = new QueueSettings(settings, virtualHost, queue, declared);
         } catch (QueueOptions.InvalidQueueArgumentException e) {
             throw new IllegalStateException("an existing queue has an invalid argument", e);
         }

@@ -145,6 +145,8 @@ class TopicsApiTest {
             eventually(() -> assertThat(get(path).path("messages").asInt()).isEqualTo(2));
 
             JsonNode subscription = get(path);
+            assertThat(values(get("queues/%2F/" + subscription.path("queue").asString() + "/settings"), "/name"))
+                    .as("the settings of a queue with a selector").contains("max-size-messages");
             assertThat(List.of("/name", "/client_id", "/user", "/selector", "/topics/0", "/durable"))
                     .map(field -> subscription.at(field).asString())
                     .containsExactly("audit", id, "guest", "region IS NULL", topic, "true");
