@@ -429,7 +429,7 @@ function shell() {
             h('nav', {'aria-label': 'Console'}, h('ul', null, menu.map(([first, text]) => h('li', {key: first},
                 h('a', {
                     href: first === '' ? '#/' : link(first),
-                    'aria-current': first === model.route.first ? 'page' : null,
+                    'aria-current': first === (model.route.first === 'messages' ? 'queues' : model.route.first) ? 'page' : null,
                     onclick: () => {
                         model.menuOpen = false;
                         render();

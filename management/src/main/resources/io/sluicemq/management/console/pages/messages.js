@@ -4,6 +4,8 @@ import {h, announce} from '../dom.js';
 import * as api from '../api.js';
 import * as f from '../format.js';
 import {chip, errorText, InputError, link, panel, readOnlyHint, showDialog, table, title} from '../components.js';
+import {ACTIONS as QUEUE_ACTIONS} from './actions.js';
+import {checkName} from './administration.js';
 import {messageDetails, save} from './message.js';
 
 const PAGE_SIZE = 25;
@@ -19,6 +21,11 @@ const ACTIONS = {
     deliver: {name: 'Deliver now', done: 'Made ready', effect: 'Ends the wait of #.'},
     delete: {name: 'Delete', done: 'Deleted', effect: 'Deletes #. This cannot be undone.', danger: true},
 };
+
+const DESTINATION_FIELDS = [
+    {name: 'queue', label: 'Destination queue', required: true},
+    {name: 'missing', label: 'If it does not exist', options: [['reject', 'do nothing'], ['create', 'create it as a durable queue']]},
+];
 
 const queuePath = ({route}, ...more) => api.path('queues', ...route.rest, ...more);
 const operationPath = operation => api.path('operations', operation.vhost, operation.id);
@@ -54,6 +61,8 @@ export const messages = {
                     [info.messages_delayed, 'scheduled or delayed'], [info.messages_deferred, 'deferred']]
                     .filter(([count], i) => i === 0 || count > 0).map(([count, state]) => f.count(count) + ' ' + state).join(' · '))),
             !found ? readOnlyHint() : [
+                info.paused && h('p', {class: 'banner warn', key: 'paused'}, 'The queue is paused, so its consumers receive nothing. ',
+                    button('Resume…', context, () => showDialog({...QUEUE_ACTIONS.pause(info), done: text => context.done(text)}))),
                 searchForm(context),
                 operations.some(isRunning) && operationsPanel('Running', operations.filter(isRunning), context),
                 h('section', {class: 'panel', key: 'results', 'aria-label': 'Messages'}, toolbar(context), results(found, context)),
@@ -214,6 +223,17 @@ async function follow(started, onProgress) {
 
 const share = operation => f.percent(Math.min(1, operation.examined / Math.max(1, operation.total)));
 
+async function prepareDestination(vhost, name, create) {
+    const path = api.path('queues', vhost, checkName(name));
+    // The operation reports any other failure itself.
+    if (await api.get(path).then(() => false, e => e.status === 404)) {
+        if (!create) {
+            throw new InputError('There is no queue ' + name + '. Correct the name, or choose to create the queue.');
+        }
+        await api.put(path, {durable: true});
+    }
+}
+
 /** Counts the messages first. The operation is limited to that number, so it spares those that arrive meanwhile. */
 async function confirm(action, context) {
     const {name, done, effect, target, danger} = ACTIONS[action];
@@ -232,8 +252,13 @@ async function confirm(action, context) {
     showDialog({
         heading: name + ': ' + count, button: name, danger,
         text: effect.replace('#', () => count + (chosen.selector ? ' matching ' + chosen.selector : '')),
-        fields: target ? [{name: 'queue', label: 'Destination queue', required: true}] : [],
-        action: values => api.post(queuePath(context, action), {...chosen, ...values, count: preview.processed, wait: 1}),
+        fields: target ? DESTINATION_FIELDS : [],
+        action: async ({missing, ...values}) => {
+            if (target) {
+                await prepareDestination(context.route.rest[0], values.queue, missing === 'create');
+            }
+            return api.post(queuePath(context, action), {...chosen, ...values, count: preview.processed, wait: 1});
+        },
         done: async started => {
             scrollTo(0, 0); // the progress and the result appear at the top
             context.refresh();

@@ -40,7 +40,7 @@ export const overview = {
                 tile('Acknowledged', f.rate(stats.ack_details.rate), f.short(stats.ack) + ' total'),
                 tile('Ready', f.short(last.queue_totals.messages_ready), 'messages'),
                 tile('Unacknowledged', f.short(last.queue_totals.messages_unacknowledged), 'messages'),
-                tile('Blocked', f.short(last.counters.parkedMessages), 'messages waiting for capacity')),
+                tile('Blocked messages', f.short(last.counters.parkedMessages), 'waiting for capacity')),
             blockedPanel(why, last),
             linksPanel(why),
             unhealthy.length > 0 && attentionPanel(unhealthy),

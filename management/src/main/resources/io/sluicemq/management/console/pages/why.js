@@ -68,7 +68,7 @@ function queueAdvice(queue) {
 function raiseLimitAdvice({waiting, address, kind, vhost}) {
     const limit = /^(max|page)-[a-z-]+/.exec(waiting[0]?.limit ?? '')?.[0];
     return limit && kind !== 'virtual host' && /^[\w.-]+$/.test(address) && h('li', {key: 'raise'},
-        'Or raise the limit ', h('a', {href: detailsLink({address, kind, vhost})}, 'on its page'), ' or with ',
+        'Or raise the limit with Edit limits on ', h('a', {href: detailsLink({address, kind, vhost})}, 'the page of ' + address), ', or with ',
         h('code', null, 'sluicemq limit ' + address + ' ' + limit + '=…'));
 }
 
@@ -109,7 +109,9 @@ const explainWait = wait => h('p', {key: wait.vhost + ' ' + wait.reason + ' ' + 
 /** Returns null if there is no full address, no resource alarm and no waiting connection. */
 export function blockedPanel(why, overview) {
     const blocking = why.addresses.filter(each => each.waiting.length > 0);
-    const shown = [...blocking, ...why.addresses.filter(each => each.waiting.length === 0)];
+    const isExplained = ({kind, vhost, address}) => kind === 'queue'
+        && blocking.some(each => each.vhost === vhost && each.queues.some(queue => queue.name === address));
+    const shown = [...blocking, ...why.addresses.filter(each => each.waiting.length === 0 && !isExplained(each))];
     const alarm = why.resource_alarm || overview?.resource_alarm;
     const waits = (why.waits ?? []).filter(each => each.reason !== 'full_address' || blocking.length === 0);
     if (shown.length === 0 && !alarm && !why.cluster && waits.length === 0) {

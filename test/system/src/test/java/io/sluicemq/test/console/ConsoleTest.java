@@ -554,18 +554,26 @@ class ConsoleTest {
         submit();
         awaitText("letters is paused.");
         until("document.querySelector('.title .chip').innerText.includes('paused')");
+        click("Browse messages");
+        awaitText("1 message found");
+        awaitText("The queue is paused");
         click("Resume…");
         submit();
         awaitText("letters is resumed.");
-        click("Browse messages");
-        awaitText("1 message found");
         click("Move…");
         fill("queue", "no such queue");
         submit();
-        awaitDialogError(
-                "Rejected: queue 'letters' in vhost '/': the destination routes a message to no queue (400)");
-        browser.eval("document.querySelector('dialog')?.close()");
-        browser.drainErrors(); // discard the expected HTTP 400
+        awaitDialogError("There is no queue no such queue. Correct the name, or choose to create the queue.");
+        fill("queue", "letters");
+        submit();
+        awaitDialogError("Rejected: queue 'letters' in vhost '/': cannot move messages from a queue to itself (400)");
+        fill("queue", "letters.parked");
+        fill("missing", "create");
+        submit();
+        awaitText("Moved 1 message.");
+        assertThat(channel.messageCount("letters.parked")).isEqualTo(1);
+        browser.drainErrors(); // discard the expected HTTP 400 and 404
+        channel.queueDelete("letters.parked");
         channel.queueDelete("letters"); // other tests count the queues
         channel.close();
     }
