@@ -55,7 +55,7 @@ class ConsoleTest {
             "", "flow", "queues", "queues/%2F/orders", "addresses", "exchanges", "exchanges/%2F/stocks", "connections",
             "messages/%2F/orders", "queues/%2F/reports", "events", "settings", "flow/queue/%2F/orders", "flow/exchange/%2F/stocks",
             "flow/vhost/%2F/-", "cluster", "why", "users", "permissions", "vhosts", "vhosts/other",
-            "topics", "subscriptions", "links", "addresses/%2F/orders", "nothing/of/that");
+            "topics", "subscriptions", "links", "groups", "addresses/%2F/orders", "nothing/of/that");
 
     private static final String ALL =
             "['wcag2a', 'wcag2aa', 'wcag21a', 'wcag21aa', 'wcag22aa', 'best-practice']";
