@@ -1,5 +1,6 @@
 package io.sluicemq.api.topology;
 
+import io.sluicemq.api.message.MessageFilter;
 import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
 import java.util.HashMap;
 import java.util.Map;
@@ -38,6 +39,20 @@ public record SubscriptionInfo(
     private static @Nullable String text(Map<String, @Nullable Object> arguments, String name) {
         Object value = arguments.get(name);
         return value == null ? null : value.toString();
+    }
+
+    /**
+     * Returns whether a request resumes this subscription instead of replacing it. {@link MessageFilter#CONVERT_TEXT}
+     * does not count, so that a subscriber keeps its messages when it changes between STOMP and JMS.
+     */
+    public boolean isResumedBy(SubscriptionInfo request) {
+        return withoutConversion().equals(request.withoutConversion());
+    }
+
+    private SubscriptionInfo withoutConversion() {
+        return selector == null || !selector.startsWith(MessageFilter.CONVERT_TEXT)
+                ? this
+                : new SubscriptionInfo(topic, key, selector.substring(MessageFilter.CONVERT_TEXT.length()), noLocal, shared);
     }
 
     /** Returns the queue arguments in a new, mutable map. */

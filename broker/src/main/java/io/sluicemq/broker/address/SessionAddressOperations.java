@@ -244,7 +244,7 @@ public final class SessionAddressOperations implements AddressOperations {
         } else if (current.shared() != requested.shared()) {
             callback.onFailure(new BrokerError.NotAllowed(BrokerError.Kind.QUEUE, queue.name(), host.name(),
                     "a subscription with this name exists and is " + (current.shared() ? "shared" : "not shared")));
-        } else if (current.equals(requested)) {
+        } else if (current.isResumedBy(requested)) {
             // The queue may be about to be deleted, and the topic may now map to a different exchange.
             declare.accept(found.queue().spec());
         } else {

@@ -178,7 +178,7 @@ class StompDialectTest extends StompTestBase {
     void shouldShareADurableSubscriptionWithJms() throws Exception {
         String name = lab.name("shared");
         StompClient client = connect("client-id", name);
-        client.subscribe("s", "/topic/" + name, "activemq.subscriptionName", "d");
+        client.subscribe("s", "/topic/" + name, "activemq.subscriptionName", "d", "selector", "n IS NULL");
         client.call("UNSUBSCRIBE", "id", "s");
         client.send("/topic/" + name, "kept");
         client.disconnect();
@@ -186,7 +186,7 @@ class StompDialectTest extends StompTestBase {
             connection.setClientID(name);
             connection.start();
             Session session = connection.createSession(false, Session.AUTO_ACKNOWLEDGE);
-            try (MessageConsumer consumer = session.createDurableSubscriber(session.createTopic(name), "d")) {
+            try (MessageConsumer consumer = session.createDurableSubscriber(session.createTopic(name), "d", "n IS NULL", false)) {
                 assertThat(((TextMessage) consumer.receive(TIMEOUT.toMillis())).getText()).isEqualTo("kept");
             }
             session.unsubscribe("d");
