@@ -6,6 +6,7 @@ import com.google.re2j.Matcher;
 import com.google.re2j.Pattern;
 import io.sluicemq.api.auth.UserAccess;
 import io.sluicemq.api.users.AdminRole;
+import io.sluicemq.base.WildcardPattern;
 import io.sluicemq.security.PermissionGrant;
 import io.sluicemq.security.ResourceNamePattern;
 import java.net.URLDecoder;
@@ -88,6 +89,10 @@ record RabbitMqScopes(Map<String, Object> claims, List<String> virtualHosts) {
             } else if (found.group(1).equals("vhost")) {
                 regex.append(found.group()); // a variable of the pattern
             } else if (claims.get(found.group(1)) instanceof String value) {
+                // The expression is applied to the text of a binding key, where a quoted wildcard is still a wildcard.
+                if (value.isEmpty() || WildcardPattern.hasWildcardCharacter(value)) {
+                    throw new IllegalArgumentException("the claim " + found.group() + " is empty or has a wildcard");
+                }
                 regex.append(Pattern.quote(value));
             } else {
                 throw new IllegalArgumentException("the token lacks the claim " + found.group());

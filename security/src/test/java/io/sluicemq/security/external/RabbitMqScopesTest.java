@@ -1,0 +1,33 @@
+package io.sluicemq.security.external;
+
+import static io.sluicemq.api.auth.Permission.READ;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.sluicemq.api.auth.UserAccess;
+import io.sluicemq.api.auth.UserPrincipal;
+import java.util.List;
+import java.util.Map;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+
+class RabbitMqScopesTest {
+
+    private static boolean mayBind(String team, String key) {
+        UserAccess access =
+                new RabbitMqScopes(Map.of("team", team), List.of("/")).toAccess(List.of("read:*/amq.topic/{team}*"));
+        return UserPrincipal.named("olga", access).permissionsIn("/", "").allowsKey(READ, "amq.topic", key);
+    }
+
+    @Test
+    void shouldInsertAClaimAsLiteralText() {
+        assertThat(mayBind("a.b", "a.b.#")).isTrue();
+        assertThat(mayBind("a.b", "axb.#")).isFalse();
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"#", "*", ">", "a.#", ""})
+    void shouldGrantNothingForAClaimThatIsEmptyOrHasAWildcard(String team) {
+        assertThat(mayBind(team, team + ".#")).isFalse();
+    }
+}
