@@ -20,7 +20,13 @@ final class JaasTranslator {
     /** The children of {@code file} are the domains, and theirs are the login modules. */
     static void translate(SourceNode file, ImportedConfig config) {
         for (SourceNode domain : file.peek()) {
-            domain.select().each("LDAPLoginModule", module -> config.root.add("ldap", ldap(module)));
+            domain.select().each("LDAPLoginModule", module -> {
+                config.root.add("ldap", ldap(module));
+                if (file.peek().size() > 1 || domain.peek().size() > 1) {
+                    module.approximated("a directory password alone suffices on every listener; remove the section"
+                            + " ldap if the broker uses another domain, or requires another module as well");
+                }
+            });
             domain.each("PropertiesLoginModule",
                     module -> module.skip(Kind.APPROXIMATED, "pass the files of users and roles that it names"));
         }

@@ -89,6 +89,17 @@ class JaasTranslatorTest extends ImportFixture {
     }
 
     @Test
+    void shouldReportThatOtherDomainsAndModulesNoLongerRestrictLogins() throws IOException {
+        for (String text : new String[] {
+            ARTEMIS + "other { a.CertLoginModule required; };",
+            ARTEMIS.replace("follow;", "follow; a.CertLoginModule required;")}) {
+            convert("login.config", text);
+
+            assertThat(report()).anyMatch(line -> line.contains("a directory password alone suffices"));
+        }
+    }
+
+    @Test
     void shouldNotImportAModuleWithAnotherMeaning() throws IOException {
         for (String option : new String[] {"authentication=GSSAPI", "authenticateUser=false"}) {
             convert("login.config", ARTEMIS.replace("authentication=simple", option));
