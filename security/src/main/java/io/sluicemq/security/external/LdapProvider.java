@@ -126,12 +126,21 @@ final class LdapProvider extends IdentityProvider {
             send(connection -> {
                 // This also fails if the service account has lost its access, which must not remove all users.
                 connection.search(settings.userBase(), SearchScope.BASE, "(objectClass=*)", "1.1");
+                LDAPException failure = null;
                 for (String name : loginNames) {
                     try {
                         current.accept(name, Optional.of(identityOf(connection, findUser(connection, name), name)));
                     } catch (AuthenticationException e) {
                         current.accept(name, Optional.empty());
+                    } catch (LDAPException e) {
+                        if (!e.getResultCode().isConnectionUsable()) {
+                            throw e;
+                        }
+                        failure = e; // one unreadable entry must not keep other users in their groups
                     }
+                }
+                if (failure != null) {
+                    throw failure;
                 }
                 return true;
             });

@@ -139,6 +139,23 @@ class LdapLoginTest {
     }
 
     @Test
+    void shouldRecheckOtherUsersIfOneEntryIsUnreadable() throws Exception {
+        directory.addUser("eve");
+        directory.set(dnOf("eve"), "memberOf", "cn=apps,ou=groups,dc=test");
+        directory.set(dnOf("lea"), "memberOf", "cn=apps,ou=groups,dc=test");
+        start(TestDirectory.section("start-tls: false, check-interval: 100ms, timeout: 1m,",
+                "ldap://127.0.0.1:" + directory.server.getListenPort()));
+        broker.connect("eve", PASSWORD);
+        Connection removedFromGroup = broker.connect("lea", PASSWORD);
+
+        directory.set(dnOf("eve"), "memberOf", "not a DN");
+        eventually(() -> assertThat(broker.get("/health/identity", null)).startsWith("503"));
+        directory.set(dnOf("lea"), "memberOf", "cn=other,ou=groups,dc=test");
+
+        assertThat(awaitClose(removedFromGroup)).contains("refused for user 'lea'");
+    }
+
+    @Test
     void shouldServeOthersWhileTheDirectoryDoesNotRespond() throws Exception {
         try (TcpProxy proxy = TcpProxy.to(directory.server.getListenPort());
                 ExecutorService threads = Executors.newVirtualThreadPerTaskExecutor()) {
@@ -159,7 +176,8 @@ class LdapLoginTest {
             for (Future<Connection> each : waiting) {
                 assertThatThrownBy(each::get).hasStackTraceContaining("provider is unavailable");
             }
-            assertThat(broker.get("/health/identity", null)).startsWith("503").contains("ldap-unavailable");
+            eventually(() -> assertThat(broker.get("/health/identity", null)).startsWith("503")
+                    .contains("ldap-unavailable"));
             eventually(() -> assertThat(broker.metrics()).contains("sluicemq_logins_refused_total 0",
                     "unverified_logins_total{provider=\"ldap\"} 20", "provider_up{provider=\"ldap\"} 0"));
             open.createChannel().queueDeclare();
