@@ -18,7 +18,6 @@ import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.eventloop.CrossLoopCallback;
 import io.sluicemq.broker.eventloop.LoopContext;
-import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.journal.SessionRecord;
 import io.sluicemq.broker.journal.StreamCompletion;
 import io.sluicemq.broker.journal.StreamSequence;
@@ -279,11 +278,18 @@ final class ServerResumableSession implements ResumableSession {
         boolean denied = will != null && authorizer.publishTo(TOPIC_EXCHANGE, will.message().routingKey()) != null;
         context.counters.add(Counter.DROPPED_WILLS, denied ? 1 : 0);
         Loop home = host.home().loop;
-        // The detour through the queue's loop lets the next connection find the requeued deliveries in their places.
-        Loop detour = host.table().queue(state.queue) instanceof QueueProxy queue ? queue.home().loop : home;
-        context.loop.execute(() -> context.whenAppended(() -> context.loop.send(detour, () -> detour.send(home, () -> {
+        // The round trip to every loop lets the next connection find the requeued deliveries in their places, and
+        // keeps the will behind the publishes with QoS 0, which have no completion.
+        Completion arrived = Completion.of(context.loop, _ -> context.loop.send(home, () -> {
             host.clientSessions().close(state, expiryMillis, denied ? null : will);
             home.send(context.loop, done);
-        }))));
+        }));
+        context.loop.execute(() -> context.whenAppended(() -> {
+            for (Loop other : context.loops) {
+                arrived.addPending();
+                context.loop.send(other, () -> arrived.succeed(other));
+            }
+            arrived.seal();
+        }));
     }
 }

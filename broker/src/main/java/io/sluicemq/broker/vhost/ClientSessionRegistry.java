@@ -47,12 +47,16 @@ public final class ClientSessionRegistry {
 
     public record Opened(ClientSession session, boolean resumed) {}
 
+    private static final int MAX_EVICTIONS = 256;
+    private static final long EVICTION_BACKOFF_MILLIS = 1000;
+
     private final VirtualHost host;
     private final Map<String, ClientSession> sessions = new LinkedHashMap<>();
     /** The number of sessions that subscribe to each shared queue. */
     private final Map<String, Integer> members = new HashMap<>();
 
     private @Nullable Consumer<Will> wills;
+    private long nextEvictionMillis;
 
     ClientSessionRegistry(VirtualHost host) {
         this.host = host;
@@ -102,7 +106,8 @@ public final class ClientSessionRegistry {
     }
 
     private boolean hasQueues(ClientSession session) {
-        return session.subscriptions().stream().anyMatch(each -> host.table().queue(session.queueOf(each)) != null);
+        return host.table().queue(session.queue) != null
+                || sharedQueuesOf(session).stream().anyMatch(name -> host.table().queue(name) != null);
     }
 
     /** An operator or a slow-consumer policy ends a session by deleting its queue. */
@@ -111,7 +116,26 @@ public final class ClientSessionRegistry {
                 && session.subscriptions().stream().anyMatch(each -> each.group().isEmpty());
     }
 
+    /**
+     * Ends the oldest sessions that hold no message, message ID or will, if topology memory is short. They may never
+     * expire, and an operator has no queue by which to delete them.
+     */
+    private void evictEmptySessions() {
+        if (memory().used() < memory().limit() - memory().limit() / 4 || loop().currentTimeMillis() < nextEvictionMillis) {
+            return;
+        }
+        List<ClientSession> empty = sessions.values().stream()
+                .filter(each -> each.holder == null && !hasQueues(each) && each.state.will().bytes().length == 0
+                        && !each.values().keySet().exists(name -> name.startsWith(SessionRecord.RECEIVED)))
+                .limit(MAX_EVICTIONS)
+                .toList();
+        empty.forEach(this::end);
+        host.home().counters.add(Counter.EXPIRED_SESSIONS, empty.size());
+        nextEvictionMillis = empty.isEmpty() ? loop().currentTimeMillis() + EVICTION_BACKOFF_MILLIS : 0;
+    }
+
     private void create(Request request, String user, boolean replaces) {
+        evictEmptySessions();
         State state = new State(host.newQueueId(), host.name(), request.clientId(), user, request.expiryMillis(), 0);
         if (!host.topology().charge(request.owner(), bytesOf(state), request.clientId(), request.response())) {
             return;

@@ -42,6 +42,9 @@ final class Subscriptions {
     private static final int RETAINED_IF_NEW = 0x10;
     private static final int NO_RETAINED = 0x20;
 
+    /** Each delivery is matched against all of them, on an event loop that other connections share. */
+    private static final int MAX_WILDCARD_FILTERS = 1024;
+
     private static final int SUBSCRIPTION_BYTES = 128;
     private static final byte[] NO_IDS = {};
 
@@ -161,6 +164,13 @@ final class Subscriptions {
 
     private void subscribe(Subscription requested, IntConsumer respond) {
         boolean shared = !requested.group().isEmpty();
+        if (!shared && wildcards.size() >= MAX_WILDCARD_FILTERS && Topics.hasWildcard(requested.key())
+                && !wildcards.containsKey(requested.key())) {
+            connection.log().log(LogEvent.SESSION_ERROR,
+                    "Refused a subscription above the limit of {} filters with wildcards", MAX_WILDCARD_FILTERS);
+            respond.accept(ReasonCode.QUOTA_EXCEEDED);
+            return;
+        }
         // A group cannot deliver exactly once, because another member receives what one has not acknowledged.
         Subscription granted = shared && (requested.options() & QOS) == 2
                 ? new Subscription(requested.group(), requested.key(), requested.options() - 1)

@@ -115,6 +115,71 @@ class MqttConfigurationTest {
     }
 
     @Test
+    void shouldKeepAnotherUserFromASessionWhoseQueueHasNoSubscription() throws IOException {
+        SluiceMQ broker = start("");
+        RawMqttClient device = dial(broker, 5);
+        device.connect("a", true, KEEP_SESSION, null, "device", "secret");
+        device.subscribe("d/a", 1, "");
+        connect(broker, 5, "ann", "").send("d/a", 2, "unacknowledged");
+        MqttTest.expect(device, "unacknowledged", 2);
+        device.unsubscribe("d/a");
+        device.disconnect();
+        assertThat(refusal(broker, "ann", "secret", "a", null)).isEqualTo(0x87);
+    }
+
+    @Test
+    void shouldNotLetAbandonedEmptySessionsExhaustTheTopologyMemory() throws IOException {
+        SluiceMQ broker = start("limits: {topology-memory: 1MiB}");
+        RawMqttClient subscriber = dial(broker, 4);
+        subscriber.connect("kept", false, "", null, "ann", "secret");
+        subscriber.subscribe("t", 1, "");
+        subscriber.disconnect();
+        for (int i = 0; i < 300; i++) {
+            RawMqttClient client = dial(broker, 4);
+            client.connect("x".repeat(1000) + i, false, "", null, "ann", "secret");
+            client.disconnect();
+        }
+        assertThat(broker.counters().get(Counter.EXPIRED_SESSIONS)).isPositive();
+        assertThat(dial(broker, 4).connect("kept", false, "", null, "ann", "secret")).isTrue();
+    }
+
+    @Test
+    void shouldLimitTheWildcardFiltersOfASession() throws IOException {
+        RawMqttClient client = connect(start(""), 5, "ann", "");
+        for (int i = 0; i < 1024; i++) {
+            assertThat(client.subscribe(i + "/#", 0, "")).isZero();
+        }
+        assertThat(client.subscribe("more/#", 0, "")).isEqualTo(0x97);
+        assertThat(client.subscribe("0/#", 1, "")).isEqualTo(1);
+        assertThat(client.subscribe("exact", 0, "")).isZero();
+    }
+
+    @Test
+    void shouldStoreABlockedQos2PublishOnceIfItsConnectionIsLost() throws IOException {
+        SluiceMQ broker = start("address-settings: [{match: full, max-size-messages: 1, address-full-policy: block}]");
+        RawMqttClient subscriber = connect(broker, 5, "ann", "");
+        subscriber.subscribe("full", 1, "");
+        RawMqttClient lost = dial(broker, 5);
+        lost.connect("p", true, KEEP_SESSION, new Will(0, "", "will", "gone"), "ann", "secret");
+        RawMqttClient watcher = connect(broker, 5, "ann", "");
+        watcher.subscribe("will", 0, "");
+        lost.send("full", 2, "first");
+        lost.publish("full", 4, 7, "", new byte[] {'2'});
+        lost.ping();
+        lost.close();
+        MqttTest.expect(watcher, "gone", 0);
+
+        RawMqttClient publisher = dial(broker, 5);
+        publisher.connect("p", false, KEEP_SESSION, null, "ann", "secret");
+        publisher.publish("full", 12, 7, "", new byte[] {'2'});
+        subscriber.ack(PUBACK, MqttTest.expect(subscriber, "first", 2).id());
+        subscriber.ack(PUBACK, MqttTest.expect(subscriber, "2", 2).id());
+        publisher.expect(RawMqttClient.PUBREC);
+        publisher.publish("full", 2, 8, "", new byte[] {'3'});
+        MqttTest.expect(subscriber, "3", 2);
+    }
+
+    @Test
     void shouldReceiveFromALinkedBroker() throws IOException {
         SluiceMQ upstream = start("");
         SluiceMQ downstream = start("""
