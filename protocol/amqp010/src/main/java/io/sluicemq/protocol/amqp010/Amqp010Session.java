@@ -469,7 +469,8 @@ final class Amqp010Session implements ProtocolChannel, CommandQueue.Handler<Sess
             segments.clear();
             incoming.discard();
             subscriptions.cancelAll();
-            outgoing.release();
+            // After an orderly detach, the remaining messages may only have been prefetched, so no attempt is counted.
+            outgoing.release(detaching ? Outcome.RELEASED : Outcome.REQUEUED);
             dtx.close();
             topology.releaseLocks();
         });

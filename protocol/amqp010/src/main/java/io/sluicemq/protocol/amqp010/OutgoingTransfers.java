@@ -266,7 +266,7 @@ final class OutgoingTransfers {
     private void endCommit() {
         committing = false;
         if (released) {
-            release();
+            release(Outcome.REQUEUED);
         }
         session.commands().endRequest();
     }
@@ -287,14 +287,17 @@ final class OutgoingTransfers {
         return transaction;
     }
 
-    /** Requeues all unacknowledged messages. Those of a commit in flight follow if it fails. */
-    void release() {
+    /** Settles all unacknowledged messages with the outcome. Those of a commit in flight follow if it fails. */
+    void release(Outcome outcome) {
         released = true;
         if (transaction != null && !committing) {
             unacked.restore(transaction.discard());
             transaction = null;
         }
-        unacked.removeUpTo(Long.MAX_VALUE, (_, delivery, _) -> delivery.settle(Outcome.REQUEUED));
+        unacked.removeUpTo(Long.MAX_VALUE, (_, delivery, _) -> {
+            delivery.origin().markRedelivered();
+            delivery.settle(outcome);
+        });
         // Parked publishes keep the session reachable, so drop the arrays.
         unacked = new UnackedDeliveries<>();
         incomplete = new UnackedDeliveries<>();

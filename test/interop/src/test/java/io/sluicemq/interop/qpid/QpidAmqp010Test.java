@@ -36,6 +36,10 @@ class QpidAmqp010Test {
     private static final long WAIT = 20_000;
 
     private static Session session(InteropFixture lab, String options) throws Exception {
+        return connect(lab, options).createSession(false, Session.AUTO_ACKNOWLEDGE);
+    }
+
+    private static Connection connect(InteropFixture lab, String options) throws Exception {
         BrokerUnderTest broker = lab.broker();
         Connection connection = QpidClient.openUrl(
                 "amqp://" + broker.user() + ":" + broker.password() + "@client" + broker.virtualHost() + "?" + options
@@ -43,7 +47,7 @@ class QpidAmqp010Test {
                 "0-10");
         lab.closing(connection::close);
         connection.start();
-        return connection.createSession(false, Session.AUTO_ACKNOWLEDGE);
+        return connection;
     }
 
     private static String text(Message message) throws JMSException {
@@ -111,6 +115,21 @@ class QpidAmqp010Test {
             assertThat(text(consumer.receiveNoWait())).isEqualTo("m" + i);
         }
         assertThat(consumer.receiveNoWait()).isNull();
+    }
+
+    @Test
+    void shouldNotCountAClosedSessionAsADeliveryAttempt(InteropFixture lab) throws Exception {
+        String address = "ADDR:" + lab.deleteAfterTest(lab.name("limited"))
+                + "; {create: always, node: {x-declare: {arguments: {'x-qpid-maximum-delivery-count': 2}}}}";
+        Session sender = session(lab, "sync_publish='all'&");
+        sender.createProducer(sender.createQueue(address)).send(sender.createTextMessage("m"));
+        for (int i = 0; i < 4; i++) {
+            Session session = connect(lab, "").createSession(true, Session.SESSION_TRANSACTED);
+            Message message = session.createConsumer(session.createQueue(address)).receive(WAIT);
+            assertThat(text(message)).isEqualTo("m");
+            assertThat(message.getJMSRedelivered()).isEqualTo(i > 0);
+            session.close();
+        }
     }
 
     @Test
