@@ -63,6 +63,8 @@ enum ComparedBroker {
             </broker>
             """;
 
+    static final int BROKER_J_ATTEMPTS = 3;
+
     /** The migration guide's equivalent of {@link #declare}. The importer does not read Broker-J's configuration. */
     private static final String BROKER_J_YAML = """
             declarations: [{virtual-host: /, queues: [{name: failed}]}]
@@ -117,7 +119,8 @@ enum ComparedBroker {
         if (peer instanceof BrokerJPeer brokerJ) {
             brokerJ.declare(
                     Map.of("name", "a." + run, "type", client == ComparedClient.AMQP010 ? "priority" : "standard",
-                            "maximumDeliveryAttempts", 3, "alternateBinding", Map.of("destination", "failed")));
+                            "maximumDeliveryAttempts", BROKER_J_ATTEMPTS,
+                            "alternateBinding", Map.of("destination", "failed")));
         }
     }
 

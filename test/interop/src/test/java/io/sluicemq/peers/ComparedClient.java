@@ -1,5 +1,7 @@
 package io.sluicemq.peers;
 
+import static org.awaitility.Awaitility.await;
+
 import io.sluicemq.clients.JavaxJmsAdapter;
 import io.sluicemq.interop.qpid.QpidClient;
 import io.sluicemq.peers.JmsProgram.Mode;
@@ -7,9 +9,11 @@ import io.sluicemq.peers.JmsProgram.Target;
 import io.sluicemq.peers.JmsProgram.Trait;
 import jakarta.jms.Connection;
 import jakarta.jms.JMSException;
+import jakarta.jms.MessageConsumer;
 import jakarta.jms.Queue;
 import jakarta.jms.Session;
 import jakarta.jms.Topic;
+import java.time.Duration;
 import java.util.List;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
@@ -17,6 +21,9 @@ import org.apache.activemq.ActiveMQConnectionFactory;
 import org.apache.activemq.ActiveMQXAConnectionFactory;
 import org.apache.qpid.client.AMQConnectionFactory;
 import org.apache.qpid.jms.JmsConnectionFactory;
+import org.apache.qpid.jms.JmsMessageConsumer;
+import org.apache.qpid.jms.provider.amqp.AmqpConsumer;
+import org.apache.qpid.proton.engine.EndpointState;
 
 /** A JMS client, the broker with which it is compared, and the features that its programs use. */
 enum ComparedClient {
@@ -114,6 +121,18 @@ enum ComparedClient {
         }
         synchronized (QpidClient.class) { // while no other version is selected, the client uses AMQP 0-10
             return JavaxJmsAdapter.adapt(new AMQConnectionFactory(url).createXAConnection());
+        }
+    }
+
+    /**
+     * Waits until the broker has answered a close that Qpid JMS deferred. Until then, the client gives a new consumer
+     * of the same subscription the old link without an attach, and the answer closes that consumer.
+     */
+    static void awaitDetach(MessageConsumer closed, Duration timeout) {
+        if (closed instanceof JmsMessageConsumer consumer
+                && consumer.getConsumerId().getProviderHint() instanceof AmqpConsumer link) {
+            await("the broker's detach").pollInSameThread().pollDelay(Duration.ZERO).pollInterval(Duration.ofMillis(5))
+                    .atMost(timeout).until(() -> link.getRemoteState() == EndpointState.CLOSED);
         }
     }
 

@@ -32,6 +32,11 @@ record DeliberateDifference(ComparedBroker broker, String area, UnaryOperator<Jm
 
     private static final List<DeliberateDifference> ALL = List.of(
             avoided(ARTEMIS, "Expired messages", withDefaults(step -> step.without(Trait.EXPIRING))),
+            avoided(ARTEMIS, "Browsing expired messages", DeliberateDifference::withoutBrowsingExpired),
+            avoided(ARTEMIS, "No-local with a selector over AMQP 1.0",
+                    program -> program.client() == ComparedClient.AMQP10
+                            ? program.map(step -> step.has(Trait.SELECTED) ? step.without(Trait.NO_LOCAL) : step)
+                            : program),
             avoided(ACTIVEMQ, "Expired persistent messages", withDefaults(step -> step.without(Trait.EXPIRING))),
             avoided(ACTIVEMQ, "Topic messages that expire before they arrive",
                     program -> program.map(step -> step.target().isQueue() ? step : step.without(Trait.EXPIRING))),
@@ -43,11 +48,15 @@ record DeliberateDifference(ComparedBroker broker, String area, UnaryOperator<Jm
             recognized(ACTIVEMQ, "Message order", DeliberateDifference::isOvertaken),
             avoided(BROKER_J, "Expired messages",
                     program -> program.configured() ? program.map(step -> step.without(Trait.EXPIRING)) : program),
-            avoided(BROKER_J, "Delivery attempts over AMQP 0-9-1", DeliberateDifference::withoutDeliveryLimit),
-            avoided(BROKER_J, "Rollback without a receive over AMQP 0-10", DeliberateDifference::withoutIdleRollbacks),
-            avoided(BROKER_J, "Message group of a closed consumer", program -> program.modes().contains(Mode.DUPS_OK)
-                    ? program.map(step -> step.without(Trait.GROUPED))
-                    : program));
+            avoided(BROKER_J, "Delivery attempts over AMQP 0-9-1",
+                    program -> program.client() == ComparedClient.AMQP091 ? withoutDeliveryLimit(program) : program),
+            avoided(BROKER_J, "Delivery attempts in XA transactions", DeliberateDifference::withoutXaDeliveryLimit),
+            new DeliberateDifference(BROKER_J, "Delivery attempts of prefetched messages",
+                    DeliberateDifference::withoutIdleRollbacks, DeliberateDifference::isDeadLetteredEarly),
+            avoided(BROKER_J, "Changed selector over AMQP 0-9-1", DeliberateDifference::withoutSelectorChanges),
+            avoided(BROKER_J, "Order after a recover over AMQP 0-9-1", DeliberateDifference::withoutRejectsAtRecover),
+            avoided(BROKER_J, "Message group of a closed consumer", DeliberateDifference::withoutHeldGroups),
+            recognized(BROKER_J, "Deliveries in flight during a recover", DeliberateDifference::isOvertakenByACopy));
 
     static List<DeliberateDifference> of(ComparedBroker broker) {
         return ALL.stream().filter(difference -> difference.broker == broker).toList();
@@ -67,6 +76,24 @@ record DeliberateDifference(ComparedBroker broker, String area, UnaryOperator<Jm
         return program -> program.configured() ? program : program.map(change);
     }
 
+    /** Removes the browsers of a queue to which an expiring message has been sent. */
+    private static JmsProgram withoutBrowsingExpired(JmsProgram program) {
+        List<Step> steps = program.steps();
+        return program.withSteps(IntStream.range(0, steps.size())
+                .filter(i -> steps.get(i).action() != Action.BROWSE || steps.stream().limit(i)
+                        .noneMatch(sent -> sent.has(Trait.EXPIRING) && sent.target() == steps.get(i).target()))
+                .mapToObj(steps::get).toList());
+    }
+
+    /** Removes the groups if a closed consumer can keep messages. Over AMQP 0-9-1, it keeps the prefetched ones. */
+    private static JmsProgram withoutHeldGroups(JmsProgram program) {
+        boolean keepsPrefetched = program.client() == ComparedClient.AMQP091 && program.steps().stream()
+                .anyMatch(step -> step.action() == Action.CLOSE_CONSUMER || step.action() == Action.UNSUBSCRIBE);
+        return keepsPrefetched || program.modes().contains(Mode.DUPS_OK)
+                ? program.map(step -> step.without(Trait.GROUPED))
+                : program;
+    }
+
     /** Commits a prepared branch at once if its session later rolls back another one. */
     private static JmsProgram committingBeforeRollbacks(JmsProgram program) {
         List<Step> steps = new ArrayList<>(program.steps());
@@ -81,9 +108,28 @@ record DeliberateDifference(ComparedBroker broker, String area, UnaryOperator<Jm
         return program.withSteps(steps);
     }
 
+    private static JmsProgram withoutSelectorChanges(JmsProgram program) {
+        return program.client() == ComparedClient.AMQP091
+                ? program.map(step -> step.target() == Target.DURABLE ? step.without(Trait.SELECTED) : step)
+                : program;
+    }
+
+    private static JmsProgram withoutRejectsAtRecover(JmsProgram program) {
+        boolean recovers = program.steps().stream().anyMatch(
+                step -> step.action() == Action.ROLL_BACK && program.modes().get(step.session()) == Mode.CLIENT);
+        return program.client() == ComparedClient.AMQP091 && recovers
+                ? program.withOptions(
+                        program.options().stream().filter(option -> !option.startsWith("rejectbehaviour")).toList())
+                : program;
+    }
+
+    private static JmsProgram withoutXaDeliveryLimit(JmsProgram program) {
+        return program.modes().contains(Mode.XA) ? withoutDeliveryLimit(program) : program;
+    }
+
     /** Only the first queue of a configured Broker-J has a delivery limit. */
     private static JmsProgram withoutDeliveryLimit(JmsProgram program) {
-        if (program.client() != ComparedClient.AMQP091 || !program.configured()) {
+        if (!program.configured()) {
             return program;
         }
         return program.map(step -> step.target() == Target.QUEUE_A
@@ -131,6 +177,23 @@ record DeliberateDifference(ComparedBroker broker, String area, UnaryOperator<Jm
                 .filter(first -> expected.trace().stream().skip(first.line).map(Observation::ids)
                         .anyMatch(ids -> ids.contains(first.actual)))
                 .isPresent();
+    }
+
+    /** Whether the overtaking message is an additional delivery of the other broker. */
+    private static boolean isOvertakenByACopy(Outcome actual, Outcome expected) {
+        return isOvertaken(actual, expected) && Divergence.of(actual, expected)
+                .filter(first -> deliveries(expected, first.expected) > deliveries(actual, first.expected)).isPresent();
+    }
+
+    /** Whether the other broker dead-letters a message that the application has received less often than the limit. */
+    private static boolean isDeadLetteredEarly(Outcome actual, Outcome expected) {
+        return Divergence.of(actual, expected)
+                .filter(first -> expected.deadLetters().contains(first.actual + " in failed"))
+                .filter(first -> deliveries(expected, first.actual) < ComparedBroker.BROKER_J_ATTEMPTS).isPresent();
+    }
+
+    private static long deliveries(Outcome outcome, int id) {
+        return outcome.trace().stream().flatMap(line -> line.ids().stream()).filter(each -> each == id).count();
     }
 
     /** The first place at which two traces have different messages. An ID is -1 if its trace has no message there. */

@@ -116,8 +116,8 @@ final class JmsProgramRun {
         }
     }
 
-    /** @param consumer null if it is closed, but its session has not settled its messages */
-    private record Reader(Actor actor, MessageConsumer consumer) {}
+    /** @param closed whether the consumer is closed, but its session has not settled its messages */
+    private record Reader(Actor actor, MessageConsumer consumer, boolean closed) {}
 
     private final JmsProgram program;
     private final ComparedClient client;
@@ -316,7 +316,7 @@ final class JmsProgramRun {
                     .flatMap(work -> work.sent.stream()).filter(id -> !program.steps().get(id).target().isQueue())
                     .forEach(id -> preceding.add(new Copy(target, id)));
         }
-        readers.put(target, new Reader(actor, consumer(actor.session(), target, definition)));
+        readers.put(target, new Reader(actor, consumer(actor.session(), target, definition), false));
     }
 
     private void discardMessages(Target target) {
@@ -343,7 +343,7 @@ final class JmsProgramRun {
     private void receive(Step step) throws Exception {
         open(step);
         Reader reader = readers.get(step.target());
-        if (reader.consumer == null) {
+        if (reader.closed) {
             return;
         }
         reader.actor.begin();
@@ -419,12 +419,12 @@ final class JmsProgramRun {
 
     private void closeConsumer(Target target) throws Exception {
         Reader reader = readers.get(target);
-        if (reader == null || reader.consumer == null || reader.actor.hasBranch()) {
+        if (reader == null || reader.closed || reader.actor.hasBranch()) {
             return;
         }
         reader.consumer.close();
         // Some clients defer the close until the messages are settled. Until then, it would compete with a new consumer.
-        readers.put(target, new Reader(reader.actor, null));
+        readers.put(target, new Reader(reader.actor, reader.consumer, true));
         reader.actor.releaseClosedConsumers();
     }
 
@@ -648,7 +648,7 @@ final class JmsProgramRun {
         /** Clients disagree on whether a message can be acknowledged after its consumer has closed. */
         private boolean canAcknowledge() {
             return !work.received.isEmpty()
-                    && readers.values().stream().noneMatch(reader -> reader.actor == this && reader.consumer == null);
+                    && readers.values().stream().noneMatch(reader -> reader.actor == this && reader.closed);
         }
 
         private void acknowledgeNewest() throws Exception {
@@ -706,9 +706,14 @@ final class JmsProgramRun {
         }
 
         void releaseClosedConsumers() throws Exception {
-            if (readers.entrySet().removeIf(entry -> entry.getValue().actor == this && entry.getValue().consumer == null
-                    && work.received.stream().noneMatch(delivery -> delivery.copy.target == entry.getKey()))) {
-                awaitBroker();
+            for (Target target : List.copyOf(readers.keySet())) {
+                Reader reader = readers.get(target);
+                if (reader.actor == this && reader.closed
+                        && work.received.stream().noneMatch(delivery -> delivery.copy.target == target)) {
+                    readers.remove(target);
+                    ComparedClient.awaitDetach(reader.consumer, timeout);
+                    awaitBroker();
+                }
             }
         }
 
