@@ -1,6 +1,7 @@
 package io.sluicemq.api.session;
 
 import io.sluicemq.api.consumer.Delivery;
+import io.sluicemq.api.message.DuplicateId;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.producer.PublishResult;
 import io.sluicemq.base.LoopOwned;
@@ -68,6 +69,15 @@ public interface XaSession {
 
     /** Marks an unprepared branch as rollback-only, for example because an asynchronous send was refused. */
     void fail(XaId xid, String reason);
+
+    /**
+     * Records a request of a client that replays its branches after it reconnects. If the request was recorded before,
+     * an unprepared branch becomes rollback-only, and the callback receives true before the results of later requests.
+     *
+     * @param request a {@link DuplicateId#sequence} that is the same in a replay
+     * @param durable whether the callback waits until a new record is durable, which it otherwise is after the prepare
+     */
+    void detectReplay(XaId xid, DuplicateId request, boolean durable, Consumer<Boolean> callback);
 
     /** Reserves capacity, waiting for it like a local commit, and makes a branch with work durable. */
     void prepare(XaId xid, Consumer<XaResult> callback);

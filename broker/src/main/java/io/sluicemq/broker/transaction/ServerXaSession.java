@@ -2,6 +2,7 @@ package io.sluicemq.broker.transaction;
 
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.consumer.Delivery;
+import io.sluicemq.api.message.DuplicateId;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.producer.PublishResult;
 import io.sluicemq.api.session.ConnectionMemory;
@@ -150,6 +151,22 @@ public final class ServerXaSession implements XaSession {
         registry.execute(() -> {
             if (registry.find(xid, user) instanceof XaBranch branch) {
                 branch.abort(XaResult.Code.XA_RBROLLBACK, reason);
+            }
+        });
+    }
+
+    @Override
+    public void detectReplay(XaId xid, DuplicateId request, boolean durable, Consumer<Boolean> callback) {
+        registry.execute(() -> {
+            if (!registry.record(request)) {
+                reply(callback).accept(true);
+                if (registry.find(xid, user) instanceof XaBranch branch) {
+                    branch.abort(XaResult.Code.XA_RBROLLBACK, "its client reconnected before it was prepared");
+                }
+            } else if (durable) {
+                registry.home.whenDurable(() -> reply(callback).accept(false));
+            } else {
+                reply(callback).accept(false);
             }
         });
     }

@@ -3,6 +3,7 @@ package io.sluicemq.broker.transaction;
 import io.sluicemq.api.Completion;
 import io.sluicemq.api.admin.Counter;
 import io.sluicemq.api.admin.XaBranchView;
+import io.sluicemq.api.message.DuplicateId;
 import io.sluicemq.api.session.XaId;
 import io.sluicemq.api.session.XaResult;
 import io.sluicemq.api.session.XaResult.Code;
@@ -53,6 +54,7 @@ public final class XaBranchRegistry implements MemoryHolderTracker.Source {
     /** The size of the journaled messages of ended and prepared branches, by user. It has no limit of its own. */
     final Share journalBytes = new SharedBudget(Quota.UNLIMITED).open();
 
+    private final int hostHash;
     private final LoopContext[] contexts;
     private final LongSupplier numbers;
     private final Map<XaId, XaBranch> branches = new LinkedHashMap<>();
@@ -63,6 +65,7 @@ public final class XaBranchRegistry implements MemoryHolderTracker.Source {
             LongSupplier numbers) {
         this.memory = memory;
         this.host = host;
+        this.hostHash = DuplicateId.hashOfVirtualHost(host);
         this.home = home;
         this.contexts = contexts;
         this.numbers = numbers;
@@ -96,6 +99,21 @@ public final class XaBranchRegistry implements MemoryHolderTracker.Source {
             branch.setTimeout(timeoutMillis);
         }
         return result;
+    }
+
+    /** Returns false for a request that was recorded before. This loop appends the ID before the branch's records. */
+    boolean record(DuplicateId request) {
+        DuplicateId id = request.within(hostHash, 0);
+        var cache = home.duplicateIds.cacheFor(id);
+        if (cache.claim(id) != null) {
+            return false;
+        }
+        cache.add(id, home.journal() != null);
+        if (home.journal() != null) {
+            home.journal().append(id);
+        }
+        cache.release(id, true);
+        return true;
     }
 
     private void add(XaBranch branch) {

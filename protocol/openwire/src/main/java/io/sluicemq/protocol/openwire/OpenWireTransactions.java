@@ -4,6 +4,7 @@ import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.Callback;
 import io.sluicemq.api.consumer.Delivery;
 import io.sluicemq.api.consumer.Delivery.Outcome;
+import io.sluicemq.api.message.DuplicateId;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.producer.PublishResult;
 import io.sluicemq.api.session.BrokerSession;
@@ -23,9 +24,11 @@ import io.sluicemq.protocol.openwire.codec.OpenWireFrames;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.HashSet;
+import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.SequencedSet;
 import java.util.Set;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
@@ -34,6 +37,9 @@ import org.jspecify.annotations.Nullable;
 @LoopOwned
 final class OpenWireTransactions {
     private static final int TRANSACTION_BYTES = 1024;
+
+    /** A client has about one incomplete branch for each session. */
+    private static final int MAX_REPLAYED_BRANCHES = 256;
 
     /** The client's view of a rollback. The client redelivers the messages only if it has seen the rollback. */
     enum Rollback {
@@ -47,6 +53,13 @@ final class OpenWireTransactions {
     private final OpenWireConnection connection;
     private final Set<XaId> rollingBack = new HashSet<>(0);
     private final Map<Long, LocalWork> locals = new HashMap<>();
+
+    /** The branches whose work had already ended on an earlier connection, oldest first. */
+    private final SequencedSet<XaId> replayed = new LinkedHashSet<>(0);
+
+    /** Whether a branch may depend on acknowledgements, which the client does not replay. */
+    private boolean acknowledges;
+
     private @Nullable XaSession xa;
     private @Nullable XaPublisher latestBranch;
 
@@ -73,7 +86,8 @@ final class OpenWireTransactions {
         return switch (key) {
             case LocalKey(long id) when !locals.containsKey(id) ->
                 OpenWireError.general("transaction " + id + " has not been started");
-            case XaKey(XaId xid) when !xa().isAssociated(xid) ->
+            // The replayed sends of a prepared branch are discarded without an error.
+            case XaKey(XaId xid) when !xa().isAssociated(xid) && !connection.handshake().isFaultTolerant() ->
                 OpenWireError.of(new XaResult(XaResult.Code.XAER_NOTA, "branch " + xid + " has not been started"));
             case null, default -> null;
         };
@@ -100,6 +114,7 @@ final class OpenWireTransactions {
     /** @param restore takes the deliveries back if the transaction does not commit */
     void acknowledge(TransactionKey key, List<Delivery> deliveries, Consumer<Rollback> restore) {
         if (key instanceof XaKey(XaId xid)) {
+            acknowledges = true;
             xa().acknowledge(xid, deliveries, prepared -> {
                 // An old client does not report its first rollback.
                 boolean known = !connection.handshake().isCurrentClient() && (!prepared || rollingBack.contains(xid));
@@ -117,6 +132,7 @@ final class OpenWireTransactions {
     /** Makes the transaction's commit fail. */
     void fail(TransactionKey key, String reason) {
         if (key instanceof XaKey(XaId xid) && connection.dispatcher().isOpen()) {
+            acknowledges = true;
             xa().fail(xid, reason);
         } else if (active(key) instanceof LocalWork local) {
             local.rollback(reason);
@@ -141,7 +157,8 @@ final class OpenWireTransactions {
     }
 
     private void processXa(CommandEnvelope request, TransactionStep step, XaId xid) {
-        Consumer<XaResult> respond = result -> {
+        Consumer<XaResult> respond = actual -> {
+            XaResult result = hasTakenEffect(xid, step, actual.code()) ? XaResult.OK : actual;
             if (result.isOk() && step == TransactionStep.PREPARE) {
                 connection.send(OpenWireFrames.integerResponse(request.id(), result.code().value()));
             } else {
@@ -152,7 +169,7 @@ final class OpenWireTransactions {
             case BEGIN -> xa().start(xid, XaSession.StartMode.NEW_OR_JOIN, 0, respond);
             // After a failed end the client never resets its consumers, and repeats their messages in all later
             // branches. The prepare or commit reports a failed or unknown branch instead, as in ActiveMQ.
-            case END -> xa().end(xid, XaSession.EndMode.SUCCESS, _ -> respond.accept(XaResult.OK));
+            case END -> end(xid, request.id(), () -> respond.accept(XaResult.OK));
             case PREPARE -> xa().prepare(xid, respond);
             case ROLLBACK -> {
                 rollingBack.add(xid);
@@ -161,6 +178,36 @@ final class OpenWireTransactions {
             case FORGET -> xa().forget(xid, respond);
             default -> xa().commit(xid, step == TransactionStep.COMMIT_ONE_PHASE, respond);
         }
+    }
+
+    /**
+     * A {@code failover:} client replays the sends and steps of its incomplete branches with their original command
+     * IDs. Work that has ended before must not take effect through such a replay (decision 0149).
+     */
+    private void end(XaId xid, int commandId, Runnable done) {
+        if (!connection.handshake().isFaultTolerant()) {
+            xa().end(xid, XaSession.EndMode.SUCCESS, _ -> done.run());
+            return;
+        }
+        xa().end(xid, XaSession.EndMode.SUCCESS, _ -> {});
+        DuplicateId request = DuplicateId.sequence(connection.handshake().failoverId(), commandId);
+        xa().detectReplay(xid, request, acknowledges, replay -> {
+            if (replay && replayed.add(xid) && replayed.size() > MAX_REPLAYED_BRANCHES) {
+                replayed.removeFirst();
+            }
+            done.run();
+        });
+    }
+
+    /** Returns whether a step failed only because it is a replay. The client resets its consumers only on success. */
+    private boolean hasTakenEffect(XaId xid, TransactionStep step, XaResult.Code code) {
+        return switch (step) {
+            // A replay cannot join a prepared branch. If there is another cause, the prepare reports it.
+            case BEGIN -> code == XaResult.Code.XAER_PROTO && connection.handshake().isFaultTolerant();
+            case PREPARE -> code == XaResult.Code.XAER_PROTO && replayed.contains(xid);
+            case COMMIT_TWO_PHASE, ROLLBACK -> replayed.remove(xid) && code == XaResult.Code.XAER_NOTA;
+            default -> false;
+        };
     }
 
     private void processLocal(CommandEnvelope request, TransactionStep step, long id) {
