@@ -85,8 +85,8 @@ public interface ResumableSession {
     boolean isReceived(int id);
 
     /**
-     * Publishes like {@code ProducerOperations.publish}, and stores the ID atomically with the message. If the
-     * completion fails, the ID is not stored.
+     * Publishes like {@code ProducerOperations.publish}, and stores the ID atomically with the message. If a queue's
+     * length limit can reject the message, the ID is stored after it. If the completion fails, the ID is not stored.
      */
     PublishResult publishOnce(Message message, int id, Completion completion, Producer producer);
 
@@ -103,6 +103,12 @@ public interface ResumableSession {
      */
     @Nullable
     BrokerError put(String name, long value, @Nullable Delivery accepted);
+
+    /** Stores a value regardless of the limit. While {@link #isMemoryShort}, the caller must add only one at a time. */
+    void putUnchecked(String name, long value);
+
+    /** Returns whether {@link #put} may refuse a new value. */
+    boolean isMemoryShort();
 
     void remove(String name);
 

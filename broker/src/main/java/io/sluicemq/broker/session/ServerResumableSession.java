@@ -178,6 +178,16 @@ final class ServerResumableSession implements ResumableSession {
     }
 
     @Override
+    public void putUnchecked(String name, long value) {
+        state.put(context, PROTOCOL + name, value, 0, 0);
+    }
+
+    @Override
+    public boolean isMemoryShort() {
+        return state.isMemoryShort();
+    }
+
+    @Override
     public void remove(String name) {
         state.remove(context, PROTOCOL + name);
     }

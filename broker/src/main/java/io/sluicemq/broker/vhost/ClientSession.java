@@ -20,8 +20,10 @@ public final class ClientSession {
     static final long SESSION_BYTES = 384;
 
     private static final long VALUE_BYTES = 144;
-    /** A session can always have this many values, so that its deliveries continue when the memory is exhausted. */
+    /** A session can always have this many values, so that it stays usable when the memory is exhausted. */
     private static final int MIN_VALUES = 8;
+    /** The Receive Maximum of MQTT. Clients may ignore it, so more IDs are accepted until half the memory is used. */
+    private static final int RECEIVE_MAXIMUM = 1024;
 
     private static final String SUBSCRIPTION = "s";
 
@@ -38,6 +40,7 @@ public final class ClientSession {
 
     private final SnapshotRef<HashMap<String, Long>> values = new SnapshotRef<>(HashMap.empty());
     private final Share memory;
+    private int receivedIds;
 
     ClientSession(SessionRecord.State state, boolean durable, Share memory) {
         this.state = state;
@@ -57,13 +60,30 @@ public final class ClientSession {
 
     /** Returns whether topology memory has capacity for a value, without the reserve that definitions need. */
     public boolean hasCapacityFor(String name) {
-        return values().size() < MIN_VALUES || values().containsKey(name)
-                || memory.used() + bytesOf(name) <= memory.limit() - memory.limit() / 8;
+        if (values().size() < MIN_VALUES || values().containsKey(name)) {
+            return true;
+        }
+        boolean excess = receivedIds >= RECEIVE_MAXIMUM && name.startsWith(SessionRecord.RECEIVED);
+        return excess ? memory.used() < memory.limit() / 2 : !isMemoryShort();
+    }
+
+    /** Returns whether only the reserve for definitions is left of the topology memory. */
+    public boolean isMemoryShort() {
+        long limit = memory.limit();
+        return memory.used() >= limit - limit / 8;
+    }
+
+    /** Returns whether ending the session would publish a will, or forget the ID of a received message. */
+    boolean hasWillOrReceivedIds() {
+        return state.will().bytes().length > 0 || receivedIds > 0;
     }
 
     /** Changes a value without journaling it. */
     public void set(String name, long value) {
-        memory.acquire(values().containsKey(name) ? 0 : bytesOf(name));
+        if (!values().containsKey(name)) {
+            memory.acquire(bytesOf(name));
+            receivedIds += name.startsWith(SessionRecord.RECEIVED) ? 1 : 0;
+        }
         values.publish(values().put(name, value));
     }
 
@@ -75,6 +95,7 @@ public final class ClientSession {
     public void remove(LoopContext here, String name) {
         if (values().containsKey(name)) {
             memory.release(bytesOf(name));
+            receivedIds -= name.startsWith(SessionRecord.RECEIVED) ? 1 : 0;
             values.publish(values().remove(name));
             append(here, new SessionRecord.Removed(id, name));
         }

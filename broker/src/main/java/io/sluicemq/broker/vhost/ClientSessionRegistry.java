@@ -81,7 +81,7 @@ public final class ClientSessionRegistry {
         boolean own = found != null && found.state.user().equals(user);
         if (host.home().journal() != null && !host.home().requireJournal().canWrite(RecordVersion.V2)) {
             request.response().failed(loop(), new BrokerError.Unavailable(RecordVersion.V2.refusal("MQTT")));
-        } else if (found != null && !own && (found.holder != null || hasQueues(found))) {
+        } else if (found != null && !own && isInUse(found)) {
             String reason = "client ID '" + request.clientId() + "' belongs to another user";
             host.home().metrics.accessDenied("access of user '" + user + "' by " + request.owner() + ": " + reason);
             request.response().failed(loop(), new BrokerError.AccessRefused(
@@ -105,6 +105,11 @@ public final class ClientSessionRegistry {
         }
     }
 
+    private boolean isInUse(ClientSession session) {
+        return session.holder != null || hasQueues(session)
+                || (session.hasWillOrReceivedIds() && !hasLostItsQueue(session));
+    }
+
     private boolean hasQueues(ClientSession session) {
         return host.table().queue(session.queue) != null
                 || sharedQueuesOf(session).stream().anyMatch(name -> host.table().queue(name) != null);
@@ -125,8 +130,7 @@ public final class ClientSessionRegistry {
             return;
         }
         List<ClientSession> empty = sessions.values().stream()
-                .filter(each -> each.holder == null && !hasQueues(each) && each.state.will().bytes().length == 0
-                        && !each.values().keySet().exists(name -> name.startsWith(SessionRecord.RECEIVED)))
+                .filter(each -> each.holder == null && !hasQueues(each) && !each.hasWillOrReceivedIds())
                 .limit(MAX_EVICTIONS)
                 .toList();
         empty.forEach(this::end);

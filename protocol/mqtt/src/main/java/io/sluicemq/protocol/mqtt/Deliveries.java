@@ -6,7 +6,6 @@ import static java.util.Objects.requireNonNull;
 
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.Unpooled;
-import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.consumer.Delivery;
 import io.sluicemq.api.consumer.Delivery.Outcome;
 import io.sluicemq.api.message.Message;
@@ -14,7 +13,6 @@ import io.sluicemq.api.message.PortableMessage.Body;
 import io.sluicemq.api.session.ResumableSession;
 import io.sluicemq.base.LogEvent;
 import io.sluicemq.base.LoopOwned;
-import io.sluicemq.protocol.common.ClientError;
 import io.sluicemq.protocol.common.connection.FramedBody;
 import io.sluicemq.protocol.common.connection.OutgoingBody;
 import io.sluicemq.protocol.common.conversion.ForeignMessageCache;
@@ -96,6 +94,9 @@ final class Deliveries {
     private int lastPacketId;
     private String lastKey = "";
     private byte[] lastTopic = Topics.toName("").getBytes(UTF_8);
+    /** Reduces the quota to one delivery. Like the quota, it frees capacity only on an acknowledgement. */
+    private boolean memoryShort;
+
     private boolean notifying;
     private boolean stopped;
 
@@ -115,6 +116,7 @@ final class Deliveries {
                 stored.add(new InFlight(Integer.parseInt(name.substring(2)), name.charAt(0) - '0', messageId));
             }
         });
+        memoryShort = !stored.isEmpty() && state.isMemoryShort();
         int any = stored.isEmpty() ? 0 : stored.getFirst().packetId;
         stored.sort(Comparator.comparingInt(entry -> (short) (entry.packetId - any))); // identifiers wrap around
         for (InFlight entry : stored) {
@@ -137,7 +139,8 @@ final class Deliveries {
     }
 
     boolean canSend() {
-        return inFlight < quota && heldBytes < MAX_HELD_BYTES && entries.size() < MAX_PACKET_ID && !stopped;
+        return inFlight < (memoryShort ? 1 : quota) && heldBytes < MAX_HELD_BYTES && entries.size() < MAX_PACKET_ID
+                && !stopped;
     }
 
     boolean awaitsMessages() {
@@ -189,12 +192,9 @@ final class Deliveries {
             notifyLater();
             return;
         }
-        if (qos == 2 && resent == null && state.put(entry.name(), messageId, null) instanceof BrokerError refusal) {
-            stopped = true;
-            settleLater(delivery, Outcome.RELEASED);
-            connection.loop().execute(
-                    () -> connection.fail(ReasonCode.QUOTA_EXCEEDED, ClientError.of(refusal).description()));
-            return;
+        if (qos == 2 && resent == null) {
+            state.putUnchecked(entry.name(), messageId);
+            memoryShort = state.isMemoryShort();
         }
         if (resent != null) {
             awaited.remove(resent);
@@ -327,6 +327,7 @@ final class Deliveries {
             if (entry.qos == 2) {
                 state.remove(entry.name());
             }
+            memoryShort = memoryShort && state.isMemoryShort();
             if (entry.delivery != null) {
                 entry.delivery.settle(refused ? Outcome.REJECTED : Outcome.ACCEPTED);
             }

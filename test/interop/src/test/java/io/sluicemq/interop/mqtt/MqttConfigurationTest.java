@@ -128,6 +128,70 @@ class MqttConfigurationTest {
     }
 
     @Test
+    void shouldKeepAnotherUserFromASessionWithADelayedWillOrAnIncompletePublish() throws IOException {
+        SluiceMQ broker = start("");
+        RawMqttClient device = dial(broker, 5);
+        device.connect("a", true, KEEP_SESSION, null, "device", "secret");
+        assertThat(publishWithoutRelease(device, "d/a", 1)).isZero();
+        device.disconnect();
+        assertThat(refusal(broker, "ann", "secret", "a", null)).isEqualTo(0x87);
+
+        device = dial(broker, 5);
+        device.connect("b", true, KEEP_SESSION, new Will(0, "1800000e10", "d/b", "gone"), "device", "secret");
+        device.write(RawMqttClient.encode(0xE0, (byte) 4)); // DISCONNECT that keeps the will
+        assertThatThrownBy(device::read).isInstanceOf(EOFException.class);
+        assertThat(refusal(broker, "ann", "secret", "b", null)).isEqualTo(0x87);
+    }
+
+    private static int publishWithoutRelease(RawMqttClient client, String topic, int id) throws IOException {
+        client.publish(topic, 4, id, "", new byte[0]);
+        return client.expect(RawMqttClient.PUBREC).reason();
+    }
+
+    @Test
+    void shouldLeaveTopologyMemoryToOthersIfAPublisherNeverReleasesItsIdentifiers() throws IOException {
+        SluiceMQ broker = start("limits: {topology-memory: 1MiB}");
+        RawMqttClient greedy = connect(broker, 5, "ann", "");
+        int accepted = 0;
+        while (publishWithoutRelease(greedy, "t", accepted + 1) == 0) {
+            accepted++;
+        }
+        assertThat(accepted).isGreaterThan(1024);
+
+        RawMqttClient other = connect(broker, 5, "ann", "");
+        for (int id = 1; id <= 1024; id++) {
+            assertThat(publishWithoutRelease(other, "t", id)).isZero();
+        }
+        assertThat(publishWithoutRelease(other, "t", 1025)).isEqualTo(0x97);
+        other.ack(RawMqttClient.PUBREL, 1);
+        other.expect(RawMqttClient.PUBCOMP);
+        assertThat(publishWithoutRelease(other, "t", 1025)).isZero();
+    }
+
+    @Test
+    void shouldDeliverOneQos2MessageAtATimeWhileTopologyMemoryIsShort() throws IOException {
+        SluiceMQ broker = start("limits: {topology-memory: 1MiB}");
+        RawMqttClient subscriber = connect(broker, 5, "ann", "");
+        subscriber.subscribe("t", 2, "");
+        int filters = 0;
+        while (subscriber.subscribe("x".repeat(240) + filters, 0, "") == 0) {
+            filters++;
+        }
+        assertThat(filters).isGreaterThan(8);
+        RawMqttClient publisher = connect(broker, 5, "ann", "p".repeat(1000)); // its name adds to the shortage
+        List<String> texts = List.of("a", "b", "c");
+        for (String text : texts) {
+            assertThat(publisher.send("t", 4, text)).isZero();
+        }
+        for (String text : texts) {
+            int id = MqttTest.expect(subscriber, text, 4).id();
+            subscriber.ack(RawMqttClient.PUBREC, id);
+            subscriber.expect(RawMqttClient.PUBREL);
+            subscriber.ack(RawMqttClient.PUBCOMP, id);
+        }
+    }
+
+    @Test
     void shouldNotLetAbandonedEmptySessionsExhaustTheTopologyMemory() throws IOException {
         SluiceMQ broker = start("limits: {topology-memory: 1MiB}");
         RawMqttClient subscriber = dial(broker, 4);
