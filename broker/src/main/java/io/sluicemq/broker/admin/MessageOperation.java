@@ -84,6 +84,7 @@ final class MessageOperation {
         this.what = what;
         this.progress = progress;
         this.onEnd = onEnd;
+        session.producers().ignoreUnrouted(); // such a message stays in its source
         cancellation.thenRun(() -> session.loop().execute(() -> {
             cancelled = true;
             admission.rejectBlocked(0);

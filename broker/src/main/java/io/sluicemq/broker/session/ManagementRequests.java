@@ -16,6 +16,7 @@ import io.sluicemq.api.topology.RoutingType;
 import io.sluicemq.api.topology.ServiceNames;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
+import io.sluicemq.broker.memory.Budget;
 import java.util.ArrayDeque;
 import java.util.HashMap;
 import java.util.List;
@@ -42,6 +43,7 @@ final class ManagementRequests {
     private final ManagementService service;
     private final MessageEncoder encoder;
     private final ArrayDeque<Request> pending = new ArrayDeque<>(1);
+    private long bytesAfterClose;
 
     ManagementRequests(ServerSession session, ManagementService service, MessageEncoder encoder) {
         this.session = session;
@@ -75,8 +77,18 @@ final class ManagementRequests {
             return;
         }
         pending.add(new Request(message, done));
+        chargeIfClosed();
         if (pending.size() == 1) {
             startNext();
+        }
+    }
+
+    /** Accepted requests outlive their session, which releases all of its connection memory when it closes. */
+    void chargeIfClosed() {
+        if (session.isClosed()) {
+            long bytes = pending.stream().mapToLong(each -> each.message.memoryBytes()).sum();
+            session.host().shares().of(Budget.CONNECTIONS).acquire(bytes - bytesAfterClose);
+            bytesAfterClose = bytes;
         }
     }
 
@@ -98,6 +110,7 @@ final class ManagementRequests {
         Completion stored = Completion.of(loop, rejection -> {
             session.context().counters.add(Counter.DROPPED_REPLIES, rejection == null ? 0 : 1);
             session.connectionMemory().adjust(-pending.remove().message.memoryBytes());
+            chargeIfClosed();
             startNext();
         });
         // Without the body, which may be compressed and comes from a user who may have no role.

@@ -63,6 +63,7 @@ public final class SessionProducers
     private final InputBudget.Account input;
     private final Set<CreditReservation> credits = new LinkedHashSet<>(0);
     private @Nullable ManagementRequests requests;
+    private boolean countsUnrouted = true;
 
     SessionProducers(
             ServerSession session, SessionSpec spec, SessionRegistry registry, SessionBudget budget,
@@ -282,6 +283,11 @@ public final class SessionProducers
         credits.remove(credit);
     }
 
+    /** Stops counting the messages that reach no queue, for a caller that keeps them. */
+    public void ignoreUnrouted() {
+        countsUnrouted = false;
+    }
+
     @Override
     public PublishResult route(Message message) {
         PublishResult result = routeCache.find(host.table(), host.rules(), message, authorizer);
@@ -323,7 +329,7 @@ public final class SessionProducers
         if (route.size() > 0 && message.duplicateId() != null) {
             publisher.duplicates.scope(message, route);
         }
-        if (route.size() == 0 && message.durable()) {
+        if (route.size() == 0 && message.durable() && countsUnrouted) {
             context.metrics.onUnrouted(host.name(), message);
         } else if (route.size() > 1) {
             budget.chargeFanOut(route.size());
@@ -520,6 +526,9 @@ public final class SessionProducers
         addBufferedBytes(-alarm.bufferedBytes());
         abortBlockedPublishes();
         input.close();
+        if (requests != null) {
+            requests.chargeIfClosed();
+        }
     }
 
     @Override

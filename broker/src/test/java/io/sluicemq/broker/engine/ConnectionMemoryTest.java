@@ -3,10 +3,15 @@ package io.sluicemq.broker.engine;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.sluicemq.api.BrokerError;
+import io.sluicemq.api.admin.Counter;
+import io.sluicemq.api.admin.ManagementService;
+import io.sluicemq.api.message.Message;
 import io.sluicemq.base.SharedBudget;
 import io.sluicemq.broker.engine.TestBroker.TestClient;
 import io.sluicemq.broker.engine.TestBroker.TestConsumer;
+import java.util.List;
 import java.util.Map;
+import java.util.concurrent.CompletableFuture;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
 
@@ -32,6 +37,23 @@ class ConnectionMemoryTest {
 
         bystander.closes();
         client.closes();
+        assertThat(memory.used()).isZero();
+    }
+
+    @Test
+    void shouldCountTheManagementRequestsOfAClosedConnectionUntilTheyEnd() {
+        var response = new CompletableFuture<ManagementService.Response>();
+        broker.engine.startServices((exchange, key, _) -> TestBroker.message(exchange, key, ""), (_, _, _) -> response);
+        broker.settle();
+        Message request = TestBroker.message("", "activemq.management", "request");
+        client.publishes(request);
+        client.publishes(request);
+        client.closes();
+        assertThat(memory.used()).isEqualTo(2L * request.memoryBytes());
+
+        response.complete(new ManagementService.Response(List.of(), null));
+        broker.settle();
+        assertThat(broker.counters().get(Counter.MANAGEMENT_REQUESTS)).isEqualTo(2);
         assertThat(memory.used()).isZero();
     }
 }

@@ -126,6 +126,17 @@ class MessageAdminTest {
         return settled(admin.apply(ANN, "/", "q", selection, MessageAction.toQueue(kind, "to")));
     }
 
+    @Test
+    void shouldNotCountTheMessageOfARejectedMoveAsUnrouted() {
+        start();
+        fill(List.of("kept"), true);
+        var move = admin.apply(ANN, "/", "q", MessageSelection.ALL, MessageAction.toQueue(Kind.MOVE, "missing"));
+
+        assertThatThrownBy(() -> settled(move)).hasMessageContaining("routes a message to no queue");
+        assertThat(texts("q")).containsExactly("kept");
+        assertThat(broker.counters().get(Counter.UNROUTED)).isZero();
+    }
+
     private void assertNothingLeftAfterDeletingAll() {
         for (String queue : List.of("q", "to")) {
             settled(admin.apply(ANN, "/", queue, MessageSelection.ALL, MessageAction.of(Kind.DELETE)));

@@ -136,6 +136,19 @@ class HttpMessagesIT {
     }
 
     @Test
+    void shouldAuditAnExportThatStartsAtACursor() {
+        fill("resumed", 2);
+        JsonNode cursor = post("resumed/browse", "{^after^:^^,^count^:1}").json().path("next");
+        assertThat(cursor.asString()).isNotEmpty();
+        try (LogCapture log = new LogCapture()) {
+            post("resumed/export", "{^after^:" + cursor + "}");
+
+            assertThat(log.messages(Level.INFO))
+                    .anyMatch(line -> line.contains("exported messages of the queue 'resumed'"));
+        }
+    }
+
+    @Test
     void shouldAuditChangesButNotPreviews() {
         fill("audited", 3);
         try (LogCapture log = new LogCapture()) {

@@ -297,10 +297,8 @@ public final class MessageHttpRoutes {
         long endNanos = System.nanoTime() + PAGE_DURATION.toNanos();
         Supplier<CompletableFuture<Page>> first = () -> read.apply(Objects.requireNonNullElse(after, ""));
         return stream(call, messageResponses, "application/jsonl", first, (start, out) -> {
-            if (after == null || after.isEmpty()) {
-                AuditLogger.logChange(LogEvent.ADMIN_ACTION, call.actor().toString(), "exported messages of the queue '"
-                        + call.path("name") + "' in vhost '" + call.virtualHost() + "'");
-            }
+            AuditLogger.logChange(LogEvent.ADMIN_ACTION, call.actor().toString(), "exported messages of the queue '"
+                    + call.path("name") + "' in vhost '" + call.virtualHost() + "'");
             BooleanSupplier mustEnd = () -> after != null && System.nanoTime() - endNanos > 0;
             String next = export(call, start, mustEnd, out);
             while (next != null && !mustEnd.getAsBoolean()) {
