@@ -217,7 +217,8 @@ class ReplicationIT {
 
         a.cluster.transfer("b");
 
-        assertThat(requests).hasValueGreaterThan(1);
+        // On a busy machine, b may win an election of its own before the second request.
+        assertThat(requests).hasPositiveValue();
         LocalNodes.await("b leads", b::leads);
     }
 

@@ -247,8 +247,9 @@ class SaslAuthenticatorIT {
         SaslExchange silent = permissive.begin("ANONYMOUS", LOCAL, loop);
         assertThat(respond(silent, null).challenge).isEmpty();
         assertThat(respond(silent, new byte[0]).principal.anonymous()).isTrue();
-        assertRefused(login(permissive, "ANONYMOUS", new byte[0], REMOTE), "the SASL mechanism was not offered");
-        assertRefused(login(authenticator, "ANONYMOUS", new byte[0], LOCAL), "the SASL mechanism was not offered");
+        String missing = "credentials are missing, and the listener has no anonymous-user";
+        assertRefused(login(permissive, "ANONYMOUS", new byte[0], REMOTE), missing);
+        assertRefused(login(authenticator, "ANONYMOUS", new byte[0], LOCAL), missing);
     }
 
     // ------------------------------------------------------------------------------------ EXTERNAL, RFC 4422 appendix A

@@ -299,13 +299,16 @@ class TlsServerContextIT {
     @Test
     void shouldExplainUnsupportedKeyFormats() throws Exception {
         Path certificate = certificates.certificate("server");
-        for (String kind : List.of("EC PRIVATE KEY", "RSA PRIVATE KEY", "ENCRYPTED PRIVATE KEY")) {
+        for (String kind : List.of("EC PRIVATE KEY", "RSA PRIVATE KEY")) {
             Path other = Files.writeString(
                     dir.resolve("other.key"), "-----BEGIN " + kind + "-----\nAAAA\n-----END " + kind + "-----\n");
             assertInvalid(
                     certificate, other, null, TlsFileException.Part.KEY,
                     "unsupported key format " + kind + "; convert it to PKCS#8 with 'openssl pkcs8 -topk8 -nocrypt'");
         }
+        Path encrypted = Files.writeString(dir.resolve("encrypted.key"),
+                "-----BEGIN ENCRYPTED PRIVATE KEY-----\nAAAA\n-----END ENCRYPTED PRIVATE KEY-----\n");
+        assertInvalid(certificate, encrypted, null, TlsFileException.Part.KEY, "private key is encrypted; set key-password");
         byte[] rsa = KeyPairGenerator.getInstance("RSA").generateKeyPair().getPrivate().getEncoded();
         Path another = Files.writeString(
                 dir.resolve("another.key"),
