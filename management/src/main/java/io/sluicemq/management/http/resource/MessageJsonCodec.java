@@ -64,7 +64,7 @@ final class MessageJsonCodec {
         }
         json.set("properties", properties(message, decoded.portable()));
         putPayload(json, view, decoded, base64, maxBytes);
-        return json;
+        return json.removeNulls(); // rabbitmqadmin cannot print a null
     }
 
     private static void putPayload(
