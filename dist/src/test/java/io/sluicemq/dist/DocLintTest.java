@@ -30,14 +30,14 @@ class DocLintTest {
 
     private static final List<DocPage> PAGES = DocPage.all();
     private static final Set<String> LANGUAGES =
-            Set.of("sh", "text", "yaml", "java", "python", "json", "xml", "mermaid");
+            Set.of("sh", "text", "yaml", "java", "python", "javascript", "json", "xml", "mermaid");
 
     /** Pages whose Java blocks another test compares with compiled code. */
     private static final Map<String, String> COMPILED = Map.of(
             "docs/guides/embedding.md", "test/interop/src/test/java/io/sluicemq/embedding/EmbeddingDocsTest.java");
 
     /** Each marker states the reason. */
-    private static final int NOT_RUN = 9;
+    private static final int NOT_RUN = 10;
 
     private static final Pattern CODE = Pattern.compile("`([^`]+)`");
 

@@ -94,12 +94,12 @@ class ConfigInspectorTest {
     @Test
     void shouldRejectIncompleteListenerTls() throws Exception {
         ServeOptions options = new ServeOptions(null, dir, null, null, null,
-                List.of("listeners.amqps.tls.certificate=server.pem"), Map.of());
+                List.of("listeners.amqps.tls.key=server.key"), Map.of());
 
         int code = ConfigInspector.check(options, new PrintWriter(out), new PrintWriter(err));
 
         assertThat(code).isEqualTo(2);
-        assertThat(err.toString()).contains("listeners.amqps.tls has no 'key': expected a path");
+        assertThat(err.toString()).contains("listeners.amqps.tls has no 'certificate': expected a path");
     }
 
     @Test

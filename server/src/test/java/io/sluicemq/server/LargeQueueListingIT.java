@@ -18,6 +18,8 @@ import io.sluicemq.api.session.Broker.SessionSpec;
 import io.sluicemq.api.session.BrokerSession;
 import io.sluicemq.api.session.SessionListener;
 import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
+import io.sluicemq.api.users.AccountDirectory;
+import io.sluicemq.api.users.AccountKind;
 import io.sluicemq.api.users.AdminRole;
 import io.sluicemq.api.users.UserDirectory;
 import io.sluicemq.base.Loop;
@@ -147,8 +149,11 @@ class LargeQueueListingIT {
                 "nodeName", "n", "version", "v", "cluster", Optional.empty(),
                 "users", Proxy.newProxyInstance(
                         UserDirectory.class.getClassLoader(), new Class<?>[] {UserDirectory.class},
-                        (proxy, method, arguments) -> {
-                            throw new AssertionError("unexpected call: " + method);
+                        (proxy, method, arguments) -> switch (method.getName()) {
+                            case "kind" -> AccountKind.USER;
+                            case "groups" -> Proxy.newProxyInstance(AccountDirectory.class.getClassLoader(),
+                                    new Class<?>[] {AccountDirectory.class}, (_, _, _) -> AccountKind.GROUP);
+                            default -> throw new AssertionError("unexpected call: " + method);
                         }),
                 "provisioning", Proxy.newProxyInstance(
                         ProvisioningAdmin.class.getClassLoader(), new Class<?>[] {ProvisioningAdmin.class},

@@ -386,7 +386,7 @@ class ServerConfigTest {
                 wrong(
                         "plugins: []",
                         "1:1: unknown key 'plugins': expected one of data, storage, listeners, http, virtual-hosts, users, groups, users-file,"
-                                + " oauth2, ldap, anonymous-login, io-threads, max-read-delay, limits, amqp10, stomp,"
+                                + " oauth2, ldap, anonymous-login, io-threads, max-read-delay, limits, amqp10, stomp, mqtt,"
                                 + " websocket-origins, declarations, address-settings, topics,"
                                 + " diverts, virtual-topics, virtual-host-limits, bridges, federations, cluster"),
                 wrong(
