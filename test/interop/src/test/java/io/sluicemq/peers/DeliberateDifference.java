@@ -51,6 +51,7 @@ record DeliberateDifference(ComparedBroker broker, String area, UnaryOperator<Jm
             avoided(BROKER_J, "Delivery attempts over AMQP 0-9-1",
                     program -> program.client() == ComparedClient.AMQP091 ? withoutDeliveryLimit(program) : program),
             avoided(BROKER_J, "Delivery attempts in XA transactions", DeliberateDifference::withoutXaDeliveryLimit),
+            avoided(BROKER_J, "Order after repeated XA rollbacks", DeliberateDifference::withOneXaRollback),
             new DeliberateDifference(BROKER_J, "Delivery attempts of prefetched messages",
                     DeliberateDifference::withoutIdleRollbacks, DeliberateDifference::isDeadLetteredEarly),
             avoided(BROKER_J, "Changed selector over AMQP 0-9-1", DeliberateDifference::withoutSelectorChanges),
@@ -125,6 +126,17 @@ record DeliberateDifference(ComparedBroker broker, String area, UnaryOperator<Jm
 
     private static JmsProgram withoutXaDeliveryLimit(JmsProgram program) {
         return program.modes().contains(Mode.XA) ? withoutDeliveryLimit(program) : program;
+    }
+
+    /** A second rollback returns messages that the first has already reordered. */
+    private static JmsProgram withOneXaRollback(JmsProgram program) {
+        List<Step> steps = program.steps();
+        List<Action> rollbacks = List.of(Action.ROLL_BACK, Action.ROLL_BACK_PREPARED);
+        return program.withSteps(IntStream.range(0, steps.size())
+                .filter(i -> steps.get(i).action() != Action.ROLL_BACK
+                        || program.modes().get(steps.get(i).session()) != Mode.XA
+                        || steps.subList(0, i).stream().noneMatch(step -> rollbacks.contains(step.action())))
+                .mapToObj(steps::get).toList());
     }
 
     /** Only the first queue of a configured Broker-J has a delivery limit. */
