@@ -35,6 +35,7 @@ class DocExamplesIT {
 
     private static final List<Prerequisite> PREREQUISITES = List.of(
             new Prerequisite("import pika", "pika (Debian package python3-pika)", "python3 -c 'import pika'"),
+            new Prerequisite("import stomp", "stomp.py (Debian package python3-stomp)", "python3 -c 'import stomp'"),
             new Prerequisite("import proton", "Qpid Proton (Debian package python3-qpid-proton)",
                     "python3 -c 'import proton'"),
             new Prerequisite("python3 ", "python3 (Debian package python3)", "python3 --version"),

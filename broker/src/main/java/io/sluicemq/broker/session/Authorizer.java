@@ -7,6 +7,7 @@ import io.sluicemq.api.auth.UserAccess;
 import io.sluicemq.api.auth.UserPrincipal;
 import io.sluicemq.api.auth.VirtualHostPermissions;
 import io.sluicemq.api.message.Message;
+import io.sluicemq.api.topology.AddressOperations.TopicRoute;
 import io.sluicemq.api.topology.Ownership;
 import io.sluicemq.api.topology.ServiceNames;
 import io.sluicemq.api.topology.SubscriptionInfo;
@@ -269,12 +270,9 @@ final class Authorizer {
         String topic = Objects.requireNonNullElse(info.topic(), "");
         if (queue.arguments().containsKey(QueueSpec.ANYCAST)) {
             return permissions().allows(Permission.READ, topic);
-        } else if (ServiceNames.isEventTopic(topic)) {
-            return mayReadFrom(ServiceNames.EVENT_TOPIC_EXCHANGE, topic);
         }
-        return host.table().exchange(topic) != null
-                ? mayReadFrom(topic, info.key())
-                : mayReadFrom(TOPIC_EXCHANGE, topic);
+        TopicRoute route = session.addresses().topic(topic);
+        return mayReadFrom(route.exchange(), route.routingKey() == null ? info.key() : route.routingKey());
     }
 
     /**

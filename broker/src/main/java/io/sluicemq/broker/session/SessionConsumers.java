@@ -19,7 +19,6 @@ import io.sluicemq.broker.memory.MemoryBudget;
 import io.sluicemq.broker.metrics.ProtocolCounters;
 import io.sluicemq.broker.queue.Queue;
 import io.sluicemq.broker.queue.entry.QueueConsumer;
-import io.sluicemq.broker.queue.entry.UnsettledCopies;
 import io.sluicemq.broker.queue.options.ArgumentValidator;
 import io.sluicemq.broker.vhost.VirtualHost;
 import java.util.HashSet;
@@ -86,7 +85,7 @@ public final class SessionConsumers implements ConsumerOperations {
         QueueConsumer consumer = proxy.newConsumer(
                 keepsMessages(proxy) ? consumerSpec.browsing() : consumerSpec, target, context.loop, session);
         if (keepsMessages(proxy) && !consumerSpec.settled() && !consumerSpec.browseOnly()) {
-            consumer.copies = new UnsettledCopies();
+            consumer.acknowledgeCopies();
         }
         ConsumerProxy handle = new ConsumerProxy(session, proxy, consumer, target);
         consumers.add(handle);

@@ -121,6 +121,11 @@ public final class QueueConsumer {
         return clientLoop;
     }
 
+    /** Makes a browser of a non-destructive queue settle its deliveries. Call before it subscribes. */
+    public void acknowledgeCopies() {
+        copies = new UnsettledCopies();
+    }
+
     /** Makes deliveries of journaled messages wait for replication. Call before the first delivery. */
     public void holdDeliveries(Loop queueLoop, Consumer<Runnable> whenDurable) {
         held = new HeldDeliveries(queueLoop, whenDurable);
