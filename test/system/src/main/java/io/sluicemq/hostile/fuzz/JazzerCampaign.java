@@ -47,7 +47,7 @@ public final class JazzerCampaign implements Callable<Void> {
             "-artifact_prefix=" + directory + File.separator,
             "-max_total_time=" + seconds,
             "-max_len=4096",
-            "-timeout=60",
+            "-timeout=300", // the first inputs include the instrumentation of every class
             corpus.toString()
         });
         return null;
