@@ -347,7 +347,8 @@ final class UserCommand extends CommandGroup {
                 throw new ParameterException(location.spec.commandLine(), "--topics-of takes only --write and --read");
             }
             return location.edit(
-                    editor -> editor.grant(name, virtualHost, exchange, new PermissionPatterns(configure, write, read)));
+                    editor -> editor.grant(name, virtualHost, exchange,
+                            new PermissionPatterns(configure, write, read)));
         }
     }
 

@@ -68,7 +68,8 @@ class UserCommandIT {
                 """);
         try (SluiceMQ broker = SluiceMQ.builder().port(0).data(data).start()) {
             assertThat(broker.users().list()).extracting(UserView::name).containsExactly("ann", "app");
-            assertThat(broker.users().login("ann", "correct horse".getBytes(UTF_8), new InetSocketAddress("192.0.2.7", 1)))
+            assertThat(
+                    broker.users().login("ann", "correct horse".getBytes(UTF_8), new InetSocketAddress("192.0.2.7", 1)))
                     .succeedsWithin(Duration.ofSeconds(20)).matches(user -> user.isPresent());
         }
     }
@@ -115,7 +116,8 @@ class UserCommandIT {
 
             assertThat(user("list")).isZero();
             assertThat(out.toString()).isEqualTo("ann: no role, may run links\n  in /: configure #, write #, read #\n");
-            assertThat(broker.users().login("ann", "correct horse".getBytes(UTF_8), new InetSocketAddress("192.0.2.7", 1)))
+            assertThat(
+                    broker.users().login("ann", "correct horse".getBytes(UTF_8), new InetSocketAddress("192.0.2.7", 1)))
                     .succeedsWithin(Duration.ofSeconds(20)).matches(user -> user.isPresent());
         }
     }

@@ -12,7 +12,8 @@ record ArithmeticExpression(SelectorExpression[] operands, char[] operators) imp
 
     @Override
     public @Nullable Object evaluate(SelectorInput message) {
-        if (!(message.numeric(operands[0].evaluate(message)) instanceof Number first) || !NumericTypes.isNumber(first)) {
+        if (!(message.numeric(operands[0].evaluate(message)) instanceof Number first)
+                || !NumericTypes.isNumber(first)) {
             return null;
         }
         boolean exact = NumericTypes.isExact(first);

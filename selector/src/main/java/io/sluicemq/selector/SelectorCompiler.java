@@ -39,7 +39,8 @@ public final class SelectorCompiler {
                     "selector length " + text.length() + " exceeds the limit of " + MAX_LENGTH, MAX_LENGTH);
         }
         boolean convertsText = text.startsWith(MessageFilter.CONVERT_TEXT);
-        SelectorParser parser = new SelectorParser(text.substring(convertsText ? MessageFilter.CONVERT_TEXT.length() : 0));
+        SelectorParser parser =
+                new SelectorParser(text.substring(convertsText ? MessageFilter.CONVERT_TEXT.length() : 0));
         SelectorExpression condition = parser.parse();
         return new CompiledSelector(text, condition, parser.passes(), parser.cacheSize(), convertsText);
     }

@@ -79,7 +79,8 @@ class KeyStoresIT {
         AlgorithmParameters parameters = AlgorithmParameters.getInstance("PBES2");
         parameters.init(cipher.getParameters().getEncoded());
         Path key = Files.writeString(directory.resolve("encrypted.key"), "-----BEGIN ENCRYPTED PRIVATE KEY-----\n"
-                + Base64.getMimeEncoder().encodeToString(new EncryptedPrivateKeyInfo(parameters, encrypted).getEncoded())
+                + Base64.getMimeEncoder()
+                        .encodeToString(new EncryptedPrivateKeyInfo(parameters, encrypted).getEncoded())
                 + "\n-----END ENCRYPTED PRIVATE KEY-----\n");
         Path chain = certificates.certificate("server");
 

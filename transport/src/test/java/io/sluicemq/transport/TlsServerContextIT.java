@@ -308,7 +308,8 @@ class TlsServerContextIT {
         }
         Path encrypted = Files.writeString(dir.resolve("encrypted.key"),
                 "-----BEGIN ENCRYPTED PRIVATE KEY-----\nAAAA\n-----END ENCRYPTED PRIVATE KEY-----\n");
-        assertInvalid(certificate, encrypted, null, TlsFileException.Part.KEY, "private key is encrypted; set key-password");
+        assertInvalid(certificate, encrypted, null, TlsFileException.Part.KEY,
+                "private key is encrypted; set key-password");
         byte[] rsa = KeyPairGenerator.getInstance("RSA").generateKeyPair().getPrivate().getEncoded();
         Path another = Files.writeString(
                 dir.resolve("another.key"),

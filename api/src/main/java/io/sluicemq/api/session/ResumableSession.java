@@ -39,7 +39,8 @@ public interface ResumableSession {
                     return wildcard == '#';
                 }
                 int topicEnd = endOfWord(topic, at);
-                if (wildcard != '*' && !(topicEnd - at == end - from && topic.regionMatches(at, key, from, end - from))) {
+                if (wildcard != '*'
+                        && !(topicEnd - at == end - from && topic.regionMatches(at, key, from, end - from))) {
                     return false;
                 }
                 from = end + 1;

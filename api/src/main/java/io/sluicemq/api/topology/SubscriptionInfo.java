@@ -52,7 +52,8 @@ public record SubscriptionInfo(
     private SubscriptionInfo withoutConversion() {
         return selector == null || !selector.startsWith(MessageFilter.CONVERT_TEXT)
                 ? this
-                : new SubscriptionInfo(topic, key, selector.substring(MessageFilter.CONVERT_TEXT.length()), noLocal, shared);
+                : new SubscriptionInfo(topic, key, selector.substring(MessageFilter.CONVERT_TEXT.length()), noLocal,
+                        shared);
     }
 
     /** Returns the queue arguments in a new, mutable map. */

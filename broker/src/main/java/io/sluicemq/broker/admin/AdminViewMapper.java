@@ -85,7 +85,8 @@ final class AdminViewMapper {
         var spec = consumer.spec();
         String user = consumer.client() instanceof ServerSession session ? session.user() : "";
         return new ConsumerView(
-                queue.virtualHost(), queue.name(), sample.connection(), sample.client(), user, spec.tag(), spec.settled(),
+                queue.virtualHost(), queue.name(), sample.connection(), sample.client(), user, spec.tag(),
+                spec.settled(),
                 spec.browseOnly(), spec.exclusive(), spec.priority(), spec.prefetch(),
                 spec.credit().name().toLowerCase(Locale.ROOT), sample.unsettledMessages(), sample.settledMessages(),
                 sample.slowMillis());

@@ -95,7 +95,8 @@ enum EventFormat {
         headers.put(EventSource.KIND_HEADER, event.kind().name().toLowerCase(Locale.ROOT));
         headers.put("name", event.subject());
         headers.put(select("timestamp", "_AMQ_NotifTimestamp", "timestamp_in_ms"), event.atMillis());
-        headers.put(select("originBrokerName", "_AMQ_NotifType", "vhost"), select("SluiceMQ", nameOf(event), virtualHost));
+        headers.put(select("originBrokerName", "_AMQ_NotifType", "vhost"),
+                select("SluiceMQ", nameOf(event), virtualHost));
         HEADERS.forEach((field, names) -> {
             Object value = event.fields().getOrDefault(field, field == Field.REASON ? event.text() : "");
             if (!value.equals("")) {

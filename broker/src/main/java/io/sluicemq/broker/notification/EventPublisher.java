@@ -53,7 +53,8 @@ public final class EventPublisher implements EventSource.Subscribers {
     private final Quota inFlight = new Quota();
 
     public EventPublisher(
-            Map<String, VirtualHost> hosts, LoopContext[] contexts, SessionRegistry[] sessions, MessageEncoder encoder) {
+            Map<String, VirtualHost> hosts, LoopContext[] contexts, SessionRegistry[] sessions,
+            MessageEncoder encoder) {
         this.hosts = hosts;
         this.contexts = contexts;
         this.sessions = sessions;
@@ -167,13 +168,15 @@ public final class EventPublisher implements EventSource.Subscribers {
             replay(home, host, subscriber, host.table().queues().stream()
                     .filter(each -> each.spec().routingType() == RoutingType.ANYCAST)
                     .map(each -> new BrokerEvent(
-                            now, Kind.QUEUE_CREATED, virtualHost, each.spec().name(), "", TopologyEvents.fieldsOf(each))));
+                            now, Kind.QUEUE_CREATED, virtualHost, each.spec().name(), "",
+                            TopologyEvents.fieldsOf(each))));
         }
         if (key.matches(ServiceNames.ADVISORY_PREFIX + "Topic")) {
             replay(home, host, subscriber, host.table().addresses().stream()
                     .filter(each -> each.supports(RoutingType.MULTICAST))
                     .map(each -> new BrokerEvent(
-                            now, Kind.TOPIC_CREATED, virtualHost, each.name(), "", Map.of(Field.ADDRESS, each.name()))));
+                            now, Kind.TOPIC_CREATED, virtualHost, each.name(), "",
+                            Map.of(Field.ADDRESS, each.name()))));
         }
         boolean consumers = key.overlaps(WildcardPattern.of(ServiceNames.ADVISORY_PREFIX + "Consumer.#"));
         for (LoopContext context : contexts) {

@@ -309,7 +309,8 @@ public final class SessionProducers
                         + host.name() + "' over the matching work limit, published by " + session);
             } else if (result == PublishRefusal.NO_DIVERT_TARGET) {
                 context.metrics.limitExceeded("message for the missing divert target '"
-                        + registry.router.missingTarget() + "' in vhost '" + host.name() + "', published by " + session);
+                        + registry.router.missingTarget() + "' in vhost '" + host.name() + "', published by "
+                        + session);
             }
             return result;
         }

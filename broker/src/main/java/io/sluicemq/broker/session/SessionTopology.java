@@ -191,7 +191,8 @@ public final class SessionTopology implements TopologyOperations {
 
     @Override
     public void declareBoundQueue(QueueSpec queue, String exchange, String routingKey, Callback<QueueStatus> callback) {
-        declare(authorizer.subscribe(queue, exchange, routingKey), queue, Ownership.subscription(session.principal().id()),
+        declare(authorizer.subscribe(queue, exchange, routingKey), queue,
+                Ownership.subscription(session.principal().id()),
                 new TopologyWriter.InitialBinding(exchange, routingKey), callback);
     }
 

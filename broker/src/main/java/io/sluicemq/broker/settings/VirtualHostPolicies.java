@@ -27,8 +27,8 @@ public record VirtualHostPolicies(List<AddressPolicy> policies, String defaultQu
     public List<AddressPolicy> of(QueueSpec queue) {
         return policies.isEmpty() || DeferralQueue.isName(queue.name()) || BridgeQueueSpec.linkOf(queue) != null
                 || SessionQueues.isRetained(queue.name())
-                ? List.of()
-                : matching(queue.type() + "_queues", queue.name());
+                        ? List.of()
+                        : matching(queue.type() + "_queues", queue.name());
     }
 
     /** Returns an exchange's policy, if it has one. */

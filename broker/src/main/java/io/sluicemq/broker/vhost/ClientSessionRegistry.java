@@ -126,7 +126,8 @@ public final class ClientSessionRegistry {
      * expire, and an operator has no queue by which to delete them.
      */
     private void evictEmptySessions() {
-        if (memory().used() < memory().limit() - memory().limit() / 4 || loop().currentTimeMillis() < nextEvictionMillis) {
+        if (memory().used() < memory().limit() - memory().limit() / 4
+                || loop().currentTimeMillis() < nextEvictionMillis) {
             return;
         }
         List<ClientSession> empty = sessions.values().stream()

@@ -89,9 +89,10 @@ public final class VirtualHostShard implements QueueHost {
 
     @Override
     public @Nullable CapacityAccount multicastAccountOf(Message message, Queue queue) {
-        return !SessionQueues.isRetained(queue.name()) && MulticastAccounts.of(host, message) instanceof MulticastAccounts accounts
-                ? accounts.accountOf(queue)
-                : null;
+        return !SessionQueues.isRetained(queue.name())
+                && MulticastAccounts.of(host, message) instanceof MulticastAccounts accounts
+                        ? accounts.accountOf(queue)
+                        : null;
     }
 
     @Override

@@ -172,7 +172,8 @@ final class BridgeConfigKeys {
     static final ConfigSection TLS = new ConfigSection(
             "tls",
             "Settings for `amqps` URLs. The peer's certificate must always match the host in the URL.",
-            TLS_CA, TLS_CERTIFICATE, TLS_KEY, ListenerConfigKeys.TLS_STORE_PASSWORD, ListenerConfigKeys.TLS_KEY_PASSWORD,
+            TLS_CA, TLS_CERTIFICATE, TLS_KEY, ListenerConfigKeys.TLS_STORE_PASSWORD,
+            ListenerConfigKeys.TLS_KEY_PASSWORD,
             ListenerConfigKeys.TLS_KEY_ALIAS, ListenerConfigKeys.TLS_CA_PASSWORD, ListenerConfigKeys.TLS_MIN_VERSION);
 
     static final ConfigSectionList BRIDGES = list(

@@ -76,7 +76,8 @@ class ServerConfigTest {
         assertThat(config.ioThreads()).isEqualTo(Runtime.getRuntime().availableProcessors());
         assertThat(config.anonymousLogin()).isFalse();
         assertThat(config.listeners())
-                .containsExactly(new ListenerConfig("amqp", new HostPort("127.0.0.1", 5672), null, ClientPolicy.DEFAULT));
+                .containsExactly(
+                        new ListenerConfig("amqp", new HostPort("127.0.0.1", 5672), null, ClientPolicy.DEFAULT));
         assertThat(config.virtualHosts()).containsExactly("/");
         assertThat(config.users()).isEmpty();
         assertThat(config.usersFile()).isNull();
@@ -171,13 +172,15 @@ class ServerConfigTest {
                                 new TlsConfig(
                                         Path.of("server.pem"), Path.of("/etc/server.key"), null,
                                         TlsServerContext.ClientAuth.NONE,
-                                        TlsServerContext.Version.V1_2, KeyPasswords.NONE), ClientPolicy.DEFAULT),
+                                        TlsServerContext.Version.V1_2, KeyPasswords.NONE),
+                                ClientPolicy.DEFAULT),
                         new ListenerConfig(
                                 "asking",
                                 new HostPort("127.0.0.1", 1),
                                 new TlsConfig(Path.of("c"), Path.of("k"), Path.of("i"),
                                         TlsServerContext.ClientAuth.OPTIONAL,
-                                        TlsServerContext.Version.V1_2, KeyPasswords.NONE), ClientPolicy.DEFAULT));
+                                        TlsServerContext.Version.V1_2, KeyPasswords.NONE),
+                                ClientPolicy.DEFAULT));
         assertThat(config.listeners()).extracting(ListenerConfig::scheme).containsExactly("amqp", "amqps", "amqps");
     }
 

@@ -62,7 +62,8 @@ class HttpMessagesIT {
     @Test
     void shouldApplyTheSelectorTheOffsetAndTheCursor() {
         fill("paged", 6);
-        assertThat(post("paged/browse", "{^selector^:^n > 1^,^offset^:1,^count^:2}").json().findValuesAsString("payload"))
+        assertThat(
+                post("paged/browse", "{^selector^:^n > 1^,^offset^:1,^count^:2}").json().findValuesAsString("payload"))
                 .containsExactly("m3", "m4");
 
         JsonNode first = post("paged/browse", "{^after^:^^,^count^:4}").json();

@@ -66,8 +66,10 @@ class UsersFileTest {
         UsersFileContents written = file.change(users -> users
                 .with(USER, List.of(user("ann")))
                 .with(USER, List.of(user("\"quo\\ted\": é\u200b#")))
-                .with(USER, List.of(new StoredUser("certified", null, Optional.empty(), false, Map.of(), UserLimits.NONE, true,
-                        List.of(), List.of()))));
+                .with(USER,
+                        List.of(new StoredUser("certified", null, Optional.empty(), false, Map.of(), UserLimits.NONE,
+                                true,
+                                List.of(), List.of()))));
         assertThat(file.read()).isEqualTo(written);
         assertThat(file.read().users()).hasSize(3).contains(user("ann"));
     }

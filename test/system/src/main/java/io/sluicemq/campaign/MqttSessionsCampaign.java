@@ -60,7 +60,8 @@ public final class MqttSessionsCampaign implements Callable<Integer> {
             }
             for (RawMqttClient client : clients.subList(first, clients.size())) {
                 Packet response = client.expect(CONNACK);
-                if (response.reason() != 0 || (response.id() == 1) != resumed || (!resumed && client.read().reason() != 1)) {
+                if (response.reason() != 0 || (response.id() == 1) != resumed
+                        || (!resumed && client.read().reason() != 1)) {
                     throw new AssertionError("a session after " + first + " was refused or lost: " + broker.log());
                 }
             }
@@ -69,7 +70,8 @@ public final class MqttSessionsCampaign implements Callable<Integer> {
         try (RawMqttClient publisher = new RawMqttClient(broker.port(), 4, TIMEOUT)) {
             publisher.connect("", true, "", null, "guest", "guest");
             for (int i = 0; i < sessions; i++) {
-                publisher.publish("devices/" + i + "/command", 2, 1 + i % 0xFFFF, "", (resumed + "" + i).getBytes(UTF_8));
+                publisher.publish("devices/" + i + "/command", 2, 1 + i % 0xFFFF, "",
+                        (resumed + "" + i).getBytes(UTF_8));
             }
             for (int i = 0; i < sessions; i++) {
                 Packet packet;

@@ -75,7 +75,8 @@ public final class RawMqttClient implements AutoCloseable {
                 case byte[] bytes -> content.writeBytes(bytes);
                 default -> {
                     byte[] text = field.toString().getBytes(UTF_8);
-                    content.writeBytes(ByteBuffer.allocate(2 + text.length).putShort((short) text.length).put(text).array());
+                    content.writeBytes(
+                            ByteBuffer.allocate(2 + text.length).putShort((short) text.length).put(text).array());
                 }
             }
         }
@@ -167,7 +168,8 @@ public final class RawMqttClient implements AutoCloseable {
     public Packet expect(int type) throws IOException {
         Packet packet = read();
         if (packet.type() != type) {
-            throw new IOException("expected packet type " + type + ", got " + packet + " with reason " + packet.reason());
+            throw new IOException(
+                    "expected packet type " + type + ", got " + packet + " with reason " + packet.reason());
         }
         return packet;
     }

@@ -209,9 +209,11 @@ public final class StompClient implements AutoCloseable {
     }
 
     private static String unescape(String text) {
-        return text.indexOf('\\') < 0 ? text : Stream.of(text.split("\\\\\\\\", -1))
-                .map(part -> part.replace("\\n", "\n").replace("\\r", "\r").replace("\\c", ":"))
-                .collect(Collectors.joining("\\"));
+        return text.indexOf('\\') < 0
+                ? text
+                : Stream.of(text.split("\\\\\\\\", -1))
+                        .map(part -> part.replace("\\n", "\n").replace("\\r", "\r").replace("\\c", ":"))
+                        .collect(Collectors.joining("\\"));
     }
 
     /** Waits until the broker has processed all frames, and closes the socket. */

@@ -31,7 +31,8 @@ public enum BenchmarkProtocol {
             case AMQP091 -> Amqp091LoadClient::new;
             case MQTT -> MqttLoadClient::new;
             case STOMP -> StompLoadClient::new;
-            case AMQP10, AMQP010, CORE, OPENWIRE -> (plan, failure) -> new JmsLoadClient(this, libraries, plan, failure);
+            case AMQP10, AMQP010, CORE, OPENWIRE ->
+                (plan, failure) -> new JmsLoadClient(this, libraries, plan, failure);
         };
     }
 }

@@ -134,9 +134,10 @@ final class MqttLoadClient implements LoadGeneratorClient {
     private Link open(String id, boolean clean) throws BenchmarkException {
         URI uri = plan.uri();
         String[] login = Objects.requireNonNullElse(uri.getUserInfo(), "guest:guest").split(":", 2);
-        String host = uri.getPath() == null || uri.getPath().substring(Math.min(1, uri.getPath().length())).matches("/?")
-                ? ""
-                : uri.getPath().substring(1) + ":";
+        String host =
+                uri.getPath() == null || uri.getPath().substring(Math.min(1, uri.getPath().length())).matches("/?")
+                        ? ""
+                        : uri.getPath().substring(1) + ":";
         try {
             Link link = new Link(id, plan.openSocket(DEFAULT_PORT));
             links.add(link);

@@ -68,7 +68,8 @@ final class StompLoadClient implements LoadGeneratorClient {
     /** @param typeHeader the header with which Artemis needs no prefix */
     private String destination(int queue, String typeHeader) {
         boolean direct = plan.exchangeKind() == BenchmarkExchangeType.DIRECT;
-        return "destination:" + (control != null ? "/amq/queue/" : direct ? "/queue/" : "/topic/") + topology.routingKey(queue)
+        return "destination:" + (control != null ? "/amq/queue/" : direct ? "/queue/" : "/topic/")
+                + topology.routingKey(queue)
                 + "\n" + typeHeader + (direct ? ":ANYCAST\n" : ":MULTICAST\n");
     }
 
@@ -79,10 +80,12 @@ final class StompLoadClient implements LoadGeneratorClient {
                         + "\ncontent-length:" + plan.size() + "\n")
                 .toList();
         Link link = open("producer " + producer, List.of());
-        link.start(frame -> Objects.requireNonNull(confirms).ack(Long.parseLong(frame.header("receipt-id")), false, System.nanoTime()));
+        link.start(frame -> Objects.requireNonNull(confirms).ack(Long.parseLong(frame.header("receipt-id")), false,
+                System.nanoTime()));
         AtomicLong sent = new AtomicLong();
         return (target, body) -> link.write(
-                confirms == null ? heads.get(target) : heads.get(target) + "receipt:" + sent.incrementAndGet() + "\n", body);
+                confirms == null ? heads.get(target) : heads.get(target) + "receipt:" + sent.incrementAndGet() + "\n",
+                body);
     }
 
     @Override
@@ -216,7 +219,8 @@ final class StompLoadClient implements LoadGeneratorClient {
 
         private Frame read() throws IOException {
             StringBuilder text = new StringBuilder();
-            for (char next = nextByte(); next != '\n' || text.isEmpty() || text.charAt(text.length() - 1) != '\n'; next = nextByte()) {
+            for (char next = nextByte(); next != '\n' || text.isEmpty() || text.charAt(text.length() - 1) != '\n';
+                    next = nextByte()) {
                 if (next != '\n' || !text.isEmpty()) {
                     text.append(next);
                 }

@@ -80,7 +80,8 @@ final class SourceParser {
             parser.error(1,
                     start.isEmpty() ? "the file is empty" : "expected XML, a JSON object or a .properties file");
         }
-        SourceNode root = SourceNode.document(file.toString(), format == Format.XML || format == Format.JAAS ? properties : null);
+        SourceNode root =
+                SourceNode.document(file.toString(), format == Format.XML || format == Format.JAAS ? properties : null);
         switch (format) {
             case PROPERTIES -> parser.properties(bytes, root);
             case JSON -> parser.json(bytes, root);

@@ -70,7 +70,8 @@ final class WebSocketEngine implements ProtocolEngine {
     private void upgrade(ByteBuf in) {
         while (scannedBytes + Integer.BYTES <= in.readableBytes()) {
             if (scannedBytes > UpgradeRequest.MAX_BYTES) {
-                refuse("431 Request Header Fields Too Large", "The request exceeds " + UpgradeRequest.MAX_BYTES + " bytes.");
+                refuse("431 Request Header Fields Too Large",
+                        "The request exceeds " + UpgradeRequest.MAX_BYTES + " bytes.");
                 return;
             }
             if (in.getInt(in.readerIndex() + scannedBytes) == END_OF_HEAD) {
@@ -214,7 +215,8 @@ final class WebSocketEngine implements ProtocolEngine {
             }
             undecided |= match == Protocol.Match.NEED_MORE;
         }
-        return (!undecided || payload.readableBytes() > MAX_DETECTION_BYTES) && fail(WebSocketConnection.UNSUPPORTED_DATA);
+        return (!undecided || payload.readableBytes() > MAX_DETECTION_BYTES)
+                && fail(WebSocketConnection.UNSUPPORTED_DATA);
     }
 
     @Override

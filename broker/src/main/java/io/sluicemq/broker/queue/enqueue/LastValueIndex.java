@@ -187,7 +187,8 @@ public final class LastValueIndex {
 
     private void index(Message message, int level, long sequence, long location, boolean newest) {
         String header = requireNonNull(queue.options().lastValueKey());
-        Object key = retains() ? topicOf(message) : DuplicateId.ofHeader(message.format().selectorValue(message, header));
+        Object key =
+                retains() ? topicOf(message) : DuplicateId.ofHeader(message.format().selectorValue(message, header));
         Value value = new Value(level, sequence, message.publishedMillis(), location);
         // A message that the queue's selector may still discard must not replace another.
         if (key == null || !isReady(value) || queue.options().deferredCost(message) > 0) {

@@ -45,7 +45,8 @@ final class RetainedSearch implements QueueJournal.MessageReadCallback {
         String prefix = key.replaceFirst("(?s)(^|\\.)[*#](\\..*)?\\z", "");
         long bytes = 0;
         int examined = 0;
-        for (Map.Entry<Object, LastValueIndex.Value> entry : topics.tailMap(from.isEmpty() ? prefix : from).entrySet()) {
+        for (Map.Entry<Object, LastValueIndex.Value> entry : topics.tailMap(from.isEmpty() ? prefix : from)
+                .entrySet()) {
             String topic = (String) entry.getKey();
             if (!topic.startsWith(prefix) || (prefix.equals(key) && !topic.equals(key))) {
                 break;

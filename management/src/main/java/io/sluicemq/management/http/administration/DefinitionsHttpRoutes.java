@@ -57,7 +57,8 @@ public final class DefinitionsHttpRoutes {
                         exclusive(call -> new DefinitionsImport(broker, server, users, call, null).run())),
                 HttpRoute.post(ALL + "/{vhost}", AdminRole.ADMINISTRATOR, "Imports definitions into a virtual host",
                         BODY,
-                        exclusive(call -> new DefinitionsImport(broker, server, users, call, call.administeredVirtualHost())
+                        exclusive(call -> new DefinitionsImport(broker, server, users, call,
+                                call.administeredVirtualHost())
                                 .run())),
                 HttpRoute.get("/api/parameters", AdminRole.MONITOR, "Operator policies and vhost limits",
                         call -> ApiResponse.of(parameters(call.administeredVirtualHosts()))));

@@ -306,9 +306,11 @@ final class DefinitionsImport {
         if (!isConfigured(kind, name)) {
             permissionsOf(kind, name).put(host(item), userRoutes.readPermissions(item));
             if (!document.path("product_name").asString("").equals(NodeHttpRoutes.PRODUCT_NAME)) {
-                PermissionPatterns.writeDifferenceFromRabbitMq(item.text("write", "")).ifPresent(difference -> warnings.add(
-                        "review the write permission of " + kind.describe(name) + " in vhost '" + host(item) + "': "
-                                + difference));
+                PermissionPatterns.writeDifferenceFromRabbitMq(item.text("write", ""))
+                        .ifPresent(difference -> warnings.add(
+                                "review the write permission of " + kind.describe(name) + " in vhost '" + host(item)
+                                        + "': "
+                                        + difference));
             }
         }
     }

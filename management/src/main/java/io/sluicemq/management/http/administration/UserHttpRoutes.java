@@ -175,7 +175,8 @@ public record UserHttpRoutes(BrokerAdmin broker, UserDirectory users, AccountDir
         List<String> tags = call.json().has("tags") ? tags(call.json().path("tags")) : null;
         return new UserChange(
                 password == null && hash == null ? null : plaintext, tags == null ? null : role(tags),
-                optionalFlag(call, "loopback_only"), limits, optionalFlag(call, "link"), imported, tags, strings(call, "groups"));
+                optionalFlag(call, "loopback_only"), limits, optionalFlag(call, "link"), imported, tags,
+                strings(call, "groups"));
     }
 
     private static @Nullable List<String> strings(ApiRequest call, String field) {

@@ -68,7 +68,8 @@ public record FlowControlHttpRoutes(
                 HttpRoute.get("/api/why", AdminRole.MONITOR,
                         "Addresses that are full or have blocked producers, waiting connections and any alarm",
                         this::why)
-                        .with("subject", "string", "an address name, or part of a blocked client's ID, user or address"),
+                        .with("subject", "string",
+                                "an address name, or part of a blocked client's ID, user or address"),
                 HttpRoute.get("/api/events", AdminRole.MONITOR, "Recent events, newest first", this::events)
                         .with("kind", "string", "restrict to this event kind")
                         .with("count", "integer", "maximum number of events, 1 to 10000 (default 200)"),

@@ -96,7 +96,8 @@ public record FlowMapHttpRoutes(BrokerAdmin broker, BrokerSnapshotCache snapshot
         Set<NodeId> queues = new LinkedHashSet<>();
         shown.forEach(each -> queues.add(new NodeId(each.descriptor().virtualHost(), each.name())));
         Map<NodeId, ExchangeView> exchanges = new LinkedHashMap<>();
-        if (name != null && ofExchange && !ConnectionDetails.Target.isNamedByKey(ExchangeHttpRoutes.resolveName(name))) {
+        if (name != null && ofExchange
+                && !ConnectionDetails.Target.isNamedByKey(ExchangeHttpRoutes.resolveName(name))) {
             add(exchanges, new NodeId(hosts.getFirst(), name));
         }
         ArrayNode routes = routes(queues, exchanges);
@@ -412,7 +413,8 @@ public record FlowMapHttpRoutes(BrokerAdmin broker, BrokerSnapshotCache snapshot
                 for (ConnectionDetails.Target target : channel.targets()) {
                     String kind = kindOf(target);
                     NodeId node = new NodeId(
-                            connection.virtualHost(), kind.equals("exchange") ? target.exchange() : target.routingKey());
+                            connection.virtualHost(),
+                            kind.equals("exchange") ? target.exchange() : target.routingKey());
                     if (nodes.getOrDefault(kind, Set.of()).contains(node)) {
                         all.add(ApiJson.object()
                                 .put("connection", connection.name())

@@ -260,7 +260,8 @@ public record TopicHttpRoutes(BrokerAdmin broker, BrokerSnapshotCache snapshots,
                 .toList();
         if (found.size() > 1) {
             throw ApiException.badRequest(found.size() + " subscriptions have the name '" + name
-                    + "'; add the client ID, or name the queue, such as '" + found.getFirst().descriptor().name() + "'");
+                    + "'; add the client ID, or name the queue, such as '" + found.getFirst().descriptor().name()
+                    + "'");
         }
         return found.stream().findFirst().orElseThrow(() -> ApiException.notFound("no subscription '" + name + "'"
                 + (clientId == null ? "" : " of client '" + clientId + "'") + " in vhost '" + host + "'"));

@@ -48,7 +48,8 @@ public record Subscription(QueueView queue, List<String> topics, @Nullable Strin
     /** Returns whether a subscription to {@code pattern} receives a topic. */
     public static boolean receives(String pattern, String topic) {
         return pattern.equals(topic) || (WildcardPattern.hasWildcardCharacter(pattern)
-                && !WildcardPattern.hasWildcardCharacter(topic) && WildcardPattern.ofBindingKey(pattern).matches(topic));
+                && !WildcardPattern.hasWildcardCharacter(topic)
+                && WildcardPattern.ofBindingKey(pattern).matches(topic));
     }
 
     public boolean receives(String topic) {

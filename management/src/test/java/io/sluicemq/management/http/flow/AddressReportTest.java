@@ -58,7 +58,8 @@ class AddressReportTest {
                 new QueueUsage("a", 15, 16, 17, true, consumers, new SlowConsumerRule(18, -1, 19, -1, "flow"), null),
                 new QueueUsage("b", 0, 0, 0, false, List.of(), null, null));
         AddressView address = new AddressView("/", "orders", "queue", new LimitsView("block", 5_000_000_000L, 0, -1),
-                5, 6, 7, 8, 9, 10, 11, List.of(new BlockedProducer("c", "c", "p", "l", 12, 1, 13, 14, true)), queues, 24);
+                5, 6, 7, 8, 9, 10, 11, List.of(new BlockedProducer("c", "c", "p", "l", 12, 1, 13, 14, true)), queues,
+                24);
         return new AddressReport(List.of(address), 2, AddressReport.Alarm.of(
                 new ResourceAlarmView("no memory", 3), List.of(new ResourceHolderView("/", 4, "queue 'q'"))));
     }

@@ -182,7 +182,8 @@ final class Deliveries {
         InFlight resent = findAwaited(messageId);
         int qos = resent != null ? resent.qos : Math.min(match.qos(), MqttMessageFormat.qos(content.header()));
         InFlight entry = resent != null ? resent : new InFlight(qos == 0 ? 0 : nextPacketId(), qos, messageId);
-        long expiresAt = delivery != null ? delivery.expiresAtMillis() : message.publishedMillis() + message.ttlMillis();
+        long expiresAt =
+                delivery != null ? delivery.expiresAtMillis() : message.publishedMillis() + message.ttlMillis();
         byte[] start = encode(message, content, entry, match, resent != null, expiresAt);
         if (start == null) {
             connection.log().log(LogEvent.SESSION_ERROR,
@@ -311,7 +312,8 @@ final class Deliveries {
         if (entry == null) {
             if (type == Packet.PUBREC && !refused) {
                 Wire.writeAck(
-                        connection.out(), Packet.PUBREL, packetId, connection.isVersion5() ? ReasonCode.ID_NOT_FOUND : 0);
+                        connection.out(), Packet.PUBREL, packetId,
+                        connection.isVersion5() ? ReasonCode.ID_NOT_FOUND : 0);
             }
             return;
         }

@@ -113,7 +113,8 @@ final class MqttConnection extends ProtocolConnection {
         require(properties.get(PacketProperties.AUTHENTICATION_METHOD) == null, ReasonCode.BAD_AUTHENTICATION_METHOD,
                 "enhanced authentication is not supported");
         boolean assigned = connect.clientId().isEmpty();
-        require(assigned ? isVersion5() || (version == 4 && connect.cleanStart())
+        require(assigned
+                ? isVersion5() || (version == 4 && connect.cleanStart())
                 : connect.clientId().length() <= MAX_CLIENT_ID_LENGTH,
                 ReasonCode.INVALID_CLIENT_ID, "the client ID is empty or too long");
         expiryMillis = toExpiryMillis(requestedExpirySeconds(connect));
@@ -148,7 +149,8 @@ final class MqttConnection extends ProtocolConnection {
 
     private long toExpiryMillis(long seconds) {
         return Math.min(
-                options.maxSessionExpiryMillis(), seconds == NO_EXPIRY_SECONDS ? ResumableSession.NEVER : seconds * 1000);
+                options.maxSessionExpiryMillis(),
+                seconds == NO_EXPIRY_SECONDS ? ResumableSession.NEVER : seconds * 1000);
     }
 
     private void refuse(BrokerError error) {
@@ -161,7 +163,8 @@ final class MqttConnection extends ProtocolConnection {
 
     private void resume(ConnectPacket connect, String clientId) {
         Packet.Publish last = connect.will();
-        BrokerError refusal = last == null ? null : session().producers().checkPublishAccess(TOPIC_EXCHANGE, last.key());
+        BrokerError refusal =
+                last == null ? null : session().producers().checkPublishAccess(TOPIC_EXCHANGE, last.key());
         if (last != null && refusal == null) {
             refusal = session().connectionMemory().reserve(
                     (long) Message.OVERHEAD_BYTES + last.body().length + last.properties().forwarded.length);

@@ -156,7 +156,8 @@ final class MqttMessageFormat extends JmsMessageFormat<MqttMessageFormat.View> {
         QpidBodyConverter.Content content = QpidBodyConverter.encode(source);
         ByteBuf out = Unpooled.buffer();
         Body.Data body = content.body();
-        if (JmsMessageType.declaredBy(source) == JmsMessageType.TEXT && JmsMessageType.of(source) == JmsMessageType.TEXT) {
+        if (JmsMessageType.declaredBy(source) == JmsMessageType.TEXT
+                && JmsMessageType.of(source) == JmsMessageType.TEXT) {
             out.writeByte(PacketProperties.PAYLOAD_FORMAT).writeByte(1);
         }
         writeStrings(out, PacketProperties.CONTENT_TYPE, content.contentType());
@@ -194,7 +195,8 @@ final class MqttMessageFormat extends JmsMessageFormat<MqttMessageFormat.View> {
         int start = out.writerIndex();
         out.writeByte(id);
         for (String text : texts) {
-            if (text == null || ByteBufUtil.utf8Bytes(text) > Wire.MAX_STRING_BYTES || DISALLOWED.matcher(text).find()) {
+            if (text == null || ByteBufUtil.utf8Bytes(text) > Wire.MAX_STRING_BYTES
+                    || DISALLOWED.matcher(text).find()) {
                 out.writerIndex(start);
                 return;
             }

@@ -186,7 +186,8 @@ final class Subscriptions {
 
     private void add(Subscription subscription, Callback<@Nullable Void> callback) {
         state.subscribe(subscription, Callback.then(() -> {
-            if (subscription.group().isEmpty() && mapOf(subscription.key()).put(subscription.key(), subscription) == null) {
+            if (subscription.group().isEmpty()
+                    && mapOf(subscription.key()).put(subscription.key(), subscription) == null) {
                 connection.session().connectionMemory().adjust(SUBSCRIPTION_BYTES);
             }
             consume(subscription, callback);
@@ -305,9 +306,10 @@ final class Subscriptions {
         }
         // The subscription has ended since the message was queued, or a divert or an operator has put it here.
         return !subscribed
-                && (state.mayRead(topic) || connection.session().addresses().isDiverted(delivery.message(), delivery.queue()))
-                        ? new Deliveries.Match(1, false, NO_IDS)
-                        : match;
+                && (state.mayRead(topic)
+                        || connection.session().addresses().isDiverted(delivery.message(), delivery.queue()))
+                                ? new Deliveries.Match(1, false, NO_IDS)
+                                : match;
     }
 
     void cancel() {

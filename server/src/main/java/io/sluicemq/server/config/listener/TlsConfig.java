@@ -15,7 +15,8 @@ public record TlsConfig(Path certificate, Path key, @Nullable Path clientCa, Tls
             ConfigValues section, @Nullable Path clientCa, TlsServerContext.ClientAuth clientAuth) {
         return section.has(ListenerConfigKeys.TLS_CERTIFICATE)
                 ? new TlsConfig(section.get(ListenerConfigKeys.TLS_CERTIFICATE),
-                        section.find(ListenerConfigKeys.TLS_KEY).orElse(section.get(ListenerConfigKeys.TLS_CERTIFICATE)),
+                        section.find(ListenerConfigKeys.TLS_KEY)
+                                .orElse(section.get(ListenerConfigKeys.TLS_CERTIFICATE)),
                         clientCa, clientAuth, minVersion(section), passwords(section, clientCa != null))
                 : null;
     }

@@ -85,7 +85,7 @@ class ExternalLoginTest {
     @Test
     void shouldOfferOnlyMechanismsThatWorkForEveryUser() throws Exception {
         String[][] logins = {
-                {"lea", TestDirectory.PASSWORD}, {"any", issuer.token("olga", "apps")}, {"boss", "local-secret"}};
+            {"lea", TestDirectory.PASSWORD}, {"any", issuer.token("olga", "apps")}, {"boss", "local-secret"}};
         for (String[] login : logins) {
             try (Connection connection =
                     new JmsConnectionFactory(login[0], login[1], "amqp://127.0.0.1:" + broker.port())

@@ -59,7 +59,8 @@ class SlowConsumerContractTest {
         fixture.awaitQueues(1);
         fixture.client.driver.assertDisconnectedAsSlow(connection, receiver);
         if (mode == AckMode.TRANSACTED) {
-            assertThatThrownBy(session::commit).isInstanceOfAny(JMSException.class, IOException.class, AlreadyClosedException.class);
+            assertThatThrownBy(session::commit).isInstanceOfAny(JMSException.class, IOException.class,
+                    AlreadyClosedException.class);
         }
         publisher.send(topic, "marker");
         fast.take("marker");

@@ -92,9 +92,10 @@ final class StompContractDriver implements ContractDriver {
 
         @Override
         public void send(ContractDestination destination, ContractMessage message) throws IOException {
-            List<String> headers = new ArrayList<>(Arrays.asList("destination", format(destination), "persistent", "true",
-                    "transaction", transaction, "correlation-id", message.correlationId(),
-                    "reply-to", message.replyTo() == null ? null : format(message.replyTo())));
+            List<String> headers =
+                    new ArrayList<>(Arrays.asList("destination", format(destination), "persistent", "true",
+                            "transaction", transaction, "correlation-id", message.correlationId(),
+                            "reply-to", message.replyTo() == null ? null : format(message.replyTo())));
             message.properties().forEach((name, value) -> headers.addAll(List.of(name, value.toString())));
             byte[] body = message.text().getBytes(UTF_8);
             if (confirmed) {
@@ -125,7 +126,8 @@ final class StompContractDriver implements ContractDriver {
                     if (mode == AckMode.AUTO || mode == AckMode.DUPS_OK) {
                         commit();
                     }
-                    return new ContractMessage(frame.text(), new HashMap<>(frame.headers()), frame.header("correlation-id"),
+                    return new ContractMessage(frame.text(), new HashMap<>(frame.headers()),
+                            frame.header("correlation-id"),
                             parse(frame.header("reply-to")), "true".equals(frame.header("redelivered")));
                 }
 

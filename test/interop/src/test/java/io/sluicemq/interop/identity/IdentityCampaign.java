@@ -185,9 +185,9 @@ public final class IdentityCampaign implements Callable<Integer> {
 
     private void checkRefusals() throws Exception {
         String[][] logins = {{"a token for another audience", "any", userToken("other")},
-                {"an empty LDAP password", "lea", ""}, {"a wrong LDAP password", "lea", "wrong"},
-                {"filter characters", "le*", PASSWORD}, {"a local administrator's name", "boss", PASSWORD},
-                {"that name in capitals", "BOSS", PASSWORD}, {"that name with a space", "boss ", PASSWORD}};
+            {"an empty LDAP password", "lea", ""}, {"a wrong LDAP password", "lea", "wrong"},
+            {"filter characters", "le*", PASSWORD}, {"a local administrator's name", "boss", PASSWORD},
+            {"that name in capitals", "BOSS", PASSWORD}, {"that name with a space", "boss ", PASSWORD}};
         for (String[] login : logins) {
             check("refused: " + login[0], () -> assertThatThrownBy(() -> broker.connect(login[1], login[2]))
                     .isInstanceOf(AuthenticationFailureException.class));

@@ -216,7 +216,8 @@ class LdapLoginTest {
                 InMemoryListenerConfig.createLDAPConfig("ldap wrong", local, 0, wrong.getSocketFactory()),
                 InMemoryListenerConfig.createLDAPConfig("ldap plain", local, 0, null),
                 InMemoryListenerConfig.createLDAPSConfig("ldaps right", local, 0, right.getServerSocketFactory(), null),
-                InMemoryListenerConfig.createLDAPSConfig("ldaps wrong", local, 0, wrong.getServerSocketFactory(), null));
+                InMemoryListenerConfig.createLDAPSConfig("ldaps wrong", local, 0, wrong.getServerSocketFactory(),
+                        null));
         directory.addGroup("admins", dnOf("lea"));
         start("");
 

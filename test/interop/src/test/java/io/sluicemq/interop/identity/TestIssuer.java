@@ -105,7 +105,8 @@ public final class TestIssuer implements AutoCloseable {
     private void authorize(HttpExchange call) throws IOException {
         Map<String, String> request = form(call.getRequestURI().getRawQuery());
         challenge = request.get("code_challenge_method") + " " + request.get("code_challenge");
-        call.getResponseHeaders().set("Location", request.get("redirect_uri") + "?code=c&state=" + request.get("state"));
+        call.getResponseHeaders().set("Location",
+                request.get("redirect_uri") + "?code=c&state=" + request.get("state"));
         respond(call, 302, Map.of());
     }
 

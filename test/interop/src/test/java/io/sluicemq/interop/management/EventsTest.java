@@ -134,7 +134,8 @@ class EventsTest extends ManagedBroker {
 
         assertThatThrownBy(() -> app.createConsumer(app.createTopic("activemq.notifications")))
                 .hasMessageContaining("refused");
-        assertThatThrownBy(() -> app.createProducer(app.createTopic("activemq.notifications")).send(app.createMessage()))
+        assertThatThrownBy(
+                () -> app.createProducer(app.createTopic("activemq.notifications")).send(app.createMessage()))
                 .hasMessageContaining("only the broker publishes events");
         app.createConsumer(app.createQueue("q"));
 

@@ -83,7 +83,8 @@ class ManagementRequestsTest extends ManagedBroker {
         try (SimpleManagement core = new SimpleManagement(url(), "operator", PASSWORD).open();
                 LogCapture audit = new LogCapture()) {
             // These are the requests of 'artemis check node --up' and 'artemis queue stat'.
-            assertThat(invoke(session(Client.CORE, "monitor"), "broker", "isStarted", "").getText()).isEqualTo("[true]");
+            assertThat(invoke(session(Client.CORE, "monitor"), "broker", "isStarted", "").getText())
+                    .isEqualTo("[true]");
             assertThat(core.listNetworkTopology().getJsonObject(0).getString("nodeID")).isEqualTo(core.getNodeID());
             assertThat(core.simpleManagement("broker", "listQueues",
                     "{\"field\":\"MESSAGE_COUNT\",\"operation\":\"GREATER_THAN\",\"value\":\"4\"}", 1, 50))
@@ -93,7 +94,8 @@ class ManagementRequestsTest extends ManagedBroker {
             core.simpleManagementVoid("broker", "createQueue",
                     QueueConfiguration.of("later").setRoutingType(RoutingType.ANYCAST).toJSON());
 
-            assertThat(core.simpleManagementLong("queue.orders", "countMessages", "n > 1 AND AMQPriority = 4")).isEqualTo(3);
+            assertThat(core.simpleManagementLong("queue.orders", "countMessages", "n > 1 AND AMQPriority = 4"))
+                    .isEqualTo(3);
             assertThat(core.simpleManagementInt("queue.orders", "moveMessages", "n > 2", "later")).isEqualTo(2);
             assertThat(core.simpleManagementInt("queue.orders", "removeMessages", "n = 0")).isEqualTo(1);
 
@@ -103,7 +105,8 @@ class ManagementRequestsTest extends ManagedBroker {
             assertThatThrownBy(() -> core.getMessageCountOnQueue("missing")).hasMessageContaining("no queue 'missing'");
             core.simpleManagementVoid("broker", "destroyQueue", "later");
             assertThat(core.getQueueCounts(100)).doesNotContainKeys("later", "activemq.management");
-            assertThat(audit.messages(Level.INFO)).anyMatch(line -> line.matches(".*operator .*deleted the queue 'later'.*"));
+            assertThat(audit.messages(Level.INFO))
+                    .anyMatch(line -> line.matches(".*operator .*deleted the queue 'later'.*"));
         }
     }
 
@@ -124,7 +127,8 @@ class ManagementRequestsTest extends ManagedBroker {
 
         assertThat(JMSManagementHelper.hasOperationSucceeded(reply)).isTrue();
         assertThat(reply.getJMSCorrelationID()).isEqualTo(request.getJMSMessageID());
-        assertThat((Object[]) JMSManagementHelper.getResult(reply)).hasSize(502).contains("last").doesNotContain("foreign");
+        assertThat((Object[]) JMSManagementHelper.getResult(reply)).hasSize(502).contains("last")
+                .doesNotContain("foreign");
     }
 
     @ParameterizedTest
@@ -277,7 +281,8 @@ class ManagementRequestsTest extends ManagedBroker {
         Message request = session.createMessage();
         request.setJMSReplyTo(session.createQueue("orders"));
 
-        assertThatThrownBy(() -> session.createProducer(session.createQueue("ActiveMQ.Statistics.Broker")).send(request))
+        assertThatThrownBy(
+                () -> session.createProducer(session.createQueue("ActiveMQ.Statistics.Broker")).send(request))
                 .hasMessageContaining("refused for user 'limited'");
         assertThat(channel.messageCount("orders")).isZero();
     }
@@ -293,14 +298,16 @@ class ManagementRequestsTest extends ManagedBroker {
         assertThat(statistics(session, session.createQueue("ActiveMQ.Statistics.Broker")).getLong("size")).isEqualTo(3);
         assertThat(statistics(session, session.createTopic("ActiveMQ.Statistics.Destination.prices"))
                 .getLong("consumerCount")).isEqualTo(1);
-        assertThat(statistics(session, session.createQueue("ActiveMQ.Statistics.Subscription")).getString("destinationName"))
+        assertThat(statistics(session, session.createQueue("ActiveMQ.Statistics.Subscription"))
+                .getString("destinationName"))
                 .matches("(queue|topic)://.+");
         assertThat(statistics(session, session.createQueue("ActiveMQ.Statistics.Teapot")).getString("error"))
                 .contains("does not support");
 
         Message request = session.createMessage();
         request.setBooleanProperty("ActiveMQ.Statistics.Destination.List.End.With.Null", true);
-        MessageConsumer replies = ask(session, session.createQueue("ActiveMQ.Statistics.Destination.orders.>"), request);
+        MessageConsumer replies =
+                ask(session, session.createQueue("ActiveMQ.Statistics.Destination.orders.>"), request);
         assertThat(((MapMessage) next(replies)).getString("destinationName")).isEqualTo("queue://orders.a");
         assertThat(((MapMessage) next(replies)).getLong("enqueueCount")).isEqualTo(2);
         assertThat(((MapMessage) next(replies)).getMapNames().hasMoreElements()).isFalse();

@@ -27,7 +27,8 @@ class MqttPahoTest {
         options.setMqttVersion(version);
         options.setUserName("guest");
         options.setPassword("guest".toCharArray());
-        MqttClient client = new MqttClient(scheme + "://127.0.0.1:" + lab.broker().port(), topic, new MemoryPersistence());
+        MqttClient client =
+                new MqttClient(scheme + "://127.0.0.1:" + lab.broker().port(), topic, new MemoryPersistence());
         client.setTimeToWait(MqttTest.TIMEOUT.toMillis());
         client.connect(options);
         try {

@@ -50,7 +50,8 @@ class SpringRelayTest extends StompTestBase {
                         "grüße".getBytes(UTF_8), frame(StompCommand.SEND, null, destination).getMessageHeaders()));
             }
 
-            assertThat((byte[]) expect(toBrowser, StompCommand.MESSAGE).getPayload()).asString(UTF_8).isEqualTo("grüße");
+            assertThat((byte[]) expect(toBrowser, StompCommand.MESSAGE).getPayload()).asString(UTF_8)
+                    .isEqualTo("grüße");
             lab.awaitParked(2);
             lab.limit();
             awaitDepth(full, 3);
@@ -69,7 +70,8 @@ class SpringRelayTest extends StompTestBase {
         return headers;
     }
 
-    private static Message<?> expect(BlockingQueue<Message<?>> received, StompCommand command) throws InterruptedException {
+    private static Message<?> expect(BlockingQueue<Message<?>> received, StompCommand command)
+            throws InterruptedException {
         Message<?> message = received.poll(TIMEOUT.toSeconds(), TimeUnit.SECONDS);
         assertThat(StompHeaderAccessor.wrap(message).getCommand()).isEqualTo(command);
         return message;

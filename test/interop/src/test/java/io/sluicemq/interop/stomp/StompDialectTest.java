@@ -69,7 +69,8 @@ class StompDialectTest extends StompTestBase {
         client.call("NACK", "id", id, "requeue", requeue, "transaction", "t");
         client.call("COMMIT", "transaction", "t");
         assertThat(expect(client, outcome, "m").headers())
-                .containsEntry(outcome.equals("dead") ? "x-first-death-queue" : "redelivered", outcome.equals("dead") ? queue : "true");
+                .containsEntry(outcome.equals("dead") ? "x-first-death-queue" : "redelivered",
+                        outcome.equals("dead") ? queue : "true");
     }
 
     @Test
@@ -119,7 +120,8 @@ class StompDialectTest extends StompTestBase {
         StompClient client = connect();
         client.subscribe("s", pattern.formatted(name));
         client.send("/topic/" + name + ".eur", "m");
-        assertThat(expect(client, "s", "m").header("destination")).isEqualTo(pattern.startsWith("/") ? "/topic/" + name + ".eur" : name + ".eur");
+        assertThat(expect(client, "s", "m").header("destination"))
+                .isEqualTo(pattern.startsWith("/") ? "/topic/" + name + ".eur" : name + ".eur");
     }
 
     @Test
@@ -182,11 +184,13 @@ class StompDialectTest extends StompTestBase {
         client.call("UNSUBSCRIBE", "id", "s");
         client.send("/topic/" + name, "kept");
         client.disconnect();
-        try (var connection = new ActiveMQConnectionFactory("tcp://127.0.0.1:" + lab.broker().port()).createConnection("guest", "guest")) {
+        try (var connection = new ActiveMQConnectionFactory("tcp://127.0.0.1:" + lab.broker().port())
+                .createConnection("guest", "guest")) {
             connection.setClientID(name);
             connection.start();
             Session session = connection.createSession(false, Session.AUTO_ACKNOWLEDGE);
-            try (MessageConsumer consumer = session.createDurableSubscriber(session.createTopic(name), "d", "n IS NULL", false)) {
+            try (MessageConsumer consumer =
+                    session.createDurableSubscriber(session.createTopic(name), "d", "n IS NULL", false)) {
                 assertThat(((TextMessage) consumer.receive(TIMEOUT.toMillis())).getText()).isEqualTo("kept");
             }
             session.unsubscribe("d");
@@ -325,16 +329,20 @@ class StompDialectTest extends StompTestBase {
     @CsvSource(delimiter = '|', value = {
         "SEND | /queue/a.* | | | wildcard", "SEND | /amq/queue/missing | | | no queue 'missing'",
         "SEND | /exchange/missing/k | | | no exchange 'missing'", "SEND | /topic/t | priority | high | 'priority'",
-        "SEND | /topic/t | AMQ_SCHEDULED_CRON | * | AMQ_SCHEDULED_CRON", "SEND | /topic/t | transaction | t | no transaction",
+        "SEND | /topic/t | AMQ_SCHEDULED_CRON | * | AMQ_SCHEDULED_CRON",
+        "SEND | /topic/t | transaction | t | no transaction",
         "SEND | /topic/t | transformation | jms-map-json | transformation", "SEND | /queue/ | | | 1 to 255 bytes",
         "SUBSCRIBE | /queue/a.> | | | wildcard", "SUBSCRIBE | /topic/t | selector | n = | invalid selector",
-        "SUBSCRIBE | /topic/t | ack | never | 'ack'", "SUBSCRIBE | /topic/t | activemq.subscriptionName | d | client-id",
+        "SUBSCRIBE | /topic/t | ack | never | 'ack'",
+        "SUBSCRIBE | /topic/t | activemq.subscriptionName | d | client-id",
         "SUBSCRIBE | /topic/t | activemq.retroactive | true | activemq.retroactive",
         "SUBSCRIBE | /exchange/missing | | | missing", "UNSUBSCRIBE | /topic/t | | | no subscription",
         "PUBLISH | /topic/t | | | unknown command"})
-    void shouldNameTheCauseOfAnError(String command, String destination, String header, String value, String cause) throws Exception {
+    void shouldNameTheCauseOfAnError(String command, String destination, String header, String value, String cause)
+            throws Exception {
         StompClient client = connect();
-        assertThatThrownBy(() -> client.call(command, "destination", destination, "id", "s", String.valueOf(header), value))
+        assertThatThrownBy(
+                () -> client.call(command, "destination", destination, "id", "s", String.valueOf(header), value))
                 .hasMessageContaining(cause);
     }
 }

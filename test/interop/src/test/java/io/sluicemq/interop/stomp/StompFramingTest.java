@@ -35,8 +35,9 @@ class StompFramingTest extends StompTestBase {
         assertThat(read(socket, "CONNECTED").header("version")).isEqualTo("1.0");
         Frame message = read(socket, "MESSAGE");
         assertThat(message.headers()).containsEntry("url", "a:b\\t").doesNotContainKeys("subscription", "ack");
-        write(socket, "ACK\nmessage-id:" + message.header("message-id") + "\n\n\0UNSUBSCRIBE\ndestination:/queue/" + queue
-                + "\n\n\0DISCONNECT\nreceipt:r\n\n\0");
+        write(socket,
+                "ACK\nmessage-id:" + message.header("message-id") + "\n\n\0UNSUBSCRIBE\ndestination:/queue/" + queue
+                        + "\n\n\0DISCONNECT\nreceipt:r\n\n\0");
         read(socket, "RECEIPT");
         assertThat(socket.getInputStream().read()).isEqualTo(-1);
         assertThat(lab.depth(queue)).isZero();
@@ -47,9 +48,10 @@ class StompFramingTest extends StompTestBase {
         String queue = lab.queue();
         Socket socket = dial("");
         socket.setTcpNoDelay(true);
-        String input = "STOMP\r\naccept-version:1.0,1.1\r\nhost:localhost\r\nlogin:/:guest\r\npasscode:guest\r\n\r\n\0\r\n\n"
-                + "SUBSCRIBE\r\nid:1\r\ndestination:/queue/" + queue + "\r\n\r\n\0"
-                + "SEND\r\ndestination:/queue/" + queue + "\r\ncontent-length:3\r\nk\\c:\\\\\\n\r\n\r\na\0b\0";
+        String input =
+                "STOMP\r\naccept-version:1.0,1.1\r\nhost:localhost\r\nlogin:/:guest\r\npasscode:guest\r\n\r\n\0\r\n\n"
+                        + "SUBSCRIBE\r\nid:1\r\ndestination:/queue/" + queue + "\r\n\r\n\0"
+                        + "SEND\r\ndestination:/queue/" + queue + "\r\ncontent-length:3\r\nk\\c:\\\\\\n\r\n\r\na\0b\0";
         for (char each : input.toCharArray()) {
             socket.getOutputStream().write(each);
         }
@@ -129,7 +131,8 @@ class StompFramingTest extends StompTestBase {
     @Test
     void shouldOmitAHeaderThatVersion10WouldReadUnderAnotherName() throws Exception {
         String queue = "/queue/" + lab.queue();
-        connect().send(queue, "m", "content-length:", "9", "\ncontent-length", "9", "content-length ", "9", "kept", "a\nb");
+        connect().send(queue, "m", "content-length:", "9", "\ncontent-length", "9", "content-length ", "9", "kept",
+                "a\nb");
         Socket socket = dial("CONNECT\nlogin:guest\npasscode:guest\n\n\0SUBSCRIBE\ndestination:" + queue + "\n\n\0");
         read(socket, "CONNECTED");
         assertThat(read(socket, "MESSAGE").headers()).containsEntry("kept", "a b").doesNotContainValue("9");
@@ -193,9 +196,11 @@ class StompFramingTest extends StompTestBase {
                 socket.setSoTimeout((int) TIMEOUT.toMillis());
                 write(socket, CONNECT + sends("full", 10) + "DISCONNECT\nreceipt:r\n\n\0");
                 socket.shutdownOutput();
-                assertThat(new String(socket.getInputStream().readAllBytes(), UTF_8)).startsWith("CONNECTED").doesNotContain("RECEIPT");
+                assertThat(new String(socket.getInputStream().readAllBytes(), UTF_8)).startsWith("CONNECTED")
+                        .doesNotContain("RECEIPT");
             }
-            try (StompClient client = new StompClient(broker.amqpPort(), TIMEOUT, "login", "guest", "passcode", "guest")) {
+            try (StompClient client =
+                    new StompClient(broker.amqpPort(), TIMEOUT, "login", "guest", "passcode", "guest")) {
                 client.subscribe("s", "/queue/full");
                 expect(client, "s", InteropFixture.numbers(1, 10));
             }

@@ -31,7 +31,8 @@ abstract class StompTestBase {
     }
 
     StompClient connect(String... headers) throws IOException {
-        String[] all = Stream.concat(Stream.of(headers), Stream.of("login", "guest", "passcode", "guest")).toArray(String[]::new);
+        String[] all = Stream.concat(Stream.of(headers), Stream.of("login", "guest", "passcode", "guest"))
+                .toArray(String[]::new);
         return lab.closing(new StompClient(lab.broker().port(), TIMEOUT, all));
     }
 
@@ -64,7 +65,8 @@ abstract class StompTestBase {
     }
 
     void awaitDepth(String queue, long messages) {
-        InteropFixture.until(messages + " messages in " + queue, () -> lab.queueExists(queue) && lab.depth(queue) == messages);
+        InteropFixture.until(messages + " messages in " + queue,
+                () -> lab.queueExists(queue) && lab.depth(queue) == messages);
     }
 
     /** Returns a connection of the ActiveMQ client. */

@@ -27,8 +27,9 @@ import org.junit.jupiter.params.provider.ValueSource;
 /** The upgrade and the frames of WebSocket, with STOMP inside. */
 class WebSocketTest extends StompTestBase {
 
-    private static final String UPGRADE = "GET /any/path HTTP/1.1\r\nHost: broker.example:5672\r\nUpgrade: WebSocket\r\n"
-            + "Sec-WebSocket-Version: 13\r\nSec-WebSocket-Key: dGhlIHNhbXBsZSBub25jZQ==\r\n";
+    private static final String UPGRADE =
+            "GET /any/path HTTP/1.1\r\nHost: broker.example:5672\r\nUpgrade: WebSocket\r\n"
+                    + "Sec-WebSocket-Version: 13\r\nSec-WebSocket-Key: dGhlIHNhbXBsZSBub25jZQ==\r\n";
 
     /** Returns a masked frame, with one character for each byte. */
     private static String frame(int first, String payload) {
@@ -55,12 +56,14 @@ class WebSocketTest extends StompTestBase {
         assertThat(readHead(dial(UPGRADE + "Sec-WebSocket-Protocol: chat, v10.stomp, v12.stomp\r\n"
                 + "Sec-WebSocket-Extensions: permessage-deflate\r\n\r\n")))
                 .startsWith("HTTP/1.1 101")
-                .contains("Sec-WebSocket-Accept: s3pPLMBiTxaQ9kYGzzhZRbK+xOo=\r\n", "Sec-WebSocket-Protocol: v12.stomp\r\n")
+                .contains("Sec-WebSocket-Accept: s3pPLMBiTxaQ9kYGzzhZRbK+xOo=\r\n",
+                        "Sec-WebSocket-Protocol: v12.stomp\r\n")
                 .doesNotContain("Extensions");
     }
 
     @ParameterizedTest
-    @CsvSource({"http://localhost:3000, 101", "https://127.0.0.1, 101", "http://[::1]:80, 101", "https://evil.example, 403",
+    @CsvSource({"http://localhost:3000, 101", "https://127.0.0.1, 101", "http://[::1]:80, 101",
+        "https://evil.example, 403",
         "null, 403", "'', 403", "http://localhost.evil.example, 403", "http://127.0.0.1.evil.example, 403",
         "http://broker.example:5672, 403"})
     void shouldAcceptOnlyLoopbackOriginsByDefault(String origin, int status) throws Exception {
@@ -69,7 +72,8 @@ class WebSocketTest extends StompTestBase {
 
     @Test
     void shouldAcceptAConfiguredOrigin(@TempDir Path directory) throws Exception {
-        Path file = Files.writeString(directory.resolve("sluicemq.yaml"), "websocket-origins: ['https://shop.example']");
+        Path file =
+                Files.writeString(directory.resolve("sluicemq.yaml"), "websocket-origins: ['https://shop.example']");
         try (SluiceMQ broker = SluiceMQ.builder().config(file).port(0).start();
                 Socket socket = new Socket("127.0.0.1", broker.amqpPort())) {
             write(socket, UPGRADE + "Origin: https://shop.example\r\n\r\n");
@@ -84,8 +88,9 @@ class WebSocketTest extends StompTestBase {
     }
 
     @ParameterizedTest
-    @ValueSource(strings = {"\u0081\u0001x", "\u00c1\u0080mask", "\u0080\u0080mask", "\u0083\u0080mask", "\u0009\u0080mask",
-        "\u0089\u00fe", "\u0001\u0080mask\u0001\u0080mask", "\u0082\u00ff\u00ff1234567mask"})
+    @ValueSource(
+            strings = {"\u0081\u0001x", "\u00c1\u0080mask", "\u0080\u0080mask", "\u0083\u0080mask", "\u0009\u0080mask",
+                "\u0089\u00fe", "\u0001\u0080mask\u0001\u0080mask", "\u0082\u00ff\u00ff1234567mask"})
     void shouldCloseOnAMalformedFrame(String frame) throws Exception {
         Socket socket = dial(UPGRADE + "\r\n" + frame);
         readHead(socket);
@@ -124,8 +129,11 @@ class WebSocketTest extends StompTestBase {
             try {
                 String send = "SEND\ndestination:/queue/" + queue + "\n\n%s\0";
                 String large = "\0".repeat(1 << 20);
-                socket.sendBinary(ByteBuffer.wrap((CONNECT + send.formatted("text") + send.formatted("\u00ff") + send.replace("\n\n", "\ncontent-length:" + large.length() + "\n\n").formatted(large)
-                        + "SUBSCRIBE\nid:1\ndestination:/queue/" + queue + "\n\n\0").getBytes(ISO_8859_1)), true).get();
+                socket.sendBinary(
+                        ByteBuffer.wrap((CONNECT + send.formatted("text") + send.formatted("\u00ff")
+                                + send.replace("\n\n", "\ncontent-length:" + large.length() + "\n\n").formatted(large)
+                                + "SUBSCRIBE\nid:1\ndestination:/queue/" + queue + "\n\n\0").getBytes(ISO_8859_1)),
+                        true).get();
                 assertThat(messages.poll(TIMEOUT.toSeconds(), TimeUnit.SECONDS)).startsWith("text:CONNECTED");
                 for (String expected : List.of("text:text", "binary:\u00ff", "binary:" + large)) {
                     String message = messages.poll(TIMEOUT.toSeconds(), TimeUnit.SECONDS);

@@ -100,7 +100,8 @@ class StompToolsTest {
         StringWriter output = new StringWriter();
         int exitCode = new CommandLine(new BenchCommand()).setCaseInsensitiveEnumValuesAllowed(true)
                 .setOut(new PrintWriter(output, true)).setErr(new PrintWriter(output, true))
-                .execute("--protocol", "stomp", "--uri", ExternalClientProcess.uri(lab.broker()), "--exchange-type", type,
+                .execute("--protocol", "stomp", "--uri", ExternalClientProcess.uri(lab.broker()), "--exchange-type",
+                        type,
                         "--rate", "200", "--confirm", "20", "--prefetch", "20", "--ack-every", "5", "--warmup", "0",
                         "--seconds", "1");
         assertThat(exitCode).as("%s", output).isZero();
@@ -110,7 +111,8 @@ class StompToolsTest {
     void shouldServeAmqp10OverWebSocket(InteropFixture lab) throws Exception {
         String modules = NodeClient.RHEA.installed() + File.pathSeparator + NodeClient.WS.installed();
         try (ExternalClientProcess node = ExternalClientProcess.start(
-                Map.of("NODE_PATH", modules), RHEA, "node", "-", "ws://127.0.0.1:" + lab.broker().port(), lab.queue())) {
+                Map.of("NODE_PATH", modules), RHEA, "node", "-", "ws://127.0.0.1:" + lab.broker().port(),
+                lab.queue())) {
             node.awaitLine("300000");
         }
     }
@@ -118,7 +120,8 @@ class StompToolsTest {
     @Test
     void shouldServeStompJsInABrowser(InteropFixture lab) throws Exception {
         ExternalClientProcess.assumeInstalled("chromium", "chromium");
-        byte[] library = Files.readAllBytes(NodeClient.STOMPJS.installed().resolve("@stomp/stompjs/bundles/stomp.umd.js"));
+        byte[] library =
+                Files.readAllBytes(NodeClient.STOMPJS.installed().resolve("@stomp/stompjs/bundles/stomp.umd.js"));
         String requests = lab.queue();
         String replies = "/queue/" + lab.queue();
         byte[] page = PAGE.formatted(lab.broker().port(), requests).getBytes(UTF_8);
@@ -135,10 +138,13 @@ class StompToolsTest {
                 "--user-data-dir=" + Files.createTempDirectory(Path.of("target").toAbsolutePath(), "browser"),
                 "http://127.0.0.1:" + site.getAddress().getPort())
                 .redirectErrorStream(true).redirectOutput(ProcessBuilder.Redirect.DISCARD).start();
-        try (StompClient client = new StompClient(lab.broker().port(), BROWSER_TIMEOUT, "login", "guest", "passcode", "guest")) {
+        try (StompClient client =
+                new StompClient(lab.broker().port(), BROWSER_TIMEOUT, "login", "guest", "passcode", "guest")) {
             client.subscribe("s", replies);
-            for (byte[] body : List.of("grüße".getBytes(UTF_8), new byte[]{0, -1, 0}, "large ".repeat(100_000).getBytes(UTF_8))) {
-                client.write("SEND", body, "destination", "/queue/" + requests, "reply-to", replies, "content-length", "" + body.length);
+            for (byte[] body : List.of("grüße".getBytes(UTF_8), new byte[] {0, -1, 0},
+                    "large ".repeat(100_000).getBytes(UTF_8))) {
+                client.write("SEND", body, "destination", "/queue/" + requests, "reply-to", replies, "content-length",
+                        "" + body.length);
                 assertThat(Arrays.equals(client.receive("s").body(), body)).as("the reply equals the request").isTrue();
             }
         } finally {

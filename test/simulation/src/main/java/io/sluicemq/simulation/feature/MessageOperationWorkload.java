@@ -68,7 +68,8 @@ final class MessageOperationWorkload extends FeatureWorkload {
         int excluded = random.nextInt(SimulatedMessageFormat.KEYS);
         CompletableFuture<Boolean> cancel = new CompletableFuture<>();
         running.add(new Operation(simulation.broker().engine.operations(null).apply(OPERATOR, "/", queues.get(from),
-                MessageSelection.ALL.and(each -> SimulatedMessageFormat.key(SimulatedMessageFormat.id(each)) != excluded),
+                MessageSelection.ALL
+                        .and(each -> SimulatedMessageFormat.key(SimulatedMessageFormat.id(each)) != excluded),
                 MessageAction.toQueue(random.nextInt(4) == 0 ? Kind.DELIVER : Kind.MOVE, queues.get(1 - from)),
                 _ -> {}, cancel), cancel));
     }

@@ -110,7 +110,8 @@ public final class DeadLettersCampaign implements Callable<Integer> {
             expect("the number of the customer's orders", found.size(), PER_CUSTOMER);
             expect("the number of protocols", found.stream().map(each -> each.path("format")).distinct().count(), 4);
             expect("the number of their readable bodies", found.stream()
-                    .filter(each -> each.path("payload").asString().contains("\"item\":\"espresso\"")).count(), PER_CUSTOMER);
+                    .filter(each -> each.path("payload").asString().contains("\"item\":\"espresso\"")).count(),
+                    PER_CUSTOMER);
             List<String> three = found.stream().limit(3).map(each -> each.path("id").asString()).toList();
             expect("the number retried", api.apply(DEAD + "/retry", Map.of("ids", three)), 3);
             expect("the number deleted", beside(other, "delete", () -> api.apply(DEAD + "/delete",
@@ -191,7 +192,8 @@ public final class DeadLettersCampaign implements Callable<Integer> {
         BitSet seen = new BitSet();
         try (Connection connection = DeadLetteredOrders.amqp(broker).newConnection()) {
             Channel channel = connection.createChannel();
-            CountDownLatch missing = new CountDownLatch((int) (channel.messageCount(DEAD) + channel.messageCount(ARCHIVE)));
+            CountDownLatch missing =
+                    new CountDownLatch((int) (channel.messageCount(DEAD) + channel.messageCount(ARCHIVE)));
             for (String queue : List.of(DEAD, ARCHIVE)) {
                 channel.basicConsume(queue, true, (_, delivery) -> {
                     seen.set((Integer) delivery.getProperties().getHeaders().get("n"));

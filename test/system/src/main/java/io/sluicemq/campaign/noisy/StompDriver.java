@@ -22,7 +22,8 @@ final class StompDriver implements ProtocolDriver {
     private String lastId;
 
     StompDriver(int port, String virtualHost, SessionMode mode, int prefetch) throws IOException {
-        this.client = new StompClient(port, Duration.ofMinutes(10), "host", virtualHost, "login", "guest", "passcode", "guest");
+        this.client = new StompClient(port, Duration.ofMinutes(10), "host", virtualHost, "login", "guest", "passcode",
+                "guest");
         this.mode = mode;
         this.prefetch = prefetch;
         this.transaction = mode == SessionMode.TRANSACTED ? "t" : null;
@@ -34,8 +35,10 @@ final class StompDriver implements ProtocolDriver {
     @Override
     public void publish(MessageTemplate template, int id, int bodyBytes) throws IOException {
         List<String> headers = new ArrayList<>(Arrays.asList(
-                "destination", (template.topic() ? "/topic/" : "/queue/") + template.destination(), ID_PROPERTY, "" + id,
-                "persistent", "" + template.persistent(), "content-length", "" + bodyBytes, "transaction", transaction));
+                "destination", (template.topic() ? "/topic/" : "/queue/") + template.destination(), ID_PROPERTY,
+                "" + id,
+                "persistent", "" + template.persistent(), "content-length", "" + bodyBytes, "transaction",
+                transaction));
         template.headers().forEach((name, value) -> headers.addAll(List.of(name, value.toString())));
         receipts.add(client.request("SEND",
                 Arrays.copyOfRange(BodyPattern.BYTES, BodyPattern.offset(id), BodyPattern.offset(id) + bodyBytes),
@@ -78,7 +81,8 @@ final class StompDriver implements ProtocolDriver {
     @Override
     public void settle(Outcome outcome) throws IOException {
         if (mode != SessionMode.AUTO_ACK) {
-            client.write(outcome == Outcome.ACKNOWLEDGE ? "ACK" : "NACK", new byte[0], "id", lastId, "transaction", transaction,
+            client.write(outcome == Outcome.ACKNOWLEDGE ? "ACK" : "NACK", new byte[0], "id", lastId, "transaction",
+                    transaction,
                     "requeue", "" + (outcome == Outcome.REQUEUE));
         }
     }

@@ -20,7 +20,8 @@ final class MqttPermissionClient extends PermissionClient {
         super("MQTT", round, user);
         operations.put("publish", () -> {
             String name = round.name();
-            client.publish(toTopic(name), round.pick(List.of(2, 3)), 1, "", model.send(user, List.of(name)).getBytes(UTF_8));
+            client.publish(toTopic(name), round.pick(List.of(2, 3)), 1, "",
+                    model.send(user, List.of(name)).getBytes(UTF_8));
             await(PUBACK);
         });
         operations.put("subscribe", () -> {

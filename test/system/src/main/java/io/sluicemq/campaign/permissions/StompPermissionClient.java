@@ -32,7 +32,8 @@ final class StompPermissionClient extends PermissionClient {
         operations.put("browse", () -> {
             String name = round.name();
             model.use(user, name);
-            String id = subscribe(round.pick(List.of("/queue/", "/amq/queue/", "/remote-temp-queue/")) + name, "browser", "true");
+            String id = subscribe(round.pick(List.of("/queue/", "/amq/queue/", "/remote-temp-queue/")) + name,
+                    "browser", "true");
             for (var frame = client.receive(id); frame.header("browser") == null; frame = client.receive(id)) {
                 round.received(user, name, frame.text(), frame.header("JMSXUserID"));
             }
@@ -41,7 +42,8 @@ final class StompPermissionClient extends PermissionClient {
     }
 
     private String prefix() {
-        return round.pick(List.of("/queue/", "/topic/", "/amq/queue/", "/remote-temp-queue/", "/remote-temp-topic/", ""));
+        return round
+                .pick(List.of("/queue/", "/topic/", "/amq/queue/", "/remote-temp-queue/", "/remote-temp-topic/", ""));
     }
 
     private String subscribe(String destination, String... headers) throws IOException {
@@ -55,7 +57,8 @@ final class StompPermissionClient extends PermissionClient {
         if (client == null || client.failure().isDone()) {
             drain();
             close();
-            client = new StompClient(round.port(), Duration.ofMillis(TIMEOUT_MILLIS), "login", user.name(), "passcode", PermissionRound.PASSWORD);
+            client = new StompClient(round.port(), Duration.ofMillis(TIMEOUT_MILLIS), "login", user.name(), "passcode",
+                    PermissionRound.PASSWORD);
         }
     }
 

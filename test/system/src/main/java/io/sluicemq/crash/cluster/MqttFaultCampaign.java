@@ -29,7 +29,8 @@ public final class MqttFaultCampaign implements Callable<Integer> {
     public Integer call() throws Exception {
         Path directory = Files.createTempDirectory(Files.createDirectories(Path.of("target")), "mqtt-faults-");
         System.out.println("Data and logs: " + directory);
-        try (var cluster = new ClusterProcesses(directory.toAbsolutePath(), ClusterLayout.THREE, Duration.ofSeconds(2))) {
+        try (var cluster =
+                new ClusterProcesses(directory.toAbsolutePath(), ClusterLayout.THREE, Duration.ofSeconds(2))) {
             cluster.useCommand(BrokerJvm.uncachedCommand());
             List<String> nodes = clustered ? cluster.nodes : List.of(ClusterProcesses.REMOTE);
             for (String node : nodes) {
@@ -38,7 +39,8 @@ public final class MqttFaultCampaign implements Callable<Integer> {
             if (clustered) {
                 cluster.initialize();
             }
-            try (var workload = new MqttWorkload(nodes.stream().map(cluster::port).toList(), cluster::reportViolation)) {
+            try (var workload =
+                    new MqttWorkload(nodes.stream().map(cluster::port).toList(), cluster::reportViolation)) {
                 for (int round = 1; round <= rounds; round++) {
                     String victim = clustered ? cluster.awaitHealthy() : ClusterProcesses.REMOTE;
                     long target = workload.progress() + 1 + ThreadLocalRandom.current().nextInt(1000);

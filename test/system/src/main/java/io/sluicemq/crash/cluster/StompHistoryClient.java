@@ -22,8 +22,9 @@ final class StompHistoryClient implements HistoryClient {
 
     @Override
     public void publish(byte[] body, boolean transactional) throws IOException {
-        client.await(client.request("SEND", body, "destination", "/exchange/" + EXCHANGE + "/" + queue, "persistent", "true",
-                "content-length", "" + body.length, "transaction", transactional ? NAME : null));
+        client.await(
+                client.request("SEND", body, "destination", "/exchange/" + EXCHANGE + "/" + queue, "persistent", "true",
+                        "content-length", "" + body.length, "transaction", transactional ? NAME : null));
     }
 
     @Override

@@ -45,7 +45,8 @@ record FuzzedStomp(boolean webSocket) implements FuzzedProtocol {
 
     @Override
     public byte[] login() {
-        byte[] connect = encode("CONNECT\naccept-version:1.1,1.2\nheart-beat:0,9000\nclient-id:c\nlogin:guest\npasscode:guest\n\n\0");
+        byte[] connect = encode(
+                "CONNECT\naccept-version:1.1,1.2\nheart-beat:0,9000\nclient-id:c\nlogin:guest\npasscode:guest\n\n\0");
         return ((webSocket ? UPGRADE : "") + new String(connect, ISO_8859_1)).getBytes(ISO_8859_1);
     }
 
@@ -62,15 +63,17 @@ record FuzzedStomp(boolean webSocket) implements FuzzedProtocol {
                 .filter(line -> !line.isEmpty() && !line.contains("/temp-"))
                 .map(line -> line + "\n")
                 .collect(Collectors.joining());
-        return encode("SEND\ndestination:/exchange/amq.fanout\ncontent-length:" + parts.getLast().length + "\n" + headers + "\n"
+        return encode("SEND\ndestination:/exchange/amq.fanout\ncontent-length:" + parts.getLast().length + "\n"
+                + headers + "\n"
                 + new String(parts.getLast(), ISO_8859_1) + "\0");
     }
 
     @Override
     public List<byte[]> messages() {
-        return Stream.of("n:1\ntype:t\ncorrelation-id:ID\\cAMQP_ULONG\\c1\nreply-to:/exchange/x/k\npriority:7\npersistent:true",
+        return Stream.of(
+                "n:1\ntype:t\ncorrelation-id:ID\\cAMQP_ULONG\\c1\nreply-to:/exchange/x/k\npriority:7\npersistent:true",
                 "amq-msg-type:text\nJMSXGroupID:g\nJMSXGroupSeq:1\nexpiration:9999\ntimestamp:1\ncontent-type:amqp/map")
-                .map(headers -> FuzzedProtocol.content(headers.getBytes(ISO_8859_1), new byte[]{'x'}))
+                .map(headers -> FuzzedProtocol.content(headers.getBytes(ISO_8859_1), new byte[] {'x'}))
                 .toList();
     }
 
@@ -80,7 +83,8 @@ record FuzzedStomp(boolean webSocket) implements FuzzedProtocol {
         return Stream.of(
                 SUBSCRIBE + "destination:/queue/a\nprefetch-count:1\nx-max-length:5\n\n\0" + SEND + "\nm\0\r\n" + SEND
                         + "content-length:1\nAMQ_SCHEDULED_DELAY:1\n\n\0\0NACK\nid:x\nrequeue:true\n\n\0UNSUBSCRIBE\nid:1\n\n\0",
-                "BEGIN\n" + transaction + SEND + transaction + "COMMIT\n" + transaction + "BEGIN\n" + transaction + "ABORT\n" + transaction,
+                "BEGIN\n" + transaction + SEND + transaction + "COMMIT\n" + transaction + "BEGIN\n" + transaction
+                        + "ABORT\n" + transaction,
                 SUBSCRIBE + "destination:/topic/t.>\nactivemq.subscriptionName:d\nno-local:true\n\n\0"
                         + "UNSUBSCRIBE\nid:1\nactivemq.subscriptionName:d\n\n\0",
                 SEND + "reply-to:/temp-queue/r\n\n\0" + SUBSCRIBE + "destination:/temp-queue/r\n\n\0"

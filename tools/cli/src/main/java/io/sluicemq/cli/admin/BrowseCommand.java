@@ -80,7 +80,8 @@ public final class BrowseCommand extends BrokerCommand {
         String next = after;
         while (next != null && messages.size() < count) {
             JsonNode page = api.post(selection.path(api, "browse"),
-                    selection.json().put("after", next).put("count", count - messages.size()).put("truncate", bodySize));
+                    selection.json().put("after", next).put("count", count - messages.size()).put("truncate",
+                            bodySize));
             page.path("items").forEach(messages::add);
             next = page.path("next").stringValueOpt().orElse(null);
             if (page.path("unreadable").asLong() > 0) {

@@ -40,7 +40,8 @@ public final class ImportMessagesCommand extends BrokerCommand {
                 StringBuilder batch = new StringBuilder();
                 long messages = 0;
                 for (String line = lines.readLine(); line != null; line = lines.readLine()) {
-                    messages += line.isBlank() || line.matches("\\s*\\{\\s*\"body\"\\s*:\\s*\"[^\"]*\"\\s*}\\s*") ? 0 : 1;
+                    messages +=
+                            line.isBlank() || line.matches("\\s*\\{\\s*\"body\"\\s*:\\s*\"[^\"]*\"\\s*}\\s*") ? 0 : 1;
                     if (messages > skip && batch.append(line).append('\n').length() > BATCH_CHARACTERS) {
                         send(api, batch);
                     }

@@ -46,7 +46,8 @@ public final class ContextCommand {
         this.environment = environment;
     }
 
-    @Command(name = "list", mixinStandardHelpOptions = true, description = "List the contexts; * marks the current one.",
+    @Command(name = "list", mixinStandardHelpOptions = true,
+            description = "List the contexts; * marks the current one.",
             footer = {"", "  sluicemq context list"})
     int list() {
         return run(contexts -> {

@@ -77,15 +77,19 @@ class AdminCommandsIT {
                         new LimitsView("block", 1_000_000, -1, -1),
                         993_280, 97, 993_280, 2_048, 2, 0, 3,
                         List.of(
-                                new BlockedProducer("10.0.0.1:5000 -> 10.0.0.2:5672", "10.0.0.1:5000 -> 10.0.0.2:5672", "channel 2",
+                                new BlockedProducer("10.0.0.1:5000 -> 10.0.0.2:5672", "10.0.0.1:5000 -> 10.0.0.2:5672",
+                                        "channel 2",
                                         "max-size-bytes 1000000", 4_230, 1, 12, 122_880, false),
-                                new BlockedProducer("10.0.0.3:6000 -> 10.0.0.2:5672", "10.0.0.3:6000 -> 10.0.0.2:5672", "channel 1",
+                                new BlockedProducer("10.0.0.3:6000 -> 10.0.0.2:5672", "10.0.0.3:6000 -> 10.0.0.2:5672",
+                                        "channel 1",
                                         "max-size-bytes 1000000", 200_000, 2, 1, 1_024, false),
-                                new BlockedProducer("10.0.0.5:6000 -> 10.0.0.2:5672", "10.0.0.5:6000 -> 10.0.0.2:5672", "credit of link 'l'",
+                                new BlockedProducer("10.0.0.5:6000 -> 10.0.0.2:5672", "10.0.0.5:6000 -> 10.0.0.2:5672",
+                                        "credit of link 'l'",
                                         "max-size-bytes 1000000", 1_000, 3, 0, 0, false)),
                         List.of(
                                 new QueueUsage("orders", 90, 0, 7, false, List.of(
-                                        new ConsumerUsage("10.0.0.4:7000 -> 10.0.0.2:5672", "10.0.0.4:7000 -> 10.0.0.2:5672", "ctag1", 7,
+                                        new ConsumerUsage("10.0.0.4:7000 -> 10.0.0.2:5672",
+                                                "10.0.0.4:7000 -> 10.0.0.2:5672", "ctag1", 7,
                                                 12.54, -1, null)),
                                         null, null),
                                 new QueueUsage("audit\u001b[31m", 97, 3, 0, false, List.of(), null, null)),

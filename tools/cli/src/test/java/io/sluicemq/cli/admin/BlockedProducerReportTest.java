@@ -20,7 +20,8 @@ class BlockedProducerReportTest {
 
     private static List<String> lines(SlowConsumerRule rule, ConsumerLag lag, long slowMillis) {
         ConsumerUsage consumer = new ConsumerUsage("10.0.0.7:41022", "10.0.0.7:41022", "c1", 10, 0.5, slowMillis, lag);
-        return lines("orders", List.of(), List.of(new QueueUsage("orders", 12, 0, 10, false, List.of(consumer), rule, null)));
+        return lines("orders", List.of(),
+                List.of(new QueueUsage("orders", 12, 0, 10, false, List.of(consumer), rule, null)));
     }
 
     private static List<String> lines(String subject, List<BlockedProducer> producers, List<QueueUsage> queues) {
@@ -82,8 +83,10 @@ class BlockedProducerReportTest {
     @Test
     void shouldListOnlyProducersOfRequestedConnection() {
         List<BlockedProducer> producers = List.of(
-                new BlockedProducer("1.2.3.4:5 -> b", "1.2.3.4:5 -> b", "channel 1", "max-size-bytes 100", 10, 1, 2, 30, false),
-                new BlockedProducer("1.2.3.4:6 -> b", "1.2.3.4:6 -> b", "channel 1", "max-size-bytes 100", 10, 2, 2, 30, false));
+                new BlockedProducer("1.2.3.4:5 -> b", "1.2.3.4:5 -> b", "channel 1", "max-size-bytes 100", 10, 1, 2, 30,
+                        false),
+                new BlockedProducer("1.2.3.4:6 -> b", "1.2.3.4:6 -> b", "channel 1", "max-size-bytes 100", 10, 2, 2, 30,
+                        false));
 
         assertThat(lines("4:6", producers, List.of()).toString()).contains("1.2.3.4:6").doesNotContain("1.2.3.4:5");
         assertThat(lines("orders", producers, List.of()).toString()).contains("1.2.3.4:5", "1.2.3.4:6");

@@ -130,13 +130,15 @@ class HttpClientConfigResolverTest {
         Path secret = privateFile("secret", "sugar\n");
         Path file = privateFile("c.yaml", "user: carl\npassword-file: " + secret + "\n");
 
-        assertThat(source.resolve(new Arguments(null, null, null, null, file, null, null)).password()).isEqualTo("sugar");
+        assertThat(source.resolve(new Arguments(null, null, null, null, file, null, null)).password())
+                .isEqualTo("sugar");
     }
 
     @Test
     void shouldPromptForMissingPassword() throws Exception {
         typed = "typed";
-        assertThat(source.resolve(new Arguments(null, "ann", null, null, null, null, null)).password()).isEqualTo("typed");
+        assertThat(source.resolve(new Arguments(null, "ann", null, null, null, null, null)).password())
+                .isEqualTo("typed");
         assertThat(source.resolve(new Arguments("http://elsewhere", "guest", null, null, null, null, null)).password())
                 .isEqualTo("typed");
     }
@@ -150,7 +152,8 @@ class HttpClientConfigResolverTest {
                 .isInstanceOf(InvalidClientConfigException.class).hasMessageContaining("chmod 600 " + file);
         assertThatThrownBy(() -> source.resolve(new Arguments(null, null, file, null, null, null, null)))
                 .isInstanceOf(InvalidClientConfigException.class).hasMessageContaining("chmod 600 " + file);
-        assertThatThrownBy(() -> source.resolve(new Arguments(null, null, home.resolve("none"), null, null, null, null)))
+        assertThatThrownBy(
+                () -> source.resolve(new Arguments(null, null, home.resolve("none"), null, null, null, null)))
                 .isInstanceOf(InvalidClientConfigException.class).hasMessageContaining("cannot read");
     }
 

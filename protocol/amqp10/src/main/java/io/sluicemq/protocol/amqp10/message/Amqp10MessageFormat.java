@@ -39,7 +39,8 @@ public final class Amqp10MessageFormat extends JmsMessageFormat<byte[]> {
                 new Message(INSTANCE, exchange, routingKey, List.of(), none, none, false, 0, Message.NO_TTL, null));
         int headerBytes = out.length();
         if (content.body() instanceof Body.Data text && JmsMessageType.of(content) == JmsMessageType.TEXT) {
-            out.section(MessageSectionCode.AMQP_VALUE).string(new String(text.bytes(), text.from(), text.length(), UTF_8));
+            out.section(MessageSectionCode.AMQP_VALUE)
+                    .string(new String(text.bytes(), text.from(), text.length(), UTF_8));
         } else if (content.body() instanceof Body.Empty) {
             out.section(MessageSectionCode.AMQP_VALUE).nullValue();
         } else {
@@ -48,7 +49,8 @@ public final class Amqp10MessageFormat extends JmsMessageFormat<byte[]> {
         }
         return new Message(
                 INSTANCE, exchange, routingKey, List.of(), Arrays.copyOf(out.bytes(), headerBytes),
-                Arrays.copyOfRange(out.bytes(), headerBytes, out.length()), false, content.jmsPriority(), Message.NO_TTL,
+                Arrays.copyOfRange(out.bytes(), headerBytes, out.length()), false, content.jmsPriority(),
+                Message.NO_TTL,
                 null);
     }
 

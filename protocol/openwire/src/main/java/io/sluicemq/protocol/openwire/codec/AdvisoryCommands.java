@@ -31,7 +31,8 @@ public final class AdvisoryCommands {
             case "queue_created", "topic_created" -> destinationInfo(out, destination, true);
             case "queue_deleted", "topic_deleted" -> destinationInfo(out, destination, false);
             case "connection_opened" -> {
-                out.bool(true).command(OpenWireType.CONNECTION_INFO).begin(OpenWireType.CONNECTION_ID).string(connection);
+                out.bool(true).command(OpenWireType.CONNECTION_INFO).begin(OpenWireType.CONNECTION_ID)
+                        .string(connection);
                 out.string(text.apply("clientId")).string(null).string(text.apply("userName"));
                 out.zeros(6).string(connection); // brokerPath, five flags, clientIp
             }
