@@ -55,7 +55,7 @@ class IncidentsConsoleTest {
 
     /** Saves a screenshot if {@code console.shots} names a directory. */
     private void screenshot(String name) throws IOException {
-        if (System.getProperty("console.shots") instanceof String directory) {
+        if (System.getProperty("console.shots") instanceof String directory && !directory.isEmpty()) {
             browser.screenshot(Path.of(directory, name + ".png"));
         }
     }
