@@ -23,6 +23,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Tests the commands for topics, subscriptions and requests, and the history that a restart keeps. */
+@Tag("full")
 class TopicCommandsIT {
 
     @TempDir
@@ -103,7 +104,6 @@ class TopicCommandsIT {
     }
 
     @Test
-    @Tag("full")
     void shouldKeepTheHistoryAcrossACrashAndARestart() throws Exception {
         run("declare queue full");
         run("limit full max-size-messages=1 address-full-policy=block");

@@ -10,6 +10,7 @@ import org.junit.jupiter.api.Test;
 import picocli.CommandLine;
 
 /** Runs the campaign at a tenth of its default size. */
+@Tag("full")
 class IdleConnectionsCampaignTest {
 
     private final ByteArrayOutputStream output = new ByteArrayOutputStream();

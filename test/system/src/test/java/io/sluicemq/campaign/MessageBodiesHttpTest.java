@@ -28,6 +28,7 @@ import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.json.JsonMapper;
 
 /** The HTTP API decodes, downloads, exports and imports every kind of body that a real client sends. */
+@Tag("full")
 class MessageBodiesHttpTest {
 
     private static final int SEED = 7;
@@ -53,7 +54,6 @@ class MessageBodiesHttpTest {
         check(library, compress, bytes);
     }
 
-    @Tag("full")
     @ParameterizedTest
     @CsvSource({
         "AMQP091, false, 200", "AMQP010, false, 200", "CORE, false, 200", "OPENWIRE, true, 200",

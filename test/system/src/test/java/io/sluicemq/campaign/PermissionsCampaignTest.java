@@ -6,10 +6,12 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.sluicemq.campaign.permissions.PermissionsCampaign;
 import java.io.ByteArrayOutputStream;
 import java.io.PrintStream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import picocli.CommandLine;
 
 /** Two rounds of the campaign. */
+@Tag("full")
 class PermissionsCampaignTest {
 
     @Test

@@ -23,12 +23,14 @@ import java.util.Arrays;
 import java.util.List;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.parallel.Execution;
 import org.junit.jupiter.api.parallel.ExecutionMode;
 
 /** Memory exhaustion attacks on a small heap: usage stays bounded, others are served and the broker recovers. */
 @Execution(ExecutionMode.CONCURRENT)
+@Tag("full")
 class SmallMemoryTest {
 
     private static final int HEAP_MIB = 128;

@@ -31,6 +31,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
+@Tag("full")
 class LdapLoginTest {
 
     private static final String SEARCH = "start-tls: false, group-filter: '(member={dn})',";
@@ -191,7 +192,6 @@ class LdapLoginTest {
     }
 
     @Test
-    @Tag("full")
     void shouldTryTheNextServerAfterATimeout() throws Exception {
         try (TcpProxy silent = TcpProxy.to(directory.server.getListenPort())) {
             silent.partition(true, true);
@@ -203,7 +203,6 @@ class LdapLoginTest {
     }
 
     @Test
-    @Tag("full")
     void shouldVerifyTheCertificateAndItsHostName() throws Exception {
         TestCertificates certificates =
                 TestCertificates.in(files).add("other", "CN=other", "ca", "-ext", "san=dns:other.example");

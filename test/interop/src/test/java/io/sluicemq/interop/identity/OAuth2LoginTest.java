@@ -46,6 +46,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
+@Tag("full")
 class OAuth2LoginTest {
 
     @TempDir
@@ -189,7 +190,6 @@ class OAuth2LoginTest {
     }
 
     @Test
-    @Tag("full")
     void shouldCloseAConnectionAtTheExpiryOfItsLatestToken() throws Exception {
         start("", "");
         String brief = issuer.sign(issuer.claims("olga", "apps", "admins").expirationTime(inSeconds(12)));
@@ -208,7 +208,6 @@ class OAuth2LoginTest {
     }
 
     @Test
-    @Tag("full")
     void shouldRenewATokenOverAmqp10() throws Exception {
         start("", "");
         try (Environment environment = new AmqpEnvironmentBuilder().build()) {

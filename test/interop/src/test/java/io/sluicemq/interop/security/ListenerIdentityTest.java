@@ -18,10 +18,12 @@ import java.util.List;
 import javax.net.SocketFactory;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** The settings with which a listener identifies its clients: proxies, mechanisms and the anonymous user. */
+@Tag("full")
 class ListenerIdentityTest {
 
     private static final byte[] VERSION_1 = "PROXY TCP4 192.0.2.7 10.0.0.1 4711 5672\r\n".getBytes(US_ASCII);

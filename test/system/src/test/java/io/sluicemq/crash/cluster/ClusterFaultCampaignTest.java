@@ -5,11 +5,13 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import java.io.ByteArrayOutputStream;
 import java.io.PrintStream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import picocli.CommandLine;
 
 /** A short run of the cluster fault campaign, without restarts, which cost the most CPU time. */
+@Tag("full")
 class ClusterFaultCampaignTest {
     @Test
     @Timeout(400)
