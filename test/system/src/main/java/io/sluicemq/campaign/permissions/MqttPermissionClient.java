@@ -28,10 +28,12 @@ final class MqttPermissionClient extends PermissionClient {
             String name = round.nameOrPattern();
             String will = round.name();
             model.use(user, name);
-            open(round.pick(List.of("", "", "device")),
+            String clientId = round.pick(List.of("", "", PermissionModel.NAMED_SESSION));
+            open(clientId,
                     round.pick(List.of(true, false, false))
                             ? new Will(round.pick(List.of(0, 32)), "", toTopic(will), model.send(user, List.of(will)))
                             : null);
+            model.addSession(user, clientId);
             subscription = name;
             client.writeSubscribe(toTopic(name), 0, "");
             await(9);

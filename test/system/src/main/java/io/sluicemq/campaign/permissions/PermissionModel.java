@@ -25,6 +25,10 @@ final class PermissionModel {
 
     static final String TOPICS = "amq.topic";
 
+    static final String NAMED_SESSION = "device";
+
+    private static final String SESSION_PREFIX = "amq.mqtt.session.";
+
     /** The end of a route that leads wherever the routing key says. */
     private static final String ANYWHERE = "(anywhere)";
 
@@ -41,6 +45,7 @@ final class PermissionModel {
     private final Map<String, Set<Subscription>> subscriptions = new HashMap<>();
     private final Map<String, ModelUser> temporaryOwners = new HashMap<>();
     private final Set<String> replyDestinations = new HashSet<>();
+    private final Set<List<String>> sessions = new HashSet<>();
     /** The temporary queues that are no reply destinations while they are bound to an exchange. */
     private final Map<String, String> boundTemporaries = new HashMap<>();
     private final Map<String, String> virtualTopics = new HashMap<>();
@@ -99,8 +104,19 @@ final class PermissionModel {
 
     /** Whether a list may contain the name. */
     boolean mayList(ModelUser user, String name) {
-        return user.operator() || meanings(name).stream().anyMatch(
+        return user.operator() || hasSession(user, name) || meanings(name).stream().anyMatch(
                 each -> user.configures(each) || user.writes(each) || mayConsume(user, each) || owns(user, each));
+    }
+
+    /** Records that a user has subscribed in an MQTT session. The ID is empty if the broker has assigned one. */
+    void addSession(ModelUser user, String clientId) {
+        sessions.add(List.of(user.name(), clientId));
+    }
+
+    /** The model does not know the assigned IDs, so it cannot tell the queues of such sessions apart. */
+    private boolean hasSession(ModelUser user, String queue) {
+        String clientId = queue.equals(SESSION_PREFIX + NAMED_SESSION) ? NAMED_SESSION : "";
+        return queue.startsWith(SESSION_PREFIX) && sessions.contains(List.of(user.name(), clientId));
     }
 
     /** Whether a user who has the name may learn that it exists. */
