@@ -95,7 +95,7 @@ class JournalDiskFullIT {
             long first = journal.append(1, 10);
             assertThat(journal.checkpoint(10)).isNull();
             journal.awaitDurable(first);
-            journal.awaitSpare();
+            journal.awaitSegments(2);
             fill(mounted.resolve("ballast"), Long.MAX_VALUE);
 
             assertThat(journal.checkpoint(MEBIBYTE)).isInstanceOf(DiskFullException.class);
@@ -142,6 +142,7 @@ class JournalDiskFullIT {
             assertThat(journal.journal.state().reason()).contains("storage.max-size 4194304");
             assertThat(journal.append(1, 10)).isEqualTo(JournalClient.NO_CAPACITY);
             journal.awaitDurable(journal.appendReserved(2, 10));
+            journal.awaitSegments(4); // closing would abandon the allocation of the last one
         }
         long bytes = 0;
         for (String name : namesIn(directory)) {
@@ -255,10 +256,10 @@ class JournalDiskFullIT {
             await().atMost(Duration.ofSeconds(10)).until(() -> journal.durable() > position);
         }
 
-        /** Waits for the second segment. */
-        void awaitSpare() {
+        /** Waits until the journal has allocated this many segments. */
+        void awaitSegments(int count) {
             await().atMost(Duration.ofSeconds(10))
-                    .until(() -> namesIn(directory).stream().filter(name -> name.endsWith(".log")).count() == 2);
+                    .until(() -> namesIn(directory).stream().filter(name -> name.endsWith(".log")).count() == count);
         }
 
         @Override
