@@ -3,7 +3,7 @@ package io.sluicemq.transport;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What opens the TLS files of one section of the configuration. Each value is null if it is not set.
+ * The passwords and the key alias for the TLS files of one configuration section. Each value is null if it is not set.
  *
  * @param store the password of the key store
  * @param key the password of the private key, which defaults to {@code store}

@@ -5,7 +5,7 @@ import java.util.Locale;
 import java.util.Set;
 
 /**
- * What an operation does with each selected message.
+ * The action that an operation applies to each selected message.
  *
  * @param exchange with {@code routingKey}, the target of a move or copy; empty to address a queue
  * @param preview whether to count the messages instead

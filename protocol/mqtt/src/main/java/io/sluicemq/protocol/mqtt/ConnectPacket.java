@@ -20,7 +20,7 @@ record ConnectPacket(
 
     /** Mosquitto's bridges set the highest bit of the level, and try again without it if they are refused. */
     static int readVersion(ByteBuf in) {
-        String name = Wire.readString(in);
+        String name = DataTypeCodec.readString(in);
         int level = in.readUnsignedByte();
         require(name.equals("MQTT") ? level == 4 || level == 5 : name.equals("MQIsdp") && level == 3,
                 ReasonCode.UNSUPPORTED_VERSION, "the protocol version is not supported");
@@ -35,18 +35,18 @@ record ConnectPacket(
                 "the connect flags are not valid");
         int keepAlive = in.readUnsignedShort();
         PacketProperties properties = readProperties(version, in, PacketProperties.OF_CONNECT);
-        String clientId = Wire.readString(in);
+        String clientId = DataTypeCodec.readString(in);
         Packet.Publish will = null;
         if (hasWill) {
             PacketProperties willProperties = readProperties(version, in, PacketProperties.OF_WILL);
-            String topic = Wire.readString(in);
-            require(Topics.isName(topic) && PublishDestination.fits(topic), ReasonCode.INVALID_TOPIC,
+            String topic = DataTypeCodec.readString(in);
+            require(TopicNames.isName(topic) && PublishDestination.fits(topic), ReasonCode.INVALID_TOPIC,
                     "the will topic is empty, has a wildcard or has more than 255 bytes");
-            will = new Packet.Publish(willQos, (flags & 0x20) != 0, 0, Topics.toKey(topic), willProperties,
-                    Wire.readBinary(in), StoredBody.NONE);
+            will = new Packet.Publish(willQos, (flags & 0x20) != 0, 0, TopicNames.toKey(topic), willProperties,
+                    DataTypeCodec.readBinary(in), StoredBody.NONE);
         }
-        String user = (flags & 0x80) == 0 ? null : Wire.readString(in);
-        String password = (flags & 0x40) == 0 ? null : new String(Wire.readBinary(in), UTF_8);
+        String user = (flags & 0x80) == 0 ? null : DataTypeCodec.readString(in);
+        String password = (flags & 0x40) == 0 ? null : new String(DataTypeCodec.readBinary(in), UTF_8);
         return new ConnectPacket(version, (flags & 2) != 0, keepAlive, properties, clientId, will, user, password);
     }
 

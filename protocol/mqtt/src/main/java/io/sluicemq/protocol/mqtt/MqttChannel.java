@@ -22,11 +22,11 @@ final class MqttChannel implements ProtocolChannel, CommandQueue.Handler<Packet>
 
     final ResumableSession state;
     final CommandQueue<Packet> commands;
-    final Publishes publishes;
-    final Deliveries deliveries;
+    final MqttProducer publishes;
+    final DeliveryTracker deliveries;
 
     private final MqttConnection connection;
-    private final Subscriptions subscriptions;
+    private final MqttSubscriptions subscriptions;
     private final int quota;
     private boolean open = true;
 
@@ -41,9 +41,9 @@ final class MqttChannel implements ProtocolChannel, CommandQueue.Handler<Packet>
         this.state = state;
         this.quota = quota;
         this.commands = new CommandQueue<>(connection, this);
-        this.publishes = new Publishes(connection, state, sender, firstId);
-        this.deliveries = new Deliveries(connection, state, quota, this::onQuotaAvailable);
-        this.subscriptions = new Subscriptions(connection, state, deliveries, commands, sender, quota, window);
+        this.publishes = new MqttProducer(connection, state, sender, firstId);
+        this.deliveries = new DeliveryTracker(connection, state, quota, this::onQuotaAvailable);
+        this.subscriptions = new MqttSubscriptions(connection, state, deliveries, commands, sender, quota, window);
     }
 
     private void onQuotaAvailable() {

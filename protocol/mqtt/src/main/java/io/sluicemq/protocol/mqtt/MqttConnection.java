@@ -81,7 +81,7 @@ final class MqttConnection extends ProtocolConnection {
         return expiryMillis > 0;
     }
 
-    Deliveries deliveries() {
+    DeliveryTracker deliveries() {
         return requireNonNull(channel).deliveries;
     }
 
@@ -203,18 +203,19 @@ final class MqttConnection extends ProtocolConnection {
             properties.writeByte(PacketProperties.RECEIVE_MAXIMUM).writeShort(RECEIVE_MAXIMUM);
             properties.writeByte(PacketProperties.ALIAS_MAXIMUM).writeShort(MqttDecoder.MAX_ALIASES);
             long maxBytes = Math.min(limits().maxMessageBytes(), session().producers().maxMessageBytes());
-            if (maxBytes < Wire.MAX_VARINT) {
+            if (maxBytes < DataTypeCodec.MAX_VARINT) {
                 properties.writeByte(PacketProperties.MAX_PACKET_SIZE).writeInt((int) maxBytes);
             }
             if (expiryMillis != ResumableSession.NEVER && expiryMillis != 1000 * requestedExpirySeconds(connect)) {
                 properties.writeByte(PacketProperties.SESSION_EXPIRY).writeInt((int) (expiryMillis / 1000));
             }
             if (connect.clientId().isEmpty()) {
-                Wire.writeBinary(properties.writeByte(PacketProperties.ASSIGNED_CLIENT_ID), clientId.getBytes(UTF_8));
+                DataTypeCodec.writeBinary(properties.writeByte(PacketProperties.ASSIGNED_CLIENT_ID),
+                        clientId.getBytes(UTF_8));
             }
-            Wire.writeVarint(content, properties.readableBytes()).writeBytes(properties);
+            DataTypeCodec.writeVarint(content, properties.readableBytes()).writeBytes(properties);
         }
-        Wire.writePacket(out(), Packet.CONNACK, content);
+        DataTypeCodec.writePacket(out(), Packet.CONNACK, content);
         acknowledged = true;
         idle().start(connect.keepAliveSeconds() * 1500L, 0);
         pauses().remove(WaitReason.HANDSHAKE);
@@ -270,14 +271,15 @@ final class MqttConnection extends ProtocolConnection {
                     || reason == ReasonCode.ADMINISTRATIVE_ACTION;
             content.writeByte(open && !acknowledged ? ReasonCode.UNAVAILABLE : reason);
             if (bytes.length + 16 <= maxPacketBytes) {
-                Wire.writeBinary(
-                        Wire.writeVarint(content, bytes.length + 3).writeByte(PacketProperties.REASON_STRING), bytes);
+                DataTypeCodec.writeBinary(
+                        DataTypeCodec.writeVarint(content, bytes.length + 3).writeByte(PacketProperties.REASON_STRING),
+                        bytes);
             } else {
                 content.writeByte(0);
             }
-            Wire.writePacket(out(), acknowledged ? Packet.DISCONNECT : Packet.CONNACK, content);
+            DataTypeCodec.writePacket(out(), acknowledged ? Packet.DISCONNECT : Packet.CONNACK, content);
         } else if (!acknowledged && ReasonCode.toReturnCode(reason) > 0) {
-            Wire.writePacket(out(), Packet.CONNACK, content.writeByte(ReasonCode.toReturnCode(reason)));
+            DataTypeCodec.writePacket(out(), Packet.CONNACK, content.writeByte(ReasonCode.toReturnCode(reason)));
         }
         close();
     }

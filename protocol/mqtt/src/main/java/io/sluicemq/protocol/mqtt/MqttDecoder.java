@@ -56,7 +56,7 @@ final class MqttDecoder implements BodyAssembler.Listener {
         }
         int start = in.readerIndex();
         int first = in.readUnsignedByte();
-        int length = Wire.tryReadVarint(in);
+        int length = DataTypeCodec.tryReadVarint(in);
         boolean publish = first >> 4 == Packet.PUBLISH && connection.hasSession();
         require(publish || length <= (connection.hasSession() ? MAX_HEADER_BYTES : MAX_CONNECT_BYTES), TOO_LARGE,
                 "the packet is too large");
@@ -90,7 +90,7 @@ final class MqttDecoder implements BodyAssembler.Listener {
             require(bytes < length, MALFORMED, "a field is longer than its packet");
             int available = Math.min(in.readableBytes(), length);
             ByteBuf rest = bytes < available ? in.slice(start + bytes, available - bytes) : Unpooled.EMPTY_BUFFER;
-            int properties = available == length ? Wire.readVarint(rest) : Wire.tryReadVarint(rest);
+            int properties = available == length ? DataTypeCodec.readVarint(rest) : DataTypeCodec.tryReadVarint(rest);
             if (properties < 0) {
                 return -1;
             }
@@ -104,7 +104,7 @@ final class MqttDecoder implements BodyAssembler.Listener {
     private void readPublish(int first, ByteBuf header, ByteBuf in, int bodyBytes) {
         int qos = first >> 1 & 3;
         require(qos < 3 && (qos > 0 || (first & 8) == 0), MALFORMED, "the flags of a PUBLISH are not valid");
-        String topic = Wire.readString(header);
+        String topic = DataTypeCodec.readString(header);
         int packetId = qos == 0 ? 0 : readPacketId(header);
         PacketProperties properties = readProperties(header, PacketProperties.OF_PUBLISH);
         String key = keyOf(resolveAlias(topic, properties.number(PacketProperties.ALIAS, -1)));
@@ -146,12 +146,12 @@ final class MqttDecoder implements BodyAssembler.Listener {
     private @Nullable String keyOf(String topic) {
         require(!topic.isEmpty(), PROTOCOL_ERROR, "a PUBLISH has neither a topic nor a known alias");
         if (!topic.equals(lastTopic)) {
-            require(Topics.isName(topic), ReasonCode.INVALID_TOPIC, "a topic name has a wildcard");
+            require(TopicNames.isName(topic), ReasonCode.INVALID_TOPIC, "a topic name has a wildcard");
             if (!PublishDestination.fits(topic)) {
                 return null;
             }
             lastTopic = topic;
-            lastKey = Topics.toKey(topic);
+            lastKey = TopicNames.toKey(topic);
         }
         return lastKey;
     }
@@ -218,12 +218,12 @@ final class MqttDecoder implements BodyAssembler.Listener {
         long id = readProperties(in, allowed).number(PacketProperties.SUBSCRIPTION_ID, 0);
         List<@Nullable Subscription> filters = new ArrayList<>();
         do {
-            String text = Wire.readString(in);
+            String text = DataTypeCodec.readString(in);
             int options = subscribe ? in.readUnsignedByte() : 0;
             require(options < (connection.isVersion5() ? 0x40 : 3), MALFORMED, "reserved options are set");
-            Subscription filter = Topics.parseFilter(text, id << Byte.SIZE | options);
+            Subscription filter = TopicNames.parseFilter(text, id << Byte.SIZE | options);
             require((options & 3) < 3 && options < 0x30
-                    && (filter == null || filter.group().isEmpty() || (options & Subscriptions.NO_LOCAL) == 0),
+                    && (filter == null || filter.group().isEmpty() || (options & MqttSubscriptions.NO_LOCAL) == 0),
                     PROTOCOL_ERROR, "the subscription options are not valid");
             filters.add(filter);
         } while (in.isReadable());

@@ -119,10 +119,10 @@ final class MqttMessageFormat extends JmsMessageFormat<MqttMessageFormat.View> {
         return switch (property) {
             case CONTENT_TYPE -> properties.get(PacketProperties.CONTENT_TYPE);
             case REPLY_TO -> properties.get(PacketProperties.RESPONSE_TOPIC) instanceof String topic
-                    ? Topics.toKey(topic)
+                    ? TopicNames.toKey(topic)
                     : null;
             case CORRELATION_ID -> properties.get(PacketProperties.CORRELATION_DATA) instanceof byte[] data
-                    ? Objects.<Object>requireNonNullElse(Wire.toText(data), new Binary(data))
+                    ? Objects.<Object>requireNonNullElse(DataTypeCodec.toText(data), new Binary(data))
                     : null;
             default -> null;
         };
@@ -165,15 +165,15 @@ final class MqttMessageFormat extends JmsMessageFormat<MqttMessageFormat.View> {
             boolean topic = source.annotations().get(PortableMessage.JMS_REPLY_TO) instanceof Byte kind && kind == 1;
             QpidAddressConverter.Route route = QpidAddressConverter.toRoute(address, topic);
             if (route.exchange().equals(TOPIC_EXCHANGE)) {
-                writeStrings(out, PacketProperties.RESPONSE_TOPIC, Topics.toName(route.key()));
+                writeStrings(out, PacketProperties.RESPONSE_TOPIC, TopicNames.toName(route.key()));
             }
         }
         if (source.get(Property.CORRELATION_ID) instanceof Object id) {
             byte[] data = id instanceof Binary binary
                     ? binary.bytes()
                     : String.valueOf(JmsMessageIds.correlationId(id)).getBytes(UTF_8);
-            if (data.length <= Wire.MAX_STRING_BYTES) {
-                Wire.writeBinary(out.writeByte(PacketProperties.CORRELATION_DATA), data);
+            if (data.length <= DataTypeCodec.MAX_STRING_BYTES) {
+                DataTypeCodec.writeBinary(out.writeByte(PacketProperties.CORRELATION_DATA), data);
             }
         }
         source.headers().forEach((name, value) -> {
@@ -195,12 +195,12 @@ final class MqttMessageFormat extends JmsMessageFormat<MqttMessageFormat.View> {
         int start = out.writerIndex();
         out.writeByte(id);
         for (String text : texts) {
-            if (text == null || ByteBufUtil.utf8Bytes(text) > Wire.MAX_STRING_BYTES
+            if (text == null || ByteBufUtil.utf8Bytes(text) > DataTypeCodec.MAX_STRING_BYTES
                     || DISALLOWED.matcher(text).find()) {
                 out.writerIndex(start);
                 return;
             }
-            Wire.writeBinary(out, text.getBytes(UTF_8));
+            DataTypeCodec.writeBinary(out, text.getBytes(UTF_8));
         }
     }
 

@@ -60,7 +60,7 @@ final class PacketProperties {
 
     /** Reads the length and the properties. */
     static PacketProperties read(ByteBuf in, long allowed) {
-        int length = Wire.readVarint(in);
+        int length = DataTypeCodec.readVarint(in);
         return length == 0 ? NONE : parse(in.readSlice(length), allowed, (_, _) -> {});
     }
 
@@ -73,7 +73,7 @@ final class PacketProperties {
             int id = in.readUnsignedByte();
             require(id < Long.SIZE && (allowed >>> id & 1) != 0, MALFORMED, "a property is not valid in its packet");
             if (id == USER) {
-                onUserProperty.accept(Wire.readString(in), Wire.readString(in));
+                onUserProperty.accept(DataTypeCodec.readString(in), DataTypeCodec.readString(in));
             } else {
                 require(values.put(id, readValue(in, id)) == null, PROTOCOL_ERROR, "a property is repeated");
             }
@@ -81,7 +81,7 @@ final class PacketProperties {
                 forwarded.writeBytes(in, start, in.readerIndex() - start);
             }
         }
-        require(!(values.get(RESPONSE_TOPIC) instanceof String topic) || Topics.isName(topic), PROTOCOL_ERROR,
+        require(!(values.get(RESPONSE_TOPIC) instanceof String topic) || TopicNames.isName(topic), PROTOCOL_ERROR,
                 "the response topic is empty or has a wildcard");
         return new PacketProperties(values, ByteBufUtil.getBytes(forwarded));
     }
@@ -92,10 +92,10 @@ final class PacketProperties {
             case ALIAS, ALIAS_MAXIMUM -> (long) in.readUnsignedShort();
             case RECEIVE_MAXIMUM -> inRange(in.readUnsignedShort(), 1, Long.MAX_VALUE);
             case MAX_PACKET_SIZE -> inRange(in.readUnsignedInt(), 1, Long.MAX_VALUE);
-            case SUBSCRIPTION_ID -> inRange(Wire.readVarint(in), 1, Long.MAX_VALUE);
+            case SUBSCRIPTION_ID -> inRange(DataTypeCodec.readVarint(in), 1, Long.MAX_VALUE);
             case MESSAGE_EXPIRY, SESSION_EXPIRY, WILL_DELAY -> in.readUnsignedInt();
-            case CORRELATION_DATA, AUTHENTICATION_DATA -> Wire.readBinary(in);
-            default -> Wire.readString(in);
+            case CORRELATION_DATA, AUTHENTICATION_DATA -> DataTypeCodec.readBinary(in);
+            default -> DataTypeCodec.readString(in);
         };
     }
 

@@ -22,7 +22,7 @@ final class RetainedSender {
 
     private static final class Search {
         final String key;
-        final Deliveries.Match match;
+        final DeliveryTracker.Match match;
         /** The topics of the messages that the client does not have yet, in ascending order. */
         final Set<String> unacknowledged = new LinkedHashSet<>();
 
@@ -30,7 +30,7 @@ final class RetainedSender {
         @Nullable
         String next;
 
-        Search(String key, String from, Deliveries.Match match) {
+        Search(String key, String from, DeliveryTracker.Match match) {
             this.key = key;
             this.next = from;
             this.match = match;
@@ -39,7 +39,7 @@ final class RetainedSender {
 
     private final MqttConnection connection;
     private final ResumableSession state;
-    private final Deliveries deliveries;
+    private final DeliveryTracker deliveries;
     private final Runnable resume;
     /** The searches with messages to send, by binding key, and those with messages in flight. */
     private final LinkedHashMap<String, Search> searches = new LinkedHashMap<>(0);
@@ -49,14 +49,14 @@ final class RetainedSender {
     private boolean closed;
 
     /** @param resume must call {@link #send} again */
-    RetainedSender(MqttConnection connection, ResumableSession state, Deliveries deliveries, Runnable resume) {
+    RetainedSender(MqttConnection connection, ResumableSession state, DeliveryTracker deliveries, Runnable resume) {
         this.connection = connection;
         this.state = state;
         this.deliveries = deliveries;
         this.resume = resume;
     }
 
-    void add(String key, String from, Deliveries.Match match) {
+    void add(String key, String from, DeliveryTracker.Match match) {
         remove(key);
         searches.put(key, new Search(key, from, match));
     }
@@ -75,12 +75,12 @@ final class RetainedSender {
     }
 
     /** @param subscriptions returns null for a binding key that has no subscription */
-    void restore(Function<String, Deliveries.@Nullable Match> subscriptions) {
+    void restore(Function<String, DeliveryTracker.@Nullable Match> subscriptions) {
         for (String name : state.values().keySet()) {
             if (name.startsWith(PREFIX)) {
                 String[] parts = name.substring(PREFIX.length()).split("\0", 2);
                 state.remove(name);
-                if (subscriptions.apply(parts[0]) instanceof Deliveries.Match match) {
+                if (subscriptions.apply(parts[0]) instanceof DeliveryTracker.Match match) {
                     add(parts[0], parts[1], match);
                 }
             }
@@ -127,7 +127,7 @@ final class RetainedSender {
     private void onFound(Search search, RetainedMessages.Batch batch) {
         search.next = batch.next();
         for (Message message : batch.messages()) {
-            if (closed || searches.get(search.key) != search || Topics.isHidden(message.routingKey(), search.key)) {
+            if (closed || searches.get(search.key) != search || TopicNames.isHidden(message.routingKey(), search.key)) {
                 message.releaseBody();
             } else {
                 connection.session().producers().addBufferedBytes(message.memoryBytes());

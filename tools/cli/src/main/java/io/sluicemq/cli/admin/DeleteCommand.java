@@ -37,7 +37,7 @@ public final class DeleteCommand extends CommandGroup {
             @Parameters(paramLabel = "NAME", description = "Queue name.") String name,
             @Option(names = "--if-empty", description = "Fail if the queue has messages.") boolean ifEmpty,
             @Option(names = "--if-unused", description = "Fail if the queue has consumers.") boolean ifUnused,
-            @Mixin Confirmation confirmation,
+            @Mixin ConfirmationPrompt confirmation,
             @Mixin BrokerConnectionOptions broker) {
         return broker.report(api -> {
             Map<String, String> query = new LinkedHashMap<>();
@@ -60,7 +60,7 @@ public final class DeleteCommand extends CommandGroup {
             @Parameters(paramLabel = "NAME", description = "Subscription name, or its queue's name.") String name,
             @Option(names = "--client-id", paramLabel = "ID",
                     description = "Selects among subscriptions with the same name.") @Nullable String clientId,
-            @Mixin Confirmation confirmation,
+            @Mixin ConfirmationPrompt confirmation,
             @Mixin BrokerConnectionOptions broker) {
         return broker.report(api -> {
             JsonNode found = ApiPaths.subscription(api, name, clientId);
@@ -78,7 +78,7 @@ public final class DeleteCommand extends CommandGroup {
             footer = {"", "  sluicemq delete address news"})
     int address(
             @Parameters(paramLabel = "NAME", description = "Address name.") String name,
-            @Mixin Confirmation confirmation,
+            @Mixin ConfirmationPrompt confirmation,
             @Mixin BrokerConnectionOptions broker) {
         return broker.report(api -> {
             confirmation.require(api, "Delete address " + name);
@@ -93,7 +93,7 @@ public final class DeleteCommand extends CommandGroup {
     int exchange(
             @Parameters(paramLabel = "NAME", description = "Exchange name.") String name,
             @Option(names = "--if-unused", description = "Fail if it is the source of a binding.") boolean ifUnused,
-            @Mixin Confirmation confirmation,
+            @Mixin ConfirmationPrompt confirmation,
             @Mixin BrokerConnectionOptions broker) {
         return broker.report(api -> {
             confirmation.require(api, "Delete exchange " + name + " and its bindings");
@@ -116,7 +116,7 @@ public final class DeleteCommand extends CommandGroup {
             @Option(names = {"-a", "--argument"}, paramLabel = "NAME=VALUE",
                     description = "Selects among bindings with the same key. Repeatable.") @Nullable Map<String,
                             String> arguments,
-            @Mixin Confirmation confirmation,
+            @Mixin ConfirmationPrompt confirmation,
             @Mixin BrokerConnectionOptions broker) {
         return broker.report(api -> {
             String path = ApiPaths.bindings(api, source, destination, toExchange);
@@ -143,7 +143,7 @@ public final class DeleteCommand extends CommandGroup {
             footer = {"", "  sluicemq delete vhost shop"})
     int vhost(
             @Parameters(paramLabel = "NAME", description = "Virtual host name.") String name,
-            @Mixin Confirmation confirmation,
+            @Mixin ConfirmationPrompt confirmation,
             @Mixin BrokerConnectionOptions broker) {
         return broker.report(api -> {
             confirmation.require(api, "Delete virtual host " + name + " and all its messages");
@@ -157,7 +157,7 @@ public final class DeleteCommand extends CommandGroup {
             footer = {"", "  sluicemq delete limit 'orders.#'"})
     int limit(
             @Parameters(paramLabel = "PATTERN", description = "Address name or pattern.") String name,
-            @Mixin Confirmation confirmation,
+            @Mixin ConfirmationPrompt confirmation,
             @Mixin BrokerConnectionOptions broker) {
         return broker.report(api -> {
             confirmation.require(api, "Remove the run-time settings of " + name);

@@ -164,7 +164,7 @@ public abstract class MessageOperationCommand extends BrokerCommand {
     static final class Delete extends MessageOperationCommand {
 
         @Mixin
-        private Confirmation confirmation;
+        private ConfirmationPrompt confirmation;
 
         Delete() {
             super("delete", "deleted");

@@ -75,7 +75,7 @@ public abstract class QueueActionCommand extends BrokerCommand {
     public static final class Purge extends QueueActionCommand {
 
         @Mixin
-        private Confirmation confirmation;
+        private ConfirmationPrompt confirmation;
 
         @Override
         String perform(HttpApiClient api, String path) {

@@ -29,7 +29,7 @@ import org.jspecify.annotations.Nullable;
  * publishes, except that they overtake one that has been blocked for a second.
  */
 @LoopOwned
-final class Publishes extends ParkingProducer {
+final class MqttProducer extends ParkingProducer {
     private static final long MAX_ORDERED_WAIT_NANOS = TimeUnit.SECONDS.toNanos(1);
     private static final int MAX_UNACKNOWLEDGED = 0xFFFF;
     private static final int MAX_BLOCKED_KEYS = 1024;
@@ -50,7 +50,7 @@ final class Publishes extends ParkingProducer {
     private @Nullable Runnable onIdle;
     private boolean open = true;
 
-    Publishes(MqttConnection connection, ResumableSession state, long sender, long firstId) {
+    MqttProducer(MqttConnection connection, ResumableSession state, long sender, long firstId) {
         super(connection, FlowSupport.NONE);
         this.connection = connection;
         this.state = state;
@@ -164,7 +164,7 @@ final class Publishes extends ParkingProducer {
         state.release(packetId);
         state.whenDurable(() -> {
             if (open) {
-                Wire.writeAck(connection.out(), Packet.PUBCOMP, packetId, ReasonCode.SUCCESS);
+                DataTypeCodec.writeAck(connection.out(), Packet.PUBCOMP, packetId, ReasonCode.SUCCESS);
             }
             onCompleted();
         });
@@ -277,7 +277,7 @@ final class Publishes extends ParkingProducer {
                 // The client reuses the identifier without a PUBREL, and the retained copy alone may have failed.
                 state.release(packetId);
             }
-            Wire.writeAck(connection.out(), type, packetId, connection.isVersion5() ? reason : 0);
+            DataTypeCodec.writeAck(connection.out(), type, packetId, connection.isVersion5() ? reason : 0);
             if (released) {
                 release(packetId);
             }

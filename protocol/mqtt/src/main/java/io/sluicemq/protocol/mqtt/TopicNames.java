@@ -5,10 +5,10 @@ import io.sluicemq.api.topology.PublishDestination;
 import org.jspecify.annotations.Nullable;
 
 /** Translates topic names and filters (MQTT 5.0 §4.7) to the keys of {@code amq.topic}, and back. */
-final class Topics {
+final class TopicNames {
     private static final String SHARED = "$share/";
 
-    private Topics() {}
+    private TopicNames() {}
 
     static boolean isName(String topic) {
         return !topic.isEmpty() && topic.indexOf('+') < 0 && topic.indexOf('#') < 0;

@@ -34,7 +34,7 @@ import org.jspecify.annotations.Nullable;
  * message, and the subscriptions that match it at delivery decide its QoS and identifiers.
  */
 @LoopOwned
-final class Subscriptions {
+final class MqttSubscriptions {
     // The subscription options. The bits above them hold the subscription identifier.
     static final int NO_LOCAL = 0x04;
     private static final int QOS = 0x03;
@@ -50,7 +50,7 @@ final class Subscriptions {
 
     private final MqttConnection connection;
     private final ResumableSession state;
-    private final Deliveries deliveries;
+    private final DeliveryTracker deliveries;
     private final CommandQueue<Packet> commands;
     private final RetainedSender retained;
     private final long sender;
@@ -69,7 +69,7 @@ final class Subscriptions {
     private boolean draining;
     private int turn;
 
-    Subscriptions(MqttConnection connection, ResumableSession state, Deliveries deliveries,
+    MqttSubscriptions(MqttConnection connection, ResumableSession state, DeliveryTracker deliveries,
             CommandQueue<Packet> commands, long sender, int quota, int window) {
         this.connection = connection;
         this.state = state;
@@ -86,7 +86,7 @@ final class Subscriptions {
     }
 
     private Map<String, Subscription> mapOf(String key) {
-        return Topics.hasWildcard(key) ? wildcards : exact;
+        return TopicNames.hasWildcard(key) ? wildcards : exact;
     }
 
     /** Runs asynchronous steps one after another, without recursion. Later packets wait meanwhile. */
@@ -156,7 +156,7 @@ final class Subscriptions {
             own.setPaused(true);
         }
         runAll(steps.iterator(), () -> {
-            Wire.writePacket(connection.out(), subscribe ? Packet.SUBACK : Packet.UNSUBACK, content);
+            DataTypeCodec.writePacket(connection.out(), subscribe ? Packet.SUBACK : Packet.UNSUBACK, content);
             changing = false;
             resume();
         });
@@ -164,7 +164,7 @@ final class Subscriptions {
 
     private void subscribe(Subscription requested, IntConsumer respond) {
         boolean shared = !requested.group().isEmpty();
-        if (!shared && wildcards.size() >= MAX_WILDCARD_FILTERS && Topics.hasWildcard(requested.key())
+        if (!shared && wildcards.size() >= MAX_WILDCARD_FILTERS && TopicNames.hasWildcard(requested.key())
                 && !wildcards.containsKey(requested.key())) {
             connection.log().log(LogEvent.SESSION_ERROR,
                     "Refused a subscription above the limit of {} filters with wildcards", MAX_WILDCARD_FILTERS);
@@ -265,39 +265,39 @@ final class Subscriptions {
         }
     }
 
-    private static Deliveries.Match retainedMatch(Subscription subscription) {
-        return new Deliveries.Match((int) subscription.options() & QOS, true, withId(NO_IDS, subscription));
+    private static DeliveryTracker.Match retainedMatch(Subscription subscription) {
+        return new DeliveryTracker.Match((int) subscription.options() & QOS, true, withId(NO_IDS, subscription));
     }
 
     private static byte[] withId(byte[] ids, Subscription subscription) {
         int id = (int) (subscription.options() >> Byte.SIZE);
         return id == 0
                 ? ids
-                : ByteBufUtil.getBytes(Wire.writeVarint(
+                : ByteBufUtil.getBytes(DataTypeCodec.writeVarint(
                         Unpooled.buffer().writeBytes(ids).writeByte(PacketProperties.SUBSCRIPTION_ID), id));
     }
 
     /** Adds a subscription that matches the topic to the result so far, unless it excludes the message. */
-    private Deliveries.@Nullable Match merge(
-            Deliveries.@Nullable Match match, Subscription subscription, String topic, byte[] header) {
+    private DeliveryTracker.@Nullable Match merge(
+            DeliveryTracker.@Nullable Match match, Subscription subscription, String topic, byte[] header) {
         long options = subscription.options();
-        if (Topics.isHidden(topic, subscription.key())
+        if (TopicNames.isHidden(topic, subscription.key())
                 || ((options & NO_LOCAL) != 0 && MqttMessageFormat.sender(header) == sender)) {
             return match;
         }
         boolean retain = (options & RETAIN_AS_PUBLISHED) != 0 && MqttMessageFormat.retain(header);
         return match == null
-                ? new Deliveries.Match((int) options & QOS, retain, withId(NO_IDS, subscription))
-                : new Deliveries.Match(Math.max(match.qos(), (int) options & QOS), retain || match.retain(),
+                ? new DeliveryTracker.Match((int) options & QOS, retain, withId(NO_IDS, subscription))
+                : new DeliveryTracker.Match(Math.max(match.qos(), (int) options & QOS), retain || match.retain(),
                         withId(match.ids(), subscription));
     }
 
     /** Returns null if the client must not receive a message of the session's queue. */
-    private Deliveries.@Nullable Match match(Delivery delivery, byte[] header) {
+    private DeliveryTracker.@Nullable Match match(Delivery delivery, byte[] header) {
         String topic = delivery.message().address();
         Subscription named = exact.get(topic);
         boolean subscribed = named != null;
-        Deliveries.Match match = named == null ? null : merge(null, named, topic, header);
+        DeliveryTracker.Match match = named == null ? null : merge(null, named, topic, header);
         for (Subscription each : wildcards.values()) {
             if (Subscription.matches(each.key(), topic)) {
                 subscribed = true;
@@ -308,7 +308,7 @@ final class Subscriptions {
         return !subscribed
                 && (state.mayRead(topic)
                         || connection.session().addresses().isDiverted(delivery.message(), delivery.queue()))
-                                ? new Deliveries.Match(1, false, NO_IDS)
+                                ? new DeliveryTracker.Match(1, false, NO_IDS)
                                 : match;
     }
 
@@ -354,7 +354,7 @@ final class Subscriptions {
         protected long send(Delivery delivery) {
             Message message = delivery.message();
             ForeignMessageCache.Converted<byte[]> content = MqttMessageFormat.toMqtt(message);
-            Deliveries.Match match = this == own
+            DeliveryTracker.Match match = this == own
                     ? match(delivery, content.header())
                     : merge(null, subscription, message.address(), content.header());
             if (match == null) {

@@ -7,7 +7,7 @@ import java.io.Console;
 import picocli.CommandLine.Option;
 
 /** A picocli mixin that asks before a destructive action, but only on a terminal, so that scripts never wait. */
-final class Confirmation {
+final class ConfirmationPrompt {
 
     @Option(names = {"-y", "--yes"}, description = "Do not ask for confirmation on a terminal.")
     private boolean confirmed;

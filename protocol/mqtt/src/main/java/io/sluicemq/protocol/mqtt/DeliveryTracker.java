@@ -29,7 +29,7 @@ import org.jspecify.annotations.Nullable;
  * identifier of a delivery with QoS 2 before it is sent, and those with QoS 1 when the connection ends.
  */
 @LoopOwned
-final class Deliveries {
+final class DeliveryTracker {
     /** The stored value of a delivery whose PUBREC has arrived. Otherwise the value is the message's ID. */
     private static final long RELEASED = 0;
 
@@ -93,7 +93,7 @@ final class Deliveries {
     private int inFlight;
     private int lastPacketId;
     private String lastKey = "";
-    private byte[] lastTopic = Topics.toName("").getBytes(UTF_8);
+    private byte[] lastTopic = TopicNames.toName("").getBytes(UTF_8);
     /** Reduces the quota to one delivery. Like the quota, it frees capacity only on an acknowledgement. */
     private boolean memoryShort;
 
@@ -101,7 +101,7 @@ final class Deliveries {
     private boolean stopped;
 
     /** @param onQuotaAvailable runs in a later task, after deliveries have completed or have been sent */
-    Deliveries(MqttConnection connection, ResumableSession state, int quota, Runnable onQuotaAvailable) {
+    DeliveryTracker(MqttConnection connection, ResumableSession state, int quota, Runnable onQuotaAvailable) {
         this.connection = connection;
         this.state = state;
         this.quota = quota;
@@ -233,26 +233,28 @@ final class Deliveries {
             Match match, boolean duplicate, long expiresAtMillis) {
         if (!message.address().equals(lastKey)) {
             lastKey = message.address();
-            lastTopic = Topics.toName(lastKey).getBytes(UTF_8);
+            lastTopic = TopicNames.toName(lastKey).getBytes(UTF_8);
         }
         boolean expires = message.ttlMillis() != Message.NO_TTL && expiresAtMillis != Delivery.NEVER;
         int forwarded = content.header().length - MqttMessageFormat.PROPERTIES_AT;
         int properties = forwarded + match.ids().length + (expires ? 1 + Integer.BYTES : 0);
         int header = 2 + lastTopic.length + (entry.qos > 0 ? 2 : 0)
-                + (connection.isVersion5() ? Wire.varintBytes(properties) + properties : 0);
+                + (connection.isVersion5() ? DataTypeCodec.varintBytes(properties) + properties : 0);
         long length = (long) header + OutgoingBody.length(message.chunks(), content.body());
-        if (length > Wire.MAX_VARINT || 1 + Wire.varintBytes(length) + length > connection.maxPacketBytes()) {
+        if (length > DataTypeCodec.MAX_VARINT
+                || 1 + DataTypeCodec.varintBytes(length) + length > connection.maxPacketBytes()) {
             return null;
         }
-        byte[] start = new byte[1 + Wire.varintBytes(length) + header];
+        byte[] start = new byte[1 + DataTypeCodec.varintBytes(length) + header];
         ByteBuf out = Unpooled.wrappedBuffer(start).clear();
         out.writeByte(Packet.PUBLISH << 4 | (duplicate ? 8 : 0) | entry.qos << 1 | (match.retain() ? 1 : 0));
-        Wire.writeBinary(Wire.writeVarint(out, (int) length), lastTopic);
+        DataTypeCodec.writeBinary(DataTypeCodec.writeVarint(out, (int) length), lastTopic);
         if (entry.qos > 0) {
             out.writeShort(entry.packetId);
         }
         if (connection.isVersion5()) {
-            Wire.writeVarint(out, properties).writeBytes(content.header(), MqttMessageFormat.PROPERTIES_AT, forwarded)
+            DataTypeCodec.writeVarint(out, properties)
+                    .writeBytes(content.header(), MqttMessageFormat.PROPERTIES_AT, forwarded)
                     .writeBytes(match.ids());
             if (expires) {
                 long seconds = Math.ceilDiv(expiresAtMillis - connection.loop().currentTimeMillis(), 1000);
@@ -311,7 +313,7 @@ final class Deliveries {
         boolean refused = reason >= ReasonCode.UNSPECIFIED;
         if (entry == null) {
             if (type == Packet.PUBREC && !refused) {
-                Wire.writeAck(
+                DataTypeCodec.writeAck(
                         connection.out(), Packet.PUBREL, packetId,
                         connection.isVersion5() ? ReasonCode.ID_NOT_FOUND : 0);
             }
@@ -355,7 +357,7 @@ final class Deliveries {
     private void sendRelease(InFlight entry) {
         entry.step = Step.RELEASED;
         if (!stopped) {
-            Wire.writeAck(connection.out(), Packet.PUBREL, entry.packetId, ReasonCode.SUCCESS);
+            DataTypeCodec.writeAck(connection.out(), Packet.PUBREL, entry.packetId, ReasonCode.SUCCESS);
         }
     }
 

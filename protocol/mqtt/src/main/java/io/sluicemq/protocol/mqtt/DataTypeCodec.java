@@ -10,11 +10,11 @@ import java.util.Arrays;
 import org.jspecify.annotations.Nullable;
 
 /** The data types of MQTT 5.0 §1.5. A read beyond the buffer throws {@link IndexOutOfBoundsException}. */
-final class Wire {
+final class DataTypeCodec {
     static final int MAX_VARINT = (1 << 28) - 1;
     static final int MAX_STRING_BYTES = 0xFFFF;
 
-    private Wire() {}
+    private DataTypeCodec() {}
 
     /** Returns -1 if the buffer ends first. */
     static int tryReadVarint(ByteBuf in) {
