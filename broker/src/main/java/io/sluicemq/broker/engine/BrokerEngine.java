@@ -123,7 +123,7 @@ public final class BrokerEngine implements BridgeBroker {
         queueIds.add(1 + (store == null ? 0 : store.recovery().highestQueueId()));
         for (String name : config.virtualHosts()) {
             VirtualHost host = newHost(name, config);
-            loops.forEach(loop -> host.shard(loop.index()).open());
+            loops.forEach(loop -> host.queueHost(loop.index()).open());
             register(host);
         }
         if (store != null) {
@@ -164,7 +164,7 @@ public final class BrokerEngine implements BridgeBroker {
             if (!hosts.containsKey(name)) {
                 VirtualHost host = newHost(name, config.withAddressSettings(settings).withVirtualHostLimits(limits));
                 for (LoopContext context : contexts) {
-                    context.loop.execute(host.shard(context.loop.index())::open);
+                    context.loop.execute(host.queueHost(context.loop.index())::open);
                 }
                 host.applyRoutingRules();
                 register(host);

@@ -39,20 +39,20 @@ final class QueueJournalAdapter implements QueueJournal {
 
     private final Queue queue;
     private final LoopContext context;
-    private final VirtualHostShard shard;
+    private final LoopQueueHost queueHost;
     private final LogRateLimiter failures = new LogRateLimiter(TimeUnit.SECONDS.toNanos(60));
 
-    QueueJournalAdapter(Queue queue, LoopContext context, VirtualHostShard shard) {
+    QueueJournalAdapter(Queue queue, LoopContext context, LoopQueueHost queueHost) {
         this.queue = queue;
         this.context = context;
-        this.shard = shard;
+        this.queueHost = queueHost;
     }
 
     @Override
     public void recordRemoval(long position, int share, @Nullable Completion completion) {
         context.requireJournal().removed(queue.id(), position, share, completion);
         if (hasTombstone() && !queue.persistence().hasJournaledDeadLetters()) {
-            shard.deleteFromJournal(queue);
+            queueHost.deleteFromJournal(queue);
         }
     }
 
@@ -135,7 +135,7 @@ final class QueueJournalAdapter implements QueueJournal {
 
     @Override
     public void whenWritable(Runnable task) {
-        shard.whenWritable(task);
+        queueHost.whenWritable(task);
     }
 
     @Override
@@ -198,7 +198,7 @@ final class QueueJournalAdapter implements QueueJournal {
                 context.counters.increment(Counter.PAGED_IN);
                 context.counters.add(Counter.PAGED_IN_BYTES, payload.remaining());
                 try {
-                    Message message = shard.decode(payload);
+                    Message message = queueHost.decode(payload);
                     decodeError = corruption(message);
                     if (decodeError == null) {
                         batch.onMessage(message);

@@ -463,7 +463,7 @@ public final class TopologyWriter {
         boolean durable = id != 0 && options.durable() && !owned;
         CapacityAccount account = host.newAccount(spec, context.loop);
         Queue queue = new Queue(new QueueDefinition(spec, options, id, durable, owned ? session : null, account),
-                host.shard(context.loop.index()));
+                host.queueHost(context.loop.index()));
         queue.configure(host.settings());
         QueueProxy proxy = new QueueProxy(queue, context, user.id(), ownership);
         TopologyRecord record = null;
@@ -641,7 +641,7 @@ public final class TopologyWriter {
         QueueOptions options = each.optionsWith(host.filters());
         CapacityAccount account = host.newAccount(each.spec(), context.loop);
         Queue queue = new Queue(new QueueDefinition(each.spec(), options, each.id(), true, null, account),
-                host.shard(context.loop.index()));
+                host.queueHost(context.loop.index()));
         queue.configure(host.settings());
         return new QueueProxy(queue, context, each.declaredBy(), RecoveredOwnership.of(each));
     }

@@ -71,7 +71,7 @@ public final class VirtualHost implements RoutingView {
     /** The consumers of all subscriptions of each topic. */
     final PerNameCounter topicConsumers = new PerNameCounter();
     private final LoopContext home;
-    private final VirtualHostShard[] shards;
+    private final LoopQueueHost[] queueHosts;
     private final LoopContext[] contexts;
     private final CreditRegistry[] credits;
     private final ConcurrentCounter routeWatchers = new ConcurrentCounter();
@@ -117,9 +117,9 @@ public final class VirtualHost implements RoutingView {
         this.queueIds = queueIds;
         this.contexts = contexts;
         this.credits = credits;
-        this.shards = new VirtualHostShard[contexts.length];
+        this.queueHosts = new LoopQueueHost[contexts.length];
         for (int i = 0; i < contexts.length; i++) {
-            shards[i] = new VirtualHostShard(this, contexts[i]);
+            queueHosts[i] = new LoopQueueHost(this, contexts[i]);
         }
         AddressLimits ownLimits = config.virtualHostLimits().get(name);
         this.account = new SnapshotRef<@Nullable CapacityAccount>(
@@ -302,7 +302,7 @@ public final class VirtualHost implements RoutingView {
     private void retryDeadLetters(Loop here) {
         if (routeWatchers.sum() > 0) {
             for (LoopContext context : contexts) {
-                here.send(context.loop, shards[context.loop.index()]::retryDeadLetters);
+                here.send(context.loop, queueHosts[context.loop.index()]::retryDeadLetters);
             }
         }
     }
@@ -562,8 +562,8 @@ public final class VirtualHost implements RoutingView {
         return ruleApplier;
     }
 
-    public VirtualHostShard shard(int loopIndex) {
-        return shards[loopIndex];
+    public LoopQueueHost queueHost(int loopIndex) {
+        return queueHosts[loopIndex];
     }
 
     /** Runs {@code task} on the topology's loop, after any postponed changes. */

@@ -56,7 +56,7 @@ public final class VirtualHostDeletion {
                 .thenCompose(
                         _ -> forEach(host.streamMarks()::records, mark -> host.streamMarks().forget(mark.stream())))
                 .thenCompose(_ -> forEach(() -> contexts,
-                        context -> context.loop.execute(host.shard(context.loop.index())::close)))
+                        context -> context.loop.execute(host.queueHost(context.loop.index())::close)))
                 .thenCompose(_ -> awaitDurable());
     }
 

@@ -81,7 +81,7 @@ public final class EngineInspector {
 
     /** Whether dead-lettering from the queue waits for address or journal capacity. */
     public boolean deadLettersBlocked(Queue queue) {
-        return host() != null && host().shard(queue.loop().index()).deadLettersFor(queue).hasBlockedDeadLetters();
+        return host() != null && host().queueHost(queue.loop().index()).deadLettersFor(queue).hasBlockedDeadLetters();
     }
 
     /**
@@ -120,7 +120,7 @@ public final class EngineInspector {
         for (int i = 0; i < engine.loops(); i++) {
             engine.sessions(i).all().forEach(client -> add(client.producers().admission(), all));
             if (host() != null) {
-                add(host().shard(i).admission(), all);
+                add(host().queueHost(i).admission(), all);
             }
         }
         return all;

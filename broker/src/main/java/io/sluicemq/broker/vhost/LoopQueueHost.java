@@ -28,7 +28,7 @@ import org.jspecify.annotations.Nullable;
 
 /** One virtual host on one loop: connects its queues there to the journal, dead-lettering and the topology. */
 @LoopOwned
-public final class VirtualHostShard implements QueueHost {
+public final class LoopQueueHost implements QueueHost {
 
     private final VirtualHost host;
     private final LoopContext context;
@@ -37,7 +37,7 @@ public final class VirtualHostShard implements QueueHost {
     private final List<Runnable> awaitingJournal = new ArrayList<>(0);
     private final Runnable capacityListener = this::onJournalCapacity;
 
-    VirtualHostShard(VirtualHost host, LoopContext context) {
+    LoopQueueHost(VirtualHost host, LoopContext context) {
         this.host = host;
         this.context = context;
         this.services = new QueueServices(
