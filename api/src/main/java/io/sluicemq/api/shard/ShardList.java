@@ -1,0 +1,48 @@
+package io.sluicemq.api.shard;
+
+import io.sluicemq.api.bridge.BridgeUrl;
+import java.util.List;
+import java.util.Optional;
+
+/**
+ * The shards, as one of them knows them.
+ *
+ * @param self the name of this shard
+ * @param owner the name of the shard that owns the definitions
+ * @param shards all shards, including this one, in the same order everywhere
+ */
+public record ShardList(String self, String owner, List<Shard> shards) {
+
+    /**
+     * A single broker or a cluster.
+     *
+     * @param urls the messaging listener of each of its nodes
+     * @param draining whether an operator is moving its messages and clients to the other shards
+     */
+    public record Shard(String name, List<BridgeUrl> urls, boolean draining) {
+        public Shard {
+            urls = List.copyOf(urls);
+        }
+    }
+
+    public ShardList {
+        shards = List.copyOf(shards);
+    }
+
+    public Optional<Shard> find(String name) {
+        return shards.stream().filter(each -> each.name().equals(name)).findFirst();
+    }
+
+    /** Returns the other shards. */
+    public List<Shard> peers() {
+        return shards.stream().filter(each -> !each.name().equals(self)).toList();
+    }
+
+    public boolean isOwner() {
+        return self.equals(owner);
+    }
+
+    public boolean isDraining(String name) {
+        return find(name).filter(Shard::draining).isPresent();
+    }
+}
