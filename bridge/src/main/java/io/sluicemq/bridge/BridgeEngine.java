@@ -7,7 +7,9 @@ import io.sluicemq.api.bridge.BridgeAdmin;
 import io.sluicemq.api.bridge.BridgeConfig;
 import io.sluicemq.api.bridge.BridgeQueueSpec;
 import io.sluicemq.api.bridge.BridgeStatus;
+import io.sluicemq.api.bridge.BridgeTlsConfig;
 import io.sluicemq.api.bridge.InDoubtMessages;
+import io.sluicemq.api.shard.ShardNetwork;
 import io.sluicemq.api.topology.TopologyOperations;
 import io.sluicemq.api.transport.TransportConnection;
 import io.sluicemq.base.Loop;
@@ -17,6 +19,7 @@ import io.sluicemq.protocol.amqp10.codec.Amqp10Exception;
 import io.sluicemq.protocol.amqp10.message.StoredMessageCodec;
 import io.sluicemq.protocol.amqp10.peer.PeerConnection;
 import java.util.ArrayList;
+import java.util.Collection;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -46,6 +49,7 @@ public final class BridgeEngine implements BridgeAdmin {
     private final AbsentPeerMonitor absentPeers;
     private final BridgeReports reports;
     private final LoginRetryLimiter loginRetries = new LoginRetryLimiter();
+    private final ShardLinks shards;
     private final Map<String, PeerDialer> configured = new LinkedHashMap<>();
     private final Map<PeerKey, BridgedPeer> accepted = new LinkedHashMap<>();
     /** The users of the configured entries' local sessions. */
@@ -64,6 +68,7 @@ public final class BridgeEngine implements BridgeAdmin {
         this.inDoubt = new InDoubtReleaser(environment.broker());
         this.absentPeers = new AbsentPeerMonitor(environment.broker(), environment.absentPeerTimeout());
         this.reports = new BridgeReports(this, environment.admin());
+        this.shards = new ShardLinks(this, home);
     }
 
     /** Returns the AMQP 1.0 protocol for the listeners. It serves clients as well as other brokers. */
@@ -83,6 +88,10 @@ public final class BridgeEngine implements BridgeAdmin {
         return inDoubt;
     }
 
+    ShardLinks shards() {
+        return shards;
+    }
+
     void withLoginRetries(Consumer<LoginRetryLimiter> task) {
         home.execute(() -> task.accept(loginRetries));
     }
@@ -93,7 +102,8 @@ public final class BridgeEngine implements BridgeAdmin {
 
     /** Returns whether a user, or the entry that it stands for, can no longer run links. */
     boolean isRevoked(String user) {
-        return !entryUsers.get().contains(user) && environment.authenticator().isLinkAccessRevoked(user);
+        return !entryUsers.get().contains(user) && !user.equals(ShardNetwork.USER)
+                && environment.authenticator().isLinkAccessRevoked(user);
     }
 
     // ---- configured entries
@@ -132,8 +142,7 @@ public final class BridgeEngine implements BridgeAdmin {
         List<CompletableFuture<?>> steps = new ArrayList<>();
         for (BridgeConfig config : configs) {
             if (!configured.containsKey(config.name())) {
-                nextLoop = (nextLoop + 1) % environment.loops().size();
-                PeerDialer dialer = new PeerDialer(this, config, environment.loops().get(nextLoop));
+                PeerDialer dialer = newDialer(config);
                 configured.put(config.name(), dialer);
                 inDoubt.restartTimeout(dialer.entry());
                 steps.add(on(dialer.loop(), dialer::start));
@@ -144,16 +153,35 @@ public final class BridgeEngine implements BridgeAdmin {
         return allOf(steps);
     }
 
+    PeerDialer newDialer(BridgeConfig config) {
+        nextLoop = (nextLoop + 1) % environment.loops().size();
+        return new PeerDialer(this, config, environment.loops().get(nextLoop));
+    }
+
+    /**
+     * Runs a data connection to each connected shard for each virtual host. Call before the network starts, and again
+     * when the virtual hosts or the credentials change. The result does not wait for any connection.
+     */
+    public CompletableFuture<Void> applyShards(
+            ShardNetwork network, Collection<String> virtualHosts, String secret, BridgeTlsConfig tls) {
+        shards.join(network);
+        ShardLinks.Settings settings = new ShardLinks.Settings(List.copyOf(virtualHosts), secret, tls);
+        return on(home, () -> {
+            shards.apply(settings);
+            return CompletableFuture.completedFuture(null);
+        });
+    }
+
     private static boolean isObsolete(String virtualHost, TopologyOperations.QueueSpec queue,
             List<BridgeConfig> configs) {
         String link = requireNonNull(BridgeQueueSpec.linkOf(queue));
-        return BridgeEntry.nameOf(link).equals(link)
+        return BridgeEntry.isConfigured(link)
                 && configs.stream().noneMatch(config -> config.virtualHost().equals(virtualHost)
                         && new BridgedTopics(BridgeEntry.of(config)).uses(queue.name()));
     }
 
     private static boolean isRemoved(InDoubtMessages messages, List<BridgeConfig> configs) {
-        return BridgeEntry.nameOf(messages.link()).equals(messages.link())
+        return BridgeEntry.isConfigured(messages.link())
                 && configs.stream().noneMatch(config -> config.name().equals(messages.link())
                         && config.virtualHost().equals(messages.virtualHost()));
     }
@@ -162,12 +190,13 @@ public final class BridgeEngine implements BridgeAdmin {
     public CompletableFuture<Void> stop() {
         return on(home, () -> {
             stopped = true;
+            shards.stop();
             return allOf(entries().map(entry -> on(entry.loop(), () -> entry.stop(false))).toList());
         });
     }
 
     private Stream<RunningEntry> entries() {
-        return Stream.concat(configured.values().stream(), accepted.values().stream());
+        return Stream.of(configured.values(), shards.dialers(), accepted.values()).flatMap(Collection::stream);
     }
 
     // ---- entries of other brokers
@@ -185,6 +214,9 @@ public final class BridgeEngine implements BridgeAdmin {
             entry = BridgeEntry.read(new LinkProperties(open.getProperties()));
         } catch (IllegalArgumentException e) {
             throw Amqp10Exception.connection(AmqpError.INVALID_FIELD, "invalid open frame: " + e.getMessage());
+        }
+        if (entry.isShard() && shards.refusal(entry.name(), user) instanceof String refusal) {
+            throw Amqp10Exception.connection(AmqpError.NOT_ALLOWED, refusal);
         }
         String address = transport.name().split(" -> ", -1)[0];
         return new BridgedPeer(this, entry, transport.loop(), address, user, new AcceptedPeerListener(user.name()));

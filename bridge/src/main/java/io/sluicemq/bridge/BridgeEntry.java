@@ -1,6 +1,7 @@
 package io.sluicemq.bridge;
 
 import io.sluicemq.api.bridge.BridgeConfig;
+import io.sluicemq.api.bridge.BridgeConsumerSpec;
 import io.sluicemq.api.bridge.BridgePolicy;
 import io.sluicemq.api.topology.PublishDestination;
 import java.time.Duration;
@@ -42,13 +43,27 @@ record BridgeEntry(
     private static final Symbol IN_DOUBT = LinkProperties.key("in-doubt-timeout");
 
     static BridgeEntry of(BridgeConfig config) {
+        if (config.policy().mode() == BridgePolicy.Mode.SHARD) {
+            return ofShard(config.name(), true);
+        }
         return new BridgeEntry(
                 config.name(), config.name(), true, config.policy(), config.peer().addressTemplate(),
                 config.peer().maxRetryInterval(), config.inDoubtTimeout());
     }
 
+    /** Returns the entry for the shard with this name. Its key does not depend on which side connects. */
+    static BridgeEntry ofShard(String peer, boolean connects) {
+        return new BridgeEntry(peer, BridgeConsumerSpec.SHARD_PREFIX + peer, connects, ShardLinks.POLICY, null,
+                ShardLinks.MAX_RETRY_INTERVAL, null);
+    }
+
     /** @throws IllegalArgumentException if a property is missing or invalid */
     static BridgeEntry read(LinkProperties open) {
+        if (open.text(LinkProperties.SHARD) != null) {
+            return ofShard(open.name(LinkProperties.SHARD), false);
+        } else if (isShardKey(open.name(NAME)) || open.name(MODE).equals(BridgePolicy.Mode.SHARD.name())) {
+            throw new IllegalArgumentException("the entry's name or mode is reserved for shards");
+        }
         BridgePolicy policy = new BridgePolicy(
                 BridgePolicy.Mode.valueOf(open.name(MODE)), open.list(QUEUES), open.list(EXCLUDE), open.list(TOPICS),
                 BridgePolicy.DispatchType.valueOf(open.name(DISPATCH)), open.number(WINDOW, 0, Long.MAX_VALUE),
@@ -79,7 +94,23 @@ record BridgeEntry(
                 .put(IN_DOUBT, inDoubtTimeout == null ? null : inDoubtTimeout.toMillis());
     }
 
+    static boolean isShardKey(String key) {
+        return key.startsWith(BridgeConsumerSpec.SHARD_PREFIX);
+    }
+
+    /** Returns whether a key belongs to an entry of this broker's configuration, present or past. */
+    static boolean isConfigured(String key) {
+        return nameOf(key).equals(key);
+    }
+
+    boolean isShard() {
+        return policy.mode() == BridgePolicy.Mode.SHARD;
+    }
+
     static String nameOf(String key) {
+        if (isShardKey(key)) {
+            return key.substring(BridgeConsumerSpec.SHARD_PREFIX.length());
+        }
         int separator = key.indexOf(KEY_SEPARATOR);
         return separator < 0 ? key : key.substring(0, separator);
     }
@@ -96,7 +127,7 @@ record BridgeEntry(
     }
 
     boolean pullsExcessCapacity() {
-        return policy.mode() == BridgePolicy.Mode.FEDERATION && policy.consumerWindowBytes() == 0;
+        return isShard() || policy.mode() == BridgePolicy.Mode.FEDERATION && policy.consumerWindowBytes() == 0;
     }
 
     String label() {

@@ -101,6 +101,8 @@ final class BridgedPeer implements PeerConnection.Handler, RunningEntry {
     private @Nullable BrokerSession session;
     private @Nullable BridgeOperations operations;
     private @Nullable PeerConnection connection;
+    /** Null unless the peer is a shard. */
+    private @Nullable PartitionRoutes partitions;
     private PeerDialect dialect = PeerDialect.GENERIC;
     private String node = "";
     private long maxMessageBytes;
@@ -268,7 +270,9 @@ final class BridgedPeer implements PeerConnection.Handler, RunningEntry {
         LinkProperties properties = new LinkProperties()
                 .put(LinkProperties.NODE, operations().nodeId())
                 .put(LinkProperties.MAX_MESSAGE_BYTES, limit);
-        if (entry.configuredHere()) {
+        if (entry.isShard()) {
+            properties.put(LinkProperties.SHARD, engine.shards().list().self());
+        } else if (entry.configuredHere()) {
             entry.write(properties);
         }
         return properties.map();
@@ -293,7 +297,12 @@ final class BridgedPeer implements PeerConnection.Handler, RunningEntry {
             running = true;
             emit(BrokerEvent.Kind.LINK_CONNECTED, "");
             topics.start();
-            watchQueues();
+            if (entry.isShard()) {
+                partitions = new PartitionRoutes(this);
+                partitions.start();
+            } else {
+                watchQueues();
+            }
             resolveInDoubt();
         }
     }
@@ -305,6 +314,9 @@ final class BridgedPeer implements PeerConnection.Handler, RunningEntry {
 
     /** Reads the peer's identity and limits; returns why the entry cannot run with it, or null. */
     private @Nullable String identify(LinkProperties open) {
+        if (entry.isShard() && !entry.name().equals(open.text(LinkProperties.SHARD))) {
+            return "the broker at " + address + " is not shard '" + entry.name() + "'";
+        }
         if (isForeign()) {
             node = address;
             if (entry.policy().duplex()) {
@@ -355,6 +367,9 @@ final class BridgedPeer implements PeerConnection.Handler, RunningEntry {
      * other names. It pulls from the queue of its own name if it takes only some of the address's messages.
      */
     private String remoteAddress(String queue) {
+        if (entry.isShard()) {
+            return queue;
+        }
         String address = addressOf(queue);
         boolean byAddress = names.test(address) && (!entry.onDemand() || queue.equals(onlyQueueOf(address)));
         return names.remoteAddress(byAddress ? address : queue, dialect);
@@ -415,7 +430,7 @@ final class BridgedPeer implements PeerConnection.Handler, RunningEntry {
 
     // ---- routes
 
-    private QueueRoute route(String queue, String remoteAddress, boolean outgoing) {
+    QueueRoute route(String queue, String remoteAddress, boolean outgoing) {
         return route(queue, remoteAddress, outgoing, null);
     }
 
@@ -438,10 +453,10 @@ final class BridgedPeer implements PeerConnection.Handler, RunningEntry {
         if (isForeign() || source == null || target == null || !isQueueName(source) || !isQueueName(target)) {
             throw Amqp10Exception.link(AmqpError.INVALID_FIELD, "a link between brokers must join two queues");
         }
-        if (routes.size() >= MAX_ROUTES) {
+        if (routes.size() >= MAX_ROUTES && !entry.isShard()) {
             throw Amqp10Exception.link(AmqpError.RESOURCE_LIMIT_EXCEEDED, "the connection has too many links");
         }
-        String queue = outgoing ? onlyQueueOf(source) : target;
+        String queue = !outgoing ? target : entry.isShard() ? source : onlyQueueOf(source);
         if (!outgoing && new LinkProperties(request.getProperties()).flag(LinkProperties.RESOLVE_ONLY)) {
             queue = QueueRoute.NO_QUEUE;
             if (routes.get(RouteKey.of(target, source, false)) instanceof QueueRoute refused) {
@@ -453,7 +468,7 @@ final class BridgedPeer implements PeerConnection.Handler, RunningEntry {
         } else if (!entry.transfers(outgoing)
                 || queue.startsWith(BridgeQueueSpec.PREFIX)
                 || outgoing != entry.onDemand()
-                || (entry.configuredHere() && !names.includes(queue, addressOf(queue)))) {
+                || (entry.configuredHere() && !entry.isShard() && !names.includes(queue, addressOf(queue)))) {
             // The session of an outbound connection has all permissions, so only the entry restricts the peer.
             throw Amqp10Exception.link(
                     AmqpError.UNAUTHORIZED_ACCESS,
@@ -463,6 +478,13 @@ final class BridgedPeer implements PeerConnection.Handler, RunningEntry {
         return outgoing
                 ? route.accept(new RouteSender(route, RouteSender.Purpose.PULL))
                 : route.accept(new RouteReceiver(route, null));
+    }
+
+    @Override
+    public void onProperties(Map<Symbol, Object> properties) {
+        if (running && partitions != null) {
+            partitions.onProperties(new LinkProperties(properties));
+        }
     }
 
     private static boolean isQueueName(String name) {
@@ -528,6 +550,9 @@ final class BridgedPeer implements PeerConnection.Handler, RunningEntry {
         running = false;
         afterRoutes = then;
         watches.forEach(BridgeOperations.Watch::close);
+        if (partitions != null) {
+            partitions.stop();
+        }
         List.copyOf(routes.values()).forEach(QueueRoute::update);
         continueIfNoRoutes();
     }

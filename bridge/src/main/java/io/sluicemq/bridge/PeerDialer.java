@@ -8,6 +8,7 @@ import io.sluicemq.api.bridge.BridgeState;
 import io.sluicemq.api.bridge.BridgeStatus;
 import io.sluicemq.api.bridge.BridgeUrl;
 import io.sluicemq.api.bridge.OutboundConnector;
+import io.sluicemq.api.shard.ShardNetwork;
 import io.sluicemq.api.transport.ProtocolEngine;
 import io.sluicemq.api.transport.TransportConnection;
 import io.sluicemq.base.LogEvent;
@@ -61,7 +62,7 @@ final class PeerDialer implements RunningEntry, OutboundConnector.ConnectHandler
         this.config = config;
         this.entry = BridgeEntry.of(config);
         this.loop = loop;
-        this.user = UserPrincipal.named(entry.label(), UserAccess.ALL.withLink(true));
+        this.user = UserPrincipal.named(entry.isShard() ? ShardNetwork.USER : entry.label(), UserAccess.ALL.withLink(true));
         this.backoff = new RetryBackoff(
                 entry.maxRetryInterval(), engine.environment().jitterSeed() + entry.name().hashCode());
         this.timer = new BridgeTimer(loop);

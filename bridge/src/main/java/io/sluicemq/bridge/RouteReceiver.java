@@ -132,7 +132,7 @@ final class RouteReceiver extends RouteLink implements PeerReceiver.Handler {
             updateCredit();
         } else if (link != null) {
             open();
-        } else if (declaration == null && !peer.isForeign()) {
+        } else if (declaration == null && !peer.isForeign() && !peer.entry().isShard()) {
             peer.session().topology().describeQueue(route.queue(), request(found -> declaration = found));
         } else if (!attachRequested) {
             attachRequested = true;
@@ -150,7 +150,7 @@ final class RouteReceiver extends RouteLink implements PeerReceiver.Handler {
         if (!peer.isForeign()) {
             return attach.setProperties(new LinkProperties()
                     .putList(LinkProperties.SOURCES, DemandCodec.encode(requested))
-                    .put(LinkProperties.CREATE, mayCreateSource(requireNonNull(declaration)) ? true : null)
+                    .put(LinkProperties.CREATE, declaration != null && mayCreateSource(declaration) ? true : null)
                     .map());
         }
         if (DemandCodec.filter(requested, peer::compileSelector) instanceof MessageFilter filter) {

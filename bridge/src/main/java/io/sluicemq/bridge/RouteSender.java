@@ -266,6 +266,9 @@ final class RouteSender extends RouteLink implements PeerSender.Handler, BridgeC
             route.setState(BridgeState.NO_DEMAND, List.of());
         } else if (remoteState != null) {
             route.setState(remoteState, remoteReasons);
+            if (remoteState == BridgeState.NO_ROOM && peer.entry().isShard()) {
+                peer.engine().shards().onTargetFull(peer.session().virtualHost(), route.queue());
+            }
         } else if (peer.isForeign() && credit() == 0 && unsettled() == 0) {
             route.setState(BridgeState.NO_ROOM, List.of("the peer grants no credit"));
         } else {

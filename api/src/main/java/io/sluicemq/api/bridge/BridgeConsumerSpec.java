@@ -22,4 +22,12 @@ public record BridgeConsumerSpec(
         int maxHops,
         @Nullable MessageFilter filter,
         long maxMessageBytes,
-        boolean numbered) {}
+        boolean numbered) {
+
+    /** Followed by the peer's name, it identifies the link to another shard. No other link may use it. */
+    public static final String SHARD_PREFIX = "amq.shard.";
+
+    public boolean isBetweenShards() {
+        return link.startsWith(SHARD_PREFIX);
+    }
+}

@@ -26,11 +26,17 @@ public record BridgePolicy(
     public enum Mode {
         BRIDGE_ALWAYS,
         BRIDGE_ON_DEMAND,
-        FEDERATION;
+        FEDERATION,
+        /** The data connection between two shards, which is not configured as an entry. */
+        SHARD;
 
-        /** Returns {@code bridge} or {@code federation}. */
+        /** Returns {@code bridge}, {@code federation} or {@code shard}. */
         public String kind() {
-            return this == FEDERATION ? "federation" : "bridge";
+            return switch (this) {
+                case BRIDGE_ALWAYS, BRIDGE_ON_DEMAND -> "bridge";
+                case FEDERATION -> "federation";
+                case SHARD -> "shard";
+            };
         }
     }
 

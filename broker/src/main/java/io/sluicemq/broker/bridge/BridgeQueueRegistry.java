@@ -20,9 +20,16 @@ public final class BridgeQueueRegistry {
 
     private final VirtualHost host;
     private final Map<String, BridgeQueue> queues = new HashMap<>();
+    private final PartitionRegistry partitions;
 
     public BridgeQueueRegistry(VirtualHost host) {
         this.host = host;
+        this.partitions = new PartitionRegistry(host);
+    }
+
+    /** May be called from any loop. */
+    public PartitionRegistry partitions() {
+        return partitions;
     }
 
     void update(BridgeSession session, BridgeQueueSpec spec, @Nullable List<BridgeInterest> interests,

@@ -71,7 +71,23 @@ public final class SessionBridgeOperations implements BridgeOperations {
 
     @Override
     public Watch watch(QueueWatchSpec spec, QueueListener listener) {
-        QueueWatch watch = new QueueWatch(this, spec, listener);
+        return start(new QueueWatch(this, spec, listener, false));
+    }
+
+    @Override
+    public Selection watchSelected(QueueWatchSpec spec, QueueListener listener) {
+        return start(new QueueWatch(this, spec, listener, true));
+    }
+
+    private QueueWatch start(QueueWatch watch) {
+        resources.add(watch);
+        watch.start();
+        return watch;
+    }
+
+    @Override
+    public Watch watchSupply(SupplyListener listener) {
+        SupplyWatch watch = new SupplyWatch(this, registry.partitions(), listener);
         resources.add(watch);
         watch.start();
         return watch;
@@ -86,7 +102,7 @@ public final class SessionBridgeOperations implements BridgeOperations {
             callback.onFailure(denied);
         } else if (queue == null) {
             callback.onFailure(session.host().noQueue(spec.queue()));
-        } else if (queue.queue().isLockedFor(session) || isPrivate(queue)) {
+        } else if (queue.queue().isLockedFor(session) || isPrivate(queue, spec)) {
             callback.onFailure(new BrokerError.Locked(spec.queue(), session.virtualHost()));
         } else if (checkName(spec.link() + spec.peerNode(), callback)) {
             BridgeConsumerProxy proxy = new BridgeConsumerProxy(this, queue, spec, target);
@@ -96,8 +112,9 @@ public final class SessionBridgeOperations implements BridgeOperations {
     }
 
     /** The peer names the queue, and a pattern such as {@code #} matches any name. */
-    private boolean isPrivate(QueueProxy proxy) {
-        return !QueueWatch.isLinkable(proxy) && !proxy.ownership().is(Ownership.Kind.INTERNAL);
+    private boolean isPrivate(QueueProxy proxy, BridgeConsumerSpec link) {
+        boolean linkable = link.isBetweenShards() ? proxy.isShared() : QueueWatch.isLinkable(proxy);
+        return !linkable && !proxy.ownership().is(Ownership.Kind.INTERNAL);
     }
 
     LongHashSet skipped(LinkedQueue key) {

@@ -15,12 +15,15 @@ import io.sluicemq.api.bridge.InDoubtMessages;
 import io.sluicemq.api.message.DuplicateId;
 import io.sluicemq.api.message.MessageEncoder;
 import io.sluicemq.api.session.BrokerSession;
+import io.sluicemq.api.shard.ShardList;
+import io.sluicemq.api.shard.ShardNetwork;
 import io.sluicemq.api.topology.TopologyOperations;
 import io.sluicemq.base.ConcurrentCounter;
 import io.sluicemq.base.CopyOnWriteMap;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.PerNameCounter;
 import io.sluicemq.base.SharedBudget;
+import io.sluicemq.base.SnapshotRef;
 import io.sluicemq.broker.admin.AddressStateCollector;
 import io.sluicemq.broker.admin.AdminMessageFactory;
 import io.sluicemq.broker.admin.BlockingEpisodeRecorder;
@@ -85,6 +88,7 @@ public final class BrokerEngine implements BridgeBroker {
     private final Map<String, VirtualHost> hosts = new CopyOnWriteMap<>();
 
     private final Map<VirtualHost, BridgeQueueRegistry> linkQueues = new CopyOnWriteMap<>();
+    private final SnapshotRef<@Nullable ShardNetwork> shards = new SnapshotRef<>(null);
     private final UUID secret;
     private final String brokerId;
     private @Nullable CheckpointCoordinator checkpoints;
@@ -144,7 +148,27 @@ public final class BrokerEngine implements BridgeBroker {
         contexts[0].duplicateIds.addVirtualHost(DuplicateId.hashOfVirtualHost(host.name()),
                 host.shares().of(Budget.DUPLICATE_IDS), host.shares().of(Budget.PRODUCER_SEQUENCES));
         linkQueues.put(host, new BridgeQueueRegistry(host));
+        if (shards.get() instanceof ShardNetwork network) {
+            join(host, network);
+        }
         hosts.put(host.name(), host);
+    }
+
+    /** Makes the broker a shard. Call once, before the network starts and before clients connect. */
+    public void joinShards(ShardNetwork network) {
+        shards.publish(network);
+        hosts.values().forEach(host -> join(host, network));
+        network.addListener(new ShardNetwork.Listener() {
+            @Override
+            public void onListChanged(ShardList list) {
+                linkQueues.forEach((host, queues) -> host.home().loop.execute(queues.partitions()::update));
+            }
+        });
+    }
+
+    private void join(VirtualHost host, ShardNetwork network) {
+        host.joinShards(network);
+        host.home().loop.execute(requireNonNull(linkQueues.get(host)).partitions()::start);
     }
 
     /** A live view of the virtual hosts' names. Thread-safe. */

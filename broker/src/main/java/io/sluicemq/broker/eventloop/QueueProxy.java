@@ -8,6 +8,7 @@ import io.sluicemq.api.message.ConnectionIdentity;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.producer.Producer;
 import io.sluicemq.api.topology.Ownership;
+import io.sluicemq.api.topology.SubscriptionInfo;
 import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
 import io.sluicemq.base.Loop;
 import io.sluicemq.broker.journal.BrokerJournal;
@@ -31,6 +32,14 @@ public record QueueProxy(Queue queue, LoopContext home, @Nullable String declare
     @Override
     public QueueSpec spec() {
         return queue.spec();
+    }
+
+    /** Returns whether every shard has a partition of the queue. Any other queue is local to one shard. */
+    public boolean isShared() {
+        boolean ownSubscription = ownership.user() != null && spec().isNonDurableSubscription()
+                && !SubscriptionInfo.of(spec().arguments()).shared();
+        return queue.owner() == null && !ownSubscription
+                && !ownership.is(Ownership.Kind.TEMPORARY) && !ownership.is(Ownership.Kind.INTERNAL);
     }
 
     /**

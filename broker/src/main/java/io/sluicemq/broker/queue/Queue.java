@@ -18,6 +18,7 @@ import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.capacity.CapacityAccount;
 import io.sluicemq.broker.capacity.StoredMessageCharges;
 import io.sluicemq.broker.queue.bridge.QueueBridges;
+import io.sluicemq.broker.queue.bridge.SupplyTracker;
 import io.sluicemq.broker.queue.context.QueueDefinition;
 import io.sluicemq.broker.queue.context.QueueJournal;
 import io.sluicemq.broker.queue.enqueue.OverflowPolicyHandler;
@@ -411,8 +412,21 @@ public final class Queue {
     public QueueBridges bridges() {
         parts.loop().assertCurrent();
         if (parts.bridges == null) {
-            parts.bridges = new QueueBridges(parts, parts.dispatcher);
+            parts.bridges = new QueueBridges(parts, parts.dispatcher, () -> parts.supply);
         }
         return parts.bridges;
+    }
+
+    /** Makes the queue a partition, or updates whether its shard is draining. Only the first listener is kept. */
+    public void trackSupply(SupplyTracker.Listener listener, boolean draining) {
+        parts.loop().assertCurrent();
+        if (parts.supply == null) {
+            parts.supply = new SupplyTracker(parts, listener, parts.scheduled::releaseEarly, () -> {
+                if (parts.bridges != null) {
+                    parts.bridges.onSupplyChanged();
+                }
+            });
+        }
+        parts.supply.setDraining(draining);
     }
 }

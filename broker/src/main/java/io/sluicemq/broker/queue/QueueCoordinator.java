@@ -18,6 +18,7 @@ import io.sluicemq.broker.capacity.CapacityAccount;
 import io.sluicemq.broker.event.EventSource;
 import io.sluicemq.broker.history.TrafficSeries;
 import io.sluicemq.broker.queue.bridge.QueueBridges;
+import io.sluicemq.broker.queue.bridge.SupplyTracker;
 import io.sluicemq.broker.queue.context.QueueCounters;
 import io.sluicemq.broker.queue.context.QueueDefinition;
 import io.sluicemq.broker.queue.dispatch.AckHandler;
@@ -72,6 +73,10 @@ final class QueueCoordinator extends QueueState {
     /** Null until a bridge to another broker uses the queue. */
     @Nullable
     QueueBridges bridges;
+    /** Null unless the queue is a partition on a shard. */
+    @Nullable
+    SupplyTracker supply;
+
     /** Null until an XA branch uses the queue. */
     @Nullable
     PreparedMessages prepared;
@@ -127,6 +132,11 @@ final class QueueCoordinator extends QueueState {
             }
         }
         services.events().emit(kind, account().virtualHost(), name(), "", fields);
+    }
+
+    @Override
+    public int scheduledCount() {
+        return scheduled.size();
     }
 
     @Override
@@ -268,6 +278,9 @@ final class QueueCoordinator extends QueueState {
         }
         if (bridges != null) {
             bridges.demand().onChanged();
+        }
+        if (supply != null) {
+            supply.onChanged();
         }
     }
 

@@ -12,6 +12,8 @@ import io.sluicemq.broker.queue.checkpoint.RecoveredMessages;
 import io.sluicemq.broker.queue.index.PagedIndex;
 import io.sluicemq.broker.queue.index.ScheduledMessage;
 import io.sluicemq.broker.queue.pending.DequeueHandler;
+import java.util.ArrayList;
+import java.util.List;
 import java.util.function.Consumer;
 import java.util.function.LongConsumer;
 import java.util.function.LongPredicate;
@@ -52,7 +54,17 @@ public final class QueuePersistence {
         for (ScheduledMessage entry : messages.scheduled()) {
             queue.account().addUnreserved(entry.sizeBytes(), 1);
         }
-        queue.scheduled.restore(messages.scheduled());
+        List<ScheduledMessage> scheduled = new ArrayList<>();
+        for (ScheduledMessage entry : messages.scheduled()) {
+            // A link finds its in-doubt messages among the ready ones.
+            if (messages.transfers() != null && messages.transfers().at(entry.location) != null) {
+                queue.pager.appendScheduled(entry);
+                queue.pending.onAdded(entry.bodyBytes, entry.expiresAtMillis);
+            } else {
+                scheduled.add(entry);
+            }
+        }
+        queue.scheduled.restore(scheduled);
         queue.services.counters().add(Counter.DELAYED_MESSAGES, queue.scheduled.size());
         queue.counters().add(Counter.READY_MESSAGES, queue.ready.size());
         queue.rates.countRecovered((long) queue.ready.size() + queue.scheduled.size());

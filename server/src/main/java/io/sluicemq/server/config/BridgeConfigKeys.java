@@ -1,5 +1,6 @@
 package io.sluicemq.server.config;
 
+import io.sluicemq.api.bridge.BridgeConsumerSpec;
 import io.sluicemq.api.bridge.BridgePolicy;
 import io.sluicemq.api.bridge.BridgeUrl;
 import io.sluicemq.base.option.ConfigEntry;
@@ -29,7 +30,9 @@ final class BridgeConfigKeys {
 
     static final Option<String> NAME = Option.of(
             "name",
-            NameOptionType.NAME,
+            NameOptionType.NAME.where(
+                    "a name that does not start with " + BridgeConsumerSpec.SHARD_PREFIX,
+                    name -> !name.startsWith(BridgeConsumerSpec.SHARD_PREFIX)),
             "Name of the entry, unique across `bridges` and `federations`.")
             .required().example("site-b");
 

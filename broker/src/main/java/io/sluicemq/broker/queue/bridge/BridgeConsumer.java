@@ -108,7 +108,15 @@ public final class BridgeConsumer {
     }
 
     private void applyPause() {
-        consumer.pause(spec.numbered() && !resolved ? ConsumerHandle.PauseReason.REQUESTED : pause);
+        SupplyTracker supply = links.supplyFor(spec);
+        boolean waits = spec.numbered() && !resolved || supply != null && !supply.isOpen();
+        consumer.pause(waits ? ConsumerHandle.PauseReason.REQUESTED : pause);
+        consumer.ignoresQueuePause = supply != null && supply.isDraining();
+    }
+
+    void onSupplyChanged() {
+        rescan();
+        pause(pause);
     }
 
     public void demand(boolean active) {
@@ -140,6 +148,9 @@ public final class BridgeConsumer {
                             + " bytes";
             withhold(entry, () -> refuse(entry, deaths, reason));
             return;
+        }
+        if (links.supplyFor(spec) instanceof SupplyTracker supply) {
+            supply.announce();
         }
         long number = spec.numbered() && entry.isJournaled() ? stream.number(entry) : 0;
         ForwardedDelivery delivery =

@@ -23,6 +23,9 @@ final class ForwardingRule implements Predicate<QueueEntry> {
     /** Bounds the set of skipped messages to about 1 MiB. Beyond it the link stops until it reconnects. */
     private static final int MAX_SKIPPED = 1 << 16;
 
+    /** Ends the path of a message that has moved between shards. Other links do not count it as a hop. */
+    private static final String OTHER_SHARD = "(shard)";
+
     private final QueueBridges links;
     private final BridgeConsumerSpec spec;
     private final List<String> newPath;
@@ -64,9 +67,14 @@ final class ForwardingRule implements Predicate<QueueEntry> {
     }
 
     private boolean allowsPath(Message message) {
+        boolean moved = message.path().contains(OTHER_SHARD);
+        if (links.supplyFor(spec) instanceof SupplyTracker supply) {
+            return !moved || supply.isDraining();
+        }
         // A link's own queue has no other consumers; its filter discards what must not be forwarded.
         return links.queue.options().filter() instanceof BridgeQueueFilter
-                || message.path().size() < spec.maxHops() && !message.path().contains(spec.peerNode());
+                || message.path().size() - (moved ? 1 : 0) < spec.maxHops()
+                        && !message.path().contains(spec.peerNode());
     }
 
     private boolean isStranded(QueueEntry entry) {
@@ -86,11 +94,17 @@ final class ForwardingRule implements Predicate<QueueEntry> {
 
     /** Returns the path with which a message leaves this node. */
     List<String> nextPath(Message message) {
-        if (message.path().isEmpty() || !allowsPath(message)) {
+        SupplyTracker supply = links.supplyFor(spec);
+        if (supply == null && (message.path().isEmpty() || !allowsPath(message))) {
             return newPath;
         }
         List<String> path = new ArrayList<>(message.path());
-        path.addAll(newPath);
+        path.remove(OTHER_SHARD);
+        if (supply == null) {
+            path.addAll(newPath);
+        } else if (!supply.isDraining()) {
+            path.add(OTHER_SHARD); // a drained message counts as published on its new shard
+        }
         return path;
     }
 

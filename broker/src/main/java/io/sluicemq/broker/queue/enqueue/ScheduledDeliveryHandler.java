@@ -247,9 +247,17 @@ public final class ScheduledDeliveryHandler {
     private void enqueueDue() {
         timer = null;
         timerMillis = QueueEntry.NEVER;
-        long now = queue.loop().currentTimeMillis();
-        for (int remaining = MAX_DUE_PER_ITERATION; remaining > 0 && heap != null && !heap.isEmpty(); remaining--) {
-            if (heap.peek().dueAtMillis() > now) {
+        release(MAX_DUE_PER_ITERATION, queue.loop().currentTimeMillis());
+    }
+
+    /** Makes messages ready before their time, so that a draining shard can move them to another one. */
+    public void releaseEarly(int max) {
+        release(max, Long.MAX_VALUE);
+    }
+
+    private void release(int max, long untilMillis) {
+        for (int remaining = max; remaining > 0 && heap != null && !heap.isEmpty(); remaining--) {
+            if (heap.peek().dueAtMillis() > untilMillis) {
                 break;
             }
             ScheduledMessage entry = heap.poll();

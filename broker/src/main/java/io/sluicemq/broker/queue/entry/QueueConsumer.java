@@ -63,6 +63,8 @@ public final class QueueConsumer {
     private ConsumerHandle.PauseReason paused = ConsumerHandle.PauseReason.NONE;
     /** Whether an operator has paused the queue. */
     private boolean queuePaused;
+    /** Whether the consumer is a link that empties a draining shard. */
+    public boolean ignoresQueuePause;
     private boolean ended;
     private int unsettled;
     private long settledMessages;
@@ -292,7 +294,8 @@ public final class QueueConsumer {
 
     /** Like {@link #canTake}, ignoring the window and shared credit. */
     public boolean hasDemand() {
-        return !ended && paused == ConsumerHandle.PauseReason.NONE && !queuePaused && credit > 0 && delivered < limit
+        return !ended && paused == ConsumerHandle.PauseReason.NONE && (!queuePaused || ignoresQueuePause)
+                && credit > 0 && delivered < limit
                 && (allowance == null || !allowance.isExhausted() || unsettled == 0)
                 && (prefetchWindow == null || prefetchable(prefetchWindow, 1) > 0);
     }

@@ -144,6 +144,9 @@ public abstract class QueueState implements QueueEntryOwner, TopicRing.Member {
     /** Returns the account of the topic or exchange through which a message reaches this queue, or null. */
     public abstract @Nullable CapacityAccount multicastAccountOf(Message message);
 
+    /** Returns the number of messages that wait for their delivery time. */
+    public abstract int scheduledCount();
+
     /** Returns whether it holds messages for a prepared XA branch. */
     public abstract boolean hasPrepared();
 

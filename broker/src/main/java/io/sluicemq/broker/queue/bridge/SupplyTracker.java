@@ -1,0 +1,149 @@
+package io.sluicemq.broker.queue.bridge;
+
+import io.sluicemq.base.Loop;
+import io.sluicemq.base.LoopOwned;
+import io.sluicemq.broker.queue.entry.QueueEntry;
+import io.sluicemq.broker.queue.pending.QueueState;
+import java.util.concurrent.TimeUnit;
+import java.util.function.IntConsumer;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Decides when a partition offers its messages to other shards.
+ *
+ * <p>A partition with local consumers has a <em>surplus</em> once a message has waited for {@link #WAIT_NANOS}, and
+ * until it is empty. Its links are paused without a surplus, so a consumer that is briefly out of credit moves no
+ * messages. The other shards are told of the first surplus, and of its end only after {@link #IDLE_NANOS}.
+ */
+@LoopOwned
+public final class SupplyTracker {
+
+    private static final long WAIT_NANOS = TimeUnit.MILLISECONDS.toNanos(100);
+    private static final long IDLE_NANOS = TimeUnit.SECONDS.toNanos(30);
+
+    /** Bounds the scheduled messages that are ready before their time, should the drain be cancelled. */
+    private static final int SCHEDULED_BATCH = 256;
+
+    /** Called on the queue's loop. */
+    public interface Listener {
+        void onSupply(boolean offered);
+    }
+
+    private final QueueState queue;
+    private final Listener listener;
+    private final IntConsumer releaseScheduled;
+    private final Runnable onOpenChanged;
+    private Loop.@Nullable Timer waitTimer;
+    private Loop.@Nullable Timer idleTimer;
+    private long lastSurplusNanos;
+    private boolean surplus;
+    private boolean open;
+    private boolean announced;
+    private boolean draining;
+    private boolean scheduled;
+
+    /**
+     * @param releaseScheduled makes up to the given number of scheduled messages ready
+     * @param onOpenChanged runs when {@link #isOpen} or {@link #isDraining} has changed
+     */
+    public SupplyTracker(QueueState queue, Listener listener, IntConsumer releaseScheduled, Runnable onOpenChanged) {
+        this.queue = queue;
+        this.listener = listener;
+        this.releaseScheduled = releaseScheduled;
+        this.onOpenChanged = onOpenChanged;
+    }
+
+    /** Returns whether links to other shards may take messages. */
+    boolean isOpen() {
+        return open;
+    }
+
+    boolean isDraining() {
+        return draining;
+    }
+
+    public void setDraining(boolean value) {
+        draining = value;
+        onOpenChanged.run();
+        evaluate();
+    }
+
+    /** Called when the messages or the consumers may have changed. With local consumers it rarely does any work. */
+    public void onChanged() {
+        if (!scheduled && (waitTimer == null || isUnattended())) {
+            scheduled = true;
+            queue.loop().atIterationEnd(() -> {
+                scheduled = false;
+                evaluate();
+            });
+        }
+    }
+
+    private boolean isUnattended() {
+        return !queue.consumers.hasLocal();
+    }
+
+    private void evaluate() {
+        if (queue.isRemoved()) {
+            return;
+        }
+        boolean waiting = queue.ready.size() > 0 || draining && queue.scheduledCount() > 0;
+        surplus = waiting && (surplus || isUnattended() || draining);
+        if (surplus) {
+            announce();
+        } else if (waitTimer == null && !isUnattended()) {
+            long[] ends = queue.ready.nextSequences();
+            waitTimer = queue.loop().schedule(WAIT_NANOS, () -> afterWait(ends));
+        }
+        boolean next = draining || isUnattended() || surplus && !hasSingleConsumer();
+        if (next != open) {
+            open = next;
+            onOpenChanged.run();
+        }
+        if (draining && isUnattended() && queue.ready.size() == 0 && queue.scheduledCount() > 0 && hasFreeLink()) {
+            releaseScheduled.accept(SCHEDULED_BATCH);
+        }
+    }
+
+    /** An exclusive or single active consumer receives all messages of its partition. */
+    private boolean hasSingleConsumer() {
+        return queue.consumers.active() != null || queue.consumers.hasExclusive();
+    }
+
+    private boolean hasFreeLink() {
+        return queue.consumers.all().stream().anyMatch(each -> each.linkRule != null && each.canTake());
+    }
+
+    /** @param ends the next sequence number of each priority level when the wait began */
+    private void afterWait(long[] ends) {
+        waitTimer = null;
+        for (int level = 0; level < ends.length; level++) {
+            surplus |= queue.ready.first(level) instanceof QueueEntry first && first.sequence < ends[level]
+                    || queue.ready.hasPaged(level) && queue.ready.paged(level).firstSequence() < ends[level];
+        }
+        if (queue.ready.size() > 0) {
+            evaluate();
+        }
+    }
+
+    /** Counts a message that a link has taken at once, which was therefore never seen waiting. */
+    void announce() {
+        lastSurplusNanos = queue.loop().nanoTime();
+        if (!announced) {
+            announced = true;
+            listener.onSupply(true);
+        }
+        if (idleTimer == null) {
+            idleTimer = queue.loop().schedule(IDLE_NANOS, this::checkIdle);
+        }
+    }
+
+    private void checkIdle() {
+        long remaining = surplus ? IDLE_NANOS : lastSurplusNanos + IDLE_NANOS - queue.loop().nanoTime();
+        idleTimer = remaining > 0 && !queue.isRemoved() ? queue.loop().schedule(remaining, this::checkIdle) : null;
+        if (idleTimer == null) {
+            announced = false;
+            listener.onSupply(false);
+        }
+    }
+}
