@@ -154,7 +154,7 @@ public final class BridgeConsumer {
         }
         long number = spec.numbered() && entry.isJournaled() ? stream.number(entry) : 0;
         ForwardedDelivery delivery =
-                new ForwardedDelivery(this, client.loop, entry, number, rule.nextPath(entry.message), topics);
+                new ForwardedDelivery(this, client.loop, entry, number, rule.nextPath(entry), topics);
         entry.releaseMessage();
         unsettled.add(delivery);
         afterDeliveries(() -> {

@@ -6,9 +6,9 @@ import io.sluicemq.api.message.Message;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.queue.entry.QueueConsumer;
 import io.sluicemq.broker.queue.entry.QueueEntry;
+import io.sluicemq.broker.queue.entry.ShardPath;
 import io.sluicemq.broker.queue.index.PagedIndex;
 import io.sluicemq.broker.queue.options.BridgeQueueFilter;
-import java.util.ArrayList;
 import java.util.List;
 import java.util.function.Predicate;
 import org.agrona.collections.LongHashSet;
@@ -22,9 +22,6 @@ final class ForwardingRule implements Predicate<QueueEntry> {
 
     /** Bounds the set of skipped messages to about 1 MiB. Beyond it the link stops until it reconnects. */
     private static final int MAX_SKIPPED = 1 << 16;
-
-    /** Ends the path of a message that has moved between shards. Other links do not count it as a hop. */
-    private static final String OTHER_SHARD = "(shard)";
 
     private final QueueBridges links;
     private final BridgeConsumerSpec spec;
@@ -67,14 +64,13 @@ final class ForwardingRule implements Predicate<QueueEntry> {
     }
 
     private boolean allowsPath(Message message) {
-        boolean moved = message.path().contains(OTHER_SHARD);
+        List<String> path = message.path();
         if (links.supplyFor(spec) instanceof SupplyTracker supply) {
-            return !moved || supply.isDraining();
+            return !ShardPath.hasMoved(path) || supply.isDraining();
         }
         // A link's own queue has no other consumers; its filter discards what must not be forwarded.
-        return links.queue.options().filter() instanceof BridgeQueueFilter
-                || message.path().size() - (moved ? 1 : 0) < spec.maxHops()
-                        && !message.path().contains(spec.peerNode());
+        return path.isEmpty() || links.queue.options().filter() instanceof BridgeQueueFilter
+                || ShardPath.nodes(path).size() < spec.maxHops() && !path.contains(spec.peerNode());
     }
 
     private boolean isStranded(QueueEntry entry) {
@@ -93,18 +89,15 @@ final class ForwardingRule implements Predicate<QueueEntry> {
     }
 
     /** Returns the path with which a message leaves this node. */
-    List<String> nextPath(Message message) {
-        SupplyTracker supply = links.supplyFor(spec);
-        if (supply == null && (message.path().isEmpty() || !allowsPath(message))) {
+    List<String> nextPath(QueueEntry entry) {
+        Message message = entry.message;
+        if (links.supplyFor(spec) instanceof SupplyTracker supply) {
+            return ShardPath.next(entry, !supply.isDraining());
+        } else if (message.path().isEmpty() || !allowsPath(message)) {
             return newPath;
         }
-        List<String> path = new ArrayList<>(message.path());
-        path.remove(OTHER_SHARD);
-        if (supply == null) {
-            path.addAll(newPath);
-        } else if (!supply.isDraining()) {
-            path.add(OTHER_SHARD); // a drained message counts as published on its new shard
-        }
+        List<String> path = ShardPath.nodes(message.path());
+        path.addAll(newPath);
         return path;
     }
 

@@ -11,6 +11,7 @@ import io.sluicemq.api.message.Message;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.queue.entry.QueueConsumer;
 import io.sluicemq.broker.queue.entry.QueueEntry;
+import io.sluicemq.broker.queue.entry.ShardPath;
 import io.sluicemq.broker.queue.entry.UnsettledCopies;
 import io.sluicemq.broker.queue.paging.QueuePager;
 import io.sluicemq.broker.queue.pending.QueueState;
@@ -244,6 +245,7 @@ public final class Dispatcher {
     /** Assigns an entry that is not among the ready messages to a consumer. */
     void assign(QueueEntry entry, QueueConsumer consumer) {
         entry.assignTo(consumer);
+        ShardPath.inheritDeliveries(entry);
         consumer.onDelivered(entry.windowBytes());
         consumerMemory.onDelivered(consumer, entry.message);
         queue.consumers.onDelivered(consumer, queue.groups.anyReady());
