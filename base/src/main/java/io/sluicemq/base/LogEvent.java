@@ -407,6 +407,15 @@ public enum LogEvent {
                     + " topic queue was unbound.",
             "If the link was removed, delete the queue. Otherwise its subscribers miss messages until it reconnects."),
 
+    SHARD_CONNECTED(8101, Level.INFO, "Another shard has connected, and both have verified each other.", "None."),
+    SHARD_UNAVAILABLE(8102, Level.WARN,
+            "Another shard is unreachable or was refused. No messages move between the two. One line per reason.",
+            "Follow the logged reason; see the guide to shards."),
+    SHARD_LIST_DIFFERS(8103, Level.WARN,
+            "The `shards` section of this node differs from the stored list of shards, which stays in effect.",
+            "Correct the file, or apply it with `sluicemq reload` on the owner."),
+    SHARD_LIST_CHANGED(8104, Level.INFO, "The list of shards, its owner or the state of a shard has changed.", "None."),
+
     // ---- 9: internal errors
 
     TASK_FAILED(9001, Level.ERROR,

@@ -183,7 +183,7 @@ public final class SaslAuthenticator implements Authenticator, AutoCloseable {
             return AuthenticationResult.success(ANONYMOUS_USER);
         }
         User user = users.get().find(name);
-        if (user == null) {
+        if (user == null || user.isShard()) {
             throw AuthenticationException.notEvaluated(name, "the listener's anonymous-user does not exist");
         }
         UserPrincipal named = user.admit(peer);

@@ -30,7 +30,7 @@ record SaslExternalMechanism(SnapshotRef<UserAccountsSnapshot> users, Peer peer)
             throw new AuthenticationException(name, "authorization identity differs from the user name");
         }
         User user = users.get().find(name);
-        if (user == null) {
+        if (user == null || user.isShard()) {
             throw new AuthenticationException(name, "unknown user");
         }
         return AuthenticationResult.success(user.admit(peer));

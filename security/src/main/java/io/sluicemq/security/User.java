@@ -4,6 +4,7 @@ import io.sluicemq.api.auth.Authenticator.Peer;
 import io.sluicemq.api.auth.ResourceQuotas;
 import io.sluicemq.api.auth.UserAccess;
 import io.sluicemq.api.auth.UserPrincipal;
+import io.sluicemq.api.shard.ShardNetwork;
 import io.sluicemq.base.SnapshotRef;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
@@ -56,6 +57,11 @@ public final class User {
                     "the password of user '" + name + "' must not be empty or contain NUL");
         }
         return new ConfiguredPassword(SaslPrep.prepare(name), password);
+    }
+
+    /** Returns whether this is the user with which shards log in to each other. Only their secret identifies it. */
+    boolean isShard() {
+        return name.equals(ShardNetwork.USER);
     }
 
     /** Throws {@link IllegalArgumentException} if the name is invalid. */

@@ -3,6 +3,7 @@ package io.sluicemq.security;
 import io.sluicemq.api.auth.Authenticator.Peer;
 import io.sluicemq.api.auth.SaslStep;
 import io.sluicemq.api.auth.UserAccess;
+import io.sluicemq.api.shard.ShardNetwork;
 import io.sluicemq.api.users.AccountKind;
 import java.util.Arrays;
 import java.util.Collection;
@@ -43,6 +44,9 @@ public final class UserAccountsSnapshot {
         Map<String, User> byName = new HashMap<>();
         Map<String, User> byPreparedName = new HashMap<>();
         for (User user : users) {
+            if (user.isShard() || ShardNetwork.USER.equals(user.preparedName())) {
+                throw new IllegalArgumentException("the user name '" + ShardNetwork.USER + "' is reserved for shards");
+            }
             if (byName.put(user.name(), user) != null) {
                 throw new IllegalArgumentException("duplicate user name '" + user.name() + "'");
             }
@@ -57,6 +61,15 @@ public final class UserAccountsSnapshot {
         boolean slow = users.stream().anyMatch(user -> user.storedPassword() != null);
         return new UserAccountsSnapshot(byName, byPreparedName,
                 slow ? new DecoyScramKeyGenerator(decoySecret, true) : ConfiguredPassword.decoys(), Map.of());
+    }
+
+    /** Returns a copy that also has the user of the shards. */
+    public UserAccountsSnapshot withShardUser(User user) {
+        Map<String, User> all = new HashMap<>(byName);
+        Map<String, User> prepared = new HashMap<>(byPreparedName);
+        all.put(user.name(), user);
+        prepared.put(user.name(), user);
+        return new UserAccountsSnapshot(all, prepared, decoys, groups);
     }
 
     /** Returns a copy with the given groups, by name. */

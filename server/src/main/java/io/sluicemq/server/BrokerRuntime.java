@@ -114,6 +114,9 @@ final class BrokerRuntime {
 
     private void openSettings(ServerConfig config) {
         users = new UserRegistry(config, started.stored(), started.users(), this::onUsersChanged);
+        if (started.shards() != null) {
+            users.setShardSecret(started.shards().secret());
+        }
         settings = new SharedSettings(this, started);
         reloader = new ConfigReloader(this, started);
         configureIdentityProviders(started);
@@ -152,6 +155,9 @@ final class BrokerRuntime {
             HistorySaver saver = new HistorySaver(this, next);
             saver.start();
             history = saver;
+        }
+        if (started.shards() != null) {
+            next.joinShards(new ShardRuntime(this, next, started.shards()));
         }
         next.declare(effectiveConfig());
         reloader().startLinks(next); // the queues of static bridges must exist before clients publish
@@ -326,6 +332,11 @@ final class BrokerRuntime {
 
     BridgeAdmin links() {
         return node == null ? requireServing().links() : EngineProxy.of(BridgeAdmin.class, this, EngineRuntime::links);
+    }
+
+    /** Empty unless the broker is a shard, and on a cluster node that does not lead. */
+    Optional<ShardRuntime> shards() {
+        return serving().flatMap(EngineRuntime::shards);
     }
 
     SharedSettings settings() {

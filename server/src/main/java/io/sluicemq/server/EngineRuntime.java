@@ -43,6 +43,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.function.Consumer;
 import java.util.function.Function;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -83,6 +84,9 @@ final class EngineRuntime {
     private @Nullable TcpConnector linkConnector;
     private @Nullable BridgeEngine links;
     private @Nullable List<Protocol> protocols;
+
+    /** Null unless the broker is a shard. */
+    private volatile @Nullable ShardRuntime shards;
 
     /** Takes ownership of the journal. The caller must call {@link #close} even if {@link #start} fails. */
     EngineRuntime(@Nullable RecoveredBrokerState store, @Nullable SegmentQuarantine quarantine) {
@@ -155,6 +159,26 @@ final class EngineRuntime {
         return Objects.requireNonNull(links);
     }
 
+    Set<String> virtualHosts() {
+        return virtualHosts;
+    }
+
+    TcpConnector linkConnector() {
+        return Objects.requireNonNull(linkConnector);
+    }
+
+    /** Starts to connect to the other shards. Call before the listeners use {@link #protocols}. */
+    void joinShards(ShardRuntime joined) {
+        shards = joined;
+        protocols = Stream.concat(protocols().stream(), Stream.of(joined.network())).toList();
+        joined.start();
+    }
+
+    /** Empty unless the broker is a shard. */
+    Optional<ShardRuntime> shards() {
+        return Optional.ofNullable(shards);
+    }
+
     List<Protocol> protocols() {
         return Objects.requireNonNull(protocols);
     }
@@ -208,6 +232,7 @@ final class EngineRuntime {
             }
         }
         engine().hostLimits(config.hostLimits());
+        shards().ifPresent(ShardRuntime::applyDataConnections);
         return engine().virtualHostLimits(config.virtualHostLimits());
     }
 
@@ -243,6 +268,7 @@ final class EngineRuntime {
     void closeConnections(String reason, Duration timeout, List<CompletableFuture<Void>> clientsClosed) {
         List<CompletableFuture<?>> closed = new ArrayList<>(clientsClosed);
         linkLogins.close();
+        shards().ifPresent(each -> each.network().stop());
         if (linkConnector != null) {
             closed.add(linkConnector.stop(reason, timeout));
         }

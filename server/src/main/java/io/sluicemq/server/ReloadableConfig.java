@@ -14,6 +14,7 @@ import io.sluicemq.server.config.ClusterConfig;
 import io.sluicemq.server.config.ClusterConfigReader;
 import io.sluicemq.server.config.ServerConfig;
 import io.sluicemq.server.config.ServerConfigKeys;
+import io.sluicemq.server.config.ShardsConfig;
 import io.sluicemq.server.config.format.ConfigException;
 import io.sluicemq.server.config.format.RequiredOptionValidator;
 import io.sluicemq.server.config.format.YamlConfigReader;
@@ -64,12 +65,13 @@ record ReloadableConfig(@Nullable Path file, ConfigLocation location, List<Confi
      * @param users the configured and stored users combined
      * @param links the bridges and federations, with the contents of their password and TLS files
      * @param cluster null for a single broker
+     * @param shards null unless the broker is a shard
      */
     record LoadedConfig(
             ReloadableConfig source, ConfigValues settings, ServerConfig config, Map<String, TlsServerContext> tls,
             @Nullable UsersFileContents stored,
             UserAccountsSnapshot users, List<BridgeConfig> links, @Nullable ClusterConfig cluster,
-            List<IdentityProvider.Settings> identityProviders) {
+            List<IdentityProvider.Settings> identityProviders, @Nullable ShardsConfig shards) {
 
         /** Null for plain HTTP. */
         @Nullable
@@ -103,7 +105,8 @@ record ReloadableConfig(@Nullable Path file, ConfigLocation location, List<Confi
         ClusterConfig cluster = ClusterConfigReader.read(settings, config, ProductVersion.get());
         UsersFileContents stored = stored(config);
         return new LoadedConfig(this, settings, config, tls(settings, config), stored, users(settings, config, stored),
-                BridgeConfigReader.read(settings), cluster, IdentityProviderConfig.read(settings));
+                BridgeConfigReader.read(settings), cluster, IdentityProviderConfig.read(settings),
+                ShardsConfig.read(settings));
     }
 
     /** Returns null if the users file is optional and absent. */

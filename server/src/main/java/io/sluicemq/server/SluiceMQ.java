@@ -3,6 +3,7 @@ package io.sluicemq.server;
 import io.sluicemq.api.admin.ClusterAdmin;
 import io.sluicemq.api.admin.ServerAdmin.ListenerView;
 import io.sluicemq.api.bridge.BridgeStatus;
+import io.sluicemq.api.shard.ShardNetwork;
 import io.sluicemq.api.users.UserDirectory;
 import io.sluicemq.base.option.HostPort;
 import io.sluicemq.broker.capacity.AddressState;
@@ -151,6 +152,14 @@ public final class SluiceMQ implements AutoCloseable {
      */
     public Optional<ClusterAdmin> cluster() {
         return runtime.cluster();
+    }
+
+    /**
+     * The connections to the other shards; empty unless the broker is a shard. A cluster node that does not lead throws
+     * {@link io.sluicemq.api.admin.ClusterUnavailableException}.
+     */
+    public Optional<ShardNetwork> shards() {
+        return runtime.requireServing().shards().map(ShardRuntime::network);
     }
 
     /** The broker's users and their permissions. */

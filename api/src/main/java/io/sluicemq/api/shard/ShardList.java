@@ -17,11 +17,19 @@ public record ShardList(String self, String owner, List<Shard> shards) {
      * A single broker or a cluster.
      *
      * @param urls the messaging listener of each of its nodes
+     * @param clientUrls the addresses that are announced to clients; may be empty
      * @param draining whether an operator is moving its messages and clients to the other shards
+     * @param drained whether the drain is complete; {@code draining} is then true as well
      */
-    public record Shard(String name, List<BridgeUrl> urls, boolean draining) {
+    public record Shard(
+            String name, List<BridgeUrl> urls, List<BridgeUrl> clientUrls, boolean draining, boolean drained) {
         public Shard {
             urls = List.copyOf(urls);
+            clientUrls = List.copyOf(clientUrls);
+        }
+
+        public Shard(String name, List<BridgeUrl> urls, boolean draining) {
+            this(name, urls, urls, draining, false);
         }
     }
 

@@ -8,6 +8,7 @@ import io.sluicemq.api.admin.ManagementService;
 import io.sluicemq.api.message.MessageEncoder;
 import io.sluicemq.api.session.Broker.SessionSpec;
 import io.sluicemq.api.session.BrokerSession;
+import io.sluicemq.api.shard.ShardNetwork;
 import io.sluicemq.base.LogEvent;
 import io.sluicemq.base.LogRateLimiter;
 import io.sluicemq.base.Loop;
@@ -120,7 +121,9 @@ public final class SessionRegistry {
         }
         Quota userQuota = spec.user().usage().connections();
         Quota hostQuota = host.usage().connections();
-        if (!hostQuota.tryAcquire()) {
+        if (spec.user().name().equals(ShardNetwork.USER)) {
+            hostQuota.acquire(); // clients must not be able to cut the shards off from each other
+        } else if (!hostQuota.tryAcquire()) {
             callback.onFailure(
                     limitReached("connections", host.name(), host.name(), hostQuota.limit(), spec.name()));
             return;

@@ -40,10 +40,11 @@ public final class BridgeConfigReader {
     private final String path;
     private final List<ConfigProblem> problems;
 
-    private BridgeConfigReader(ConfigSectionList list, ConfigValues entry, List<ConfigProblem> problems) {
+    /** @param path the name of the entry in errors */
+    BridgeConfigReader(ConfigValues entry, String path, boolean bridge, List<ConfigProblem> problems) {
         this.entry = entry;
-        this.bridge = list.equals(BridgeConfigKeys.BRIDGES);
-        this.path = list.key() + "[" + entry.get(BridgeConfigKeys.NAME) + "]";
+        this.bridge = bridge;
+        this.path = path;
         this.problems = problems;
     }
 
@@ -53,7 +54,9 @@ public final class BridgeConfigReader {
         Map<String, BridgeConfig> links = new LinkedHashMap<>();
         for (ConfigSectionList list : List.of(BridgeConfigKeys.BRIDGES, BridgeConfigKeys.FEDERATIONS)) {
             for (ConfigValues entry : settings.list(list)) {
-                BridgeConfigReader reader = new BridgeConfigReader(list, entry, problems);
+                String path = list.key() + "[" + entry.get(BridgeConfigKeys.NAME) + "]";
+                BridgeConfigReader reader =
+                        new BridgeConfigReader(entry, path, list.equals(BridgeConfigKeys.BRIDGES), problems);
                 BridgeConfig link = reader.link(settings.get(ServerConfigKeys.VIRTUAL_HOSTS));
                 if (links.putIfAbsent(link.name(), link) != null) {
                     reader.report(BridgeConfigKeys.NAME,
@@ -114,12 +117,16 @@ public final class BridgeConfigReader {
                 : BridgePolicy.Mode.BRIDGE_ON_DEMAND;
     }
 
-    private BridgePeerConfig peer() {
-        List<BridgeUrl> urls =
-                entry.get(BridgeConfigKeys.URLS).stream().map(url -> BridgeUrl.parse(url).orElseThrow()).toList();
+    List<BridgeUrl> urls(Option<List<String>> option) {
+        List<BridgeUrl> urls = entry.get(option).stream().map(url -> BridgeUrl.parse(url).orElseThrow()).toList();
         if (urls.isEmpty()) {
-            report(BridgeConfigKeys.URLS, "has no urls: expected at least one, such as amqp://host:5672");
+            report(option, "has no urls: expected at least one, such as amqp://host:5672");
         }
+        return urls;
+    }
+
+    private BridgePeerConfig peer() {
+        List<BridgeUrl> urls = urls(BridgeConfigKeys.URLS);
         if (entry.has(BridgeConfigKeys.TLS) && !urls.stream().allMatch(BridgeUrl::tls)) {
             report(BridgeConfigKeys.TLS, "has tls and an unencrypted URL: expected only amqps URLs");
         }
@@ -146,21 +153,28 @@ public final class BridgeConfigReader {
         } else if (entry.has(BridgeConfigKeys.USER) != (inline || inFile)) {
             report(BridgeConfigKeys.USER,
                     "has incomplete credentials: expected user with password or password-file, or none of them");
-        } else if (inFile) {
-            try (InputStream in = Files.newInputStream(entry.get(BridgeConfigKeys.PASSWORD_FILE))) {
-                String text = new String(in.readNBytes(MAX_PASSWORD_BYTES), StandardCharsets.UTF_8);
-                return BridgeConfigKeys.PASSWORD.parse(text.lines().findFirst().orElse(""));
-            } catch (IOException e) {
-                String reason = e instanceof NoSuchFileException ? "no such file" : e.toString();
-                reportFile(entry, "", BridgeConfigKeys.PASSWORD_FILE, "a readable file (" + reason + ")");
-            } catch (InvalidOptionValueException e) {
-                reportFile(entry, "", BridgeConfigKeys.PASSWORD_FILE, "a file whose first line is " + e.expected());
-            }
         }
-        return entry.find(BridgeConfigKeys.PASSWORD).orElse(null);
+        return secret(BridgeConfigKeys.PASSWORD, BridgeConfigKeys.PASSWORD_FILE);
     }
 
-    private BridgeTlsConfig tls(ConfigValues tls) {
+    /** Returns the inline value, or else the first line of the file; null if there is neither. */
+    @Nullable
+    String secret(Option<String> inline, Option<Path> file) {
+        if (entry.has(file) && !entry.has(inline)) {
+            try (InputStream in = Files.newInputStream(entry.get(file))) {
+                String text = new String(in.readNBytes(MAX_PASSWORD_BYTES), StandardCharsets.UTF_8);
+                return inline.parse(text.lines().findFirst().orElse(""));
+            } catch (IOException e) {
+                String reason = e instanceof NoSuchFileException ? "no such file" : e.toString();
+                reportFile(entry, "", file, "a readable file (" + reason + ")");
+            } catch (InvalidOptionValueException e) {
+                reportFile(entry, "", file, "a file whose first line is " + e.expected());
+            }
+        }
+        return entry.find(inline).orElse(null);
+    }
+
+    BridgeTlsConfig tls(ConfigValues tls) {
         Path certificate = tls.find(BridgeConfigKeys.TLS_CERTIFICATE).orElse(null);
         if (certificate == null && tls.has(BridgeConfigKeys.TLS_KEY)) {
             report(BridgeConfigKeys.TLS, "has only one of tls.certificate and tls.key: expected both or none");
@@ -195,7 +209,7 @@ public final class BridgeConfigReader {
         }
     }
 
-    private void report(ConfigEntry key, String message) {
+    void report(ConfigEntry key, String message) {
         problems.add(ConfigProblem.of(entry.location(key), path + "." + key.key(), path + " " + message));
     }
 

@@ -88,6 +88,7 @@ public final class ConfigKeyExplainer {
                         : option.defaultText());
         field(text, "changes",
                 ServerConfigKeys.RELOADABLE.contains(topLevel) || ClusterConfigKeys.isReloadable(path)
+                        || ShardsConfig.isReloadable(path)
                         ? "on sluicemq reload"
                         : "after a restart");
         if (topLevel instanceof ConfigSectionList) {

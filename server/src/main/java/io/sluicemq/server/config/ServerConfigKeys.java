@@ -98,7 +98,8 @@ public final class ServerConfigKeys {
             VhostConfigKeys.VIRTUAL_HOST_LIMITS,
             BridgeConfigKeys.BRIDGES,
             BridgeConfigKeys.FEDERATIONS,
-            ClusterConfigKeys.CLUSTER);
+            ClusterConfigKeys.CLUSTER,
+            ShardsConfig.SHARDS);
 
     /** The entries that a reload applies; all others require a restart. */
     public static final List<ConfigEntry> RELOADABLE =

@@ -5,6 +5,7 @@ import io.sluicemq.api.auth.Authenticator.Peer;
 import io.sluicemq.api.auth.PatternVariables;
 import io.sluicemq.api.auth.Permission;
 import io.sluicemq.api.auth.UserAccess;
+import io.sluicemq.api.shard.ShardNetwork;
 import io.sluicemq.api.users.AccessDecision;
 import io.sluicemq.api.users.AccountDirectory;
 import io.sluicemq.api.users.AccountKind;
@@ -73,6 +74,9 @@ public final class UserRegistry extends EditedAccounts implements UserDirectory,
 
     /** Commits the contents of the users file to the cluster; null for a single broker. */
     private @Nullable Consumer<UsersFileContents> replicator;
+
+    /** Null unless the broker is a shard. */
+    private @Nullable User shardUser;
 
     /** {@code stored} is null if the users file has never existed; {@code file} is null if users cannot be stored. */
     private record UserSources(
@@ -198,6 +202,12 @@ public final class UserRegistry extends EditedAccounts implements UserDirectory,
 
     // ---- replication
 
+    /** Lets the other shards log in with the secret. Their user is not listed and cannot be changed. */
+    public synchronized void setShardSecret(String secret) {
+        shardUser = new User(ShardNetwork.USER, secret, false, UserAccess.ALL.withLink(true));
+        publish(published.get());
+    }
+
     /** Sends all later changes to {@code target} instead of the users file. */
     public synchronized void replicateWith(Consumer<UsersFileContents> target) {
         replicator = target;
@@ -278,7 +288,7 @@ public final class UserRegistry extends EditedAccounts implements UserDirectory,
 
     private void publish(UserAccountsSnapshot next) {
         UserAccountsSnapshot before = published.get();
-        UserAccountsSnapshot users = next.inheritingFrom(before);
+        UserAccountsSnapshot users = (shardUser == null ? next : next.withShardUser(shardUser)).inheritingFrom(before);
         users.apply(before); // first, so that no login sees a new user without its groups
         published.publish(users);
         warnOfUnknownGroups();
@@ -474,6 +484,10 @@ public final class UserRegistry extends EditedAccounts implements UserDirectory,
     }
 
     static StoredUser newAccount(AccountKind kind, String name) {
+        if (name.equals(ShardNetwork.USER)) {
+            throw new UserChangeException(UserChangeException.Reason.INVALID,
+                    "the name '" + name + "' is reserved for shards");
+        }
         try {
             UserConfigKeys.USER_NAME.check(name);
         } catch (InvalidOptionValueException e) {

@@ -1,0 +1,352 @@
+package io.sluicemq.bridge.shard;
+
+import static java.nio.charset.StandardCharsets.US_ASCII;
+
+import io.netty.buffer.ByteBuf;
+import io.sluicemq.api.bridge.BridgeTlsConfig;
+import io.sluicemq.api.bridge.BridgeUrl;
+import io.sluicemq.api.bridge.OutboundConnector;
+import io.sluicemq.api.shard.ShardList;
+import io.sluicemq.api.shard.ShardNetwork;
+import io.sluicemq.api.shard.ShardRequestException;
+import io.sluicemq.api.transport.Protocol;
+import io.sluicemq.api.transport.ProtocolEngine;
+import io.sluicemq.api.transport.TransportConnection;
+import io.sluicemq.base.LogEvent;
+import io.sluicemq.base.LogRateLimiter;
+import io.sluicemq.base.Loop;
+import io.sluicemq.base.SnapshotRef;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.RejectedExecutionException;
+import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Keeps one control connection to each other shard. Of two shards, the one whose name sorts first dials. The listeners
+ * must serve this object as a {@link Protocol}. The public methods are thread-safe. The state belongs to the home loop,
+ * on which listeners, services and responses run in the order of arrival.
+ */
+public final class ShardMesh implements ShardNetwork, Protocol {
+
+    /** The limit of one request or response. */
+    public static final int MAX_BODY_BYTES = 16 << 20;
+
+    /** The limit of the unanswered requests to one shard. */
+    static final long MAX_PENDING_BYTES = 32L << 20;
+
+    private static final Logger LOG = LoggerFactory.getLogger(ShardMesh.class);
+    private static final long MIN_RETRY_NANOS = TimeUnit.MILLISECONDS.toNanos(50);
+    private static final long MAX_RETRY_NANOS = TimeUnit.SECONDS.toNanos(1);
+    private static final int MAX_LOGGED_REASONS = 16;
+
+    /** Decides whether a shard that has proved the secret may connect. It is called on the home loop. */
+    public interface Verifier {
+        /** Returns what the other shard's {@link #verify} receives. */
+        default byte[] hello() {
+            return ControlFrame.EMPTY;
+        }
+
+        /** The result fails with the reason for a refusal, which both shards report. */
+        default CompletableFuture<?> verify(String shard, byte[] hello) {
+            return CompletableFuture.completedFuture(shard);
+        }
+    }
+
+    private record Credentials(String secret, BridgeTlsConfig tls) {}
+
+    private final Loop home;
+    private final OutboundConnector connector;
+    private final Verifier verifier;
+    private final SnapshotRef<ShardList> list;
+    private final SnapshotRef<Credentials> credentials;
+    /** By shard: why it is not connected, or an empty string if it is connected. */
+    private final SnapshotRef<Map<String, String>> reasons = new SnapshotRef<>(Map.of());
+    private final Map<String, Service> services = new HashMap<>();
+    private final List<Listener> listeners = new ArrayList<>();
+    private final Map<String, Peer> peers = new LinkedHashMap<>();
+    private final LogRateLimiter refusalLog = new LogRateLimiter(TimeUnit.SECONDS.toNanos(10));
+    private boolean running;
+
+    public ShardMesh(
+            Loop home, OutboundConnector connector, ShardList list, String secret, BridgeTlsConfig tls,
+            Verifier verifier) {
+        this.home = home;
+        this.connector = connector;
+        this.verifier = verifier;
+        this.list = new SnapshotRef<>(list);
+        this.credentials = new SnapshotRef<>(new Credentials(secret, tls));
+    }
+
+    public void start() {
+        post(() -> {
+            running = true;
+            adjustPeers();
+        });
+    }
+
+    /** Closes all connections and stops dialing. */
+    public void stop() {
+        post(() -> {
+            running = false;
+            adjustPeers();
+        });
+    }
+
+    /** Connects to added shards and disconnects removed ones. The result completes after the listeners have run. */
+    public CompletableFuture<Void> setList(ShardList next) {
+        return CompletableFuture.runAsync(() -> {
+            if (!next.equals(list())) {
+                list.publish(next);
+                adjustPeers();
+                listeners.forEach(each -> each.onListChanged(next));
+            }
+        }, home::execute);
+    }
+
+    /** Applies to later connections. */
+    public void setCredentials(String secret, BridgeTlsConfig tls) {
+        post(() -> credentials.publish(new Credentials(secret, tls)));
+    }
+
+    /** Closes the connection to a shard, so that it is verified again. */
+    public void disconnect(String shard, String reason) {
+        post(() -> {
+            if (peers.get(shard) instanceof Peer peer && peer.session != null) {
+                peer.session.close(reason);
+            }
+        });
+    }
+
+    private void adjustPeers() {
+        for (Peer peer : List.copyOf(peers.values())) {
+            if (!running || list().find(peer.name).isEmpty()) {
+                if (peer.session != null) {
+                    peer.session.close(running ? notListed(peer.name) : "shard " + list().self() + " is stopping");
+                }
+                peers.remove(peer.name);
+            }
+        }
+        for (ShardList.Shard shard : list().peers()) {
+            if (running && !peers.containsKey(shard.name())) {
+                Peer peer = new Peer(shard.name());
+                peers.put(peer.name, peer);
+                if (peer.dialed) {
+                    peer.dial();
+                }
+            }
+        }
+        publishReasons();
+    }
+
+    private String notListed(String shard) {
+        return "shard " + shard + " is not in the list of shard " + list().self();
+    }
+
+    private void publishReasons() {
+        Map<String, String> all = new HashMap<>();
+        peers.forEach((name, peer) -> all.put(name, peer.reason));
+        reasons.publish(all);
+    }
+
+    @Override
+    public ShardList list() {
+        return list.get();
+    }
+
+    @Override
+    public @Nullable String unavailable(String shard) {
+        String reason = reasons.get().get(shard);
+        if (reason == null && !shard.equals(list().self())) {
+            return list().find(shard).isEmpty() ? notListed(shard) : "this shard is starting or stopping";
+        }
+        return reason == null || reason.isEmpty() ? null : reason;
+    }
+
+    @Override
+    public CompletableFuture<byte[]> request(String shard, String service, byte[] body) {
+        CompletableFuture<byte[]> response = new CompletableFuture<>();
+        try {
+            home.execute(() -> {
+                if (peers.get(shard) instanceof Peer peer && peer.session != null && peer.session.isEstablished()) {
+                    peer.session.request(service, body, response);
+                } else {
+                    response.completeExceptionally(
+                            new ShardRequestException("shard " + shard + " is unavailable: " + unavailable(shard)));
+                }
+            });
+        } catch (RejectedExecutionException e) {
+            response.completeExceptionally(new ShardRequestException("shard " + list().self() + " is stopping"));
+        }
+        return response;
+    }
+
+    @Override
+    public void serve(String service, Service handler) {
+        if (services.putIfAbsent(service, handler) != null) {
+            throw new IllegalArgumentException("service " + service + " is already registered");
+        }
+    }
+
+    @Override
+    public void addListener(Listener listener) {
+        listeners.add(listener);
+    }
+
+    @Override
+    public String name() {
+        return "shard";
+    }
+
+    @Override
+    public Match match(ByteBuf firstBytes) {
+        int length = Math.min(firstBytes.readableBytes(), ControlConnection.HEADER.length());
+        if (!ControlConnection.HEADER.startsWith(firstBytes.toString(firstBytes.readerIndex(), length, US_ASCII))) {
+            return Match.NO;
+        }
+        return length == ControlConnection.HEADER.length() ? Match.YES : Match.NEED_MORE;
+    }
+
+    @Override
+    public ProtocolEngine open(TransportConnection transport) {
+        return new ControlConnection(
+                transport, list().self(), credentials.get().secret, null, new ControlSession(this, ""));
+    }
+
+    @Override
+    public byte[] protocolHeader() {
+        return ControlConnection.HEADER.getBytes(US_ASCII);
+    }
+
+    // ---- for the sessions
+
+    void post(Runnable task) {
+        try {
+            home.execute(task);
+        } catch (RejectedExecutionException e) {
+            LOG.debug("The event loop of the control connections has stopped", e);
+        }
+    }
+
+    Verifier verifier() {
+        return verifier;
+    }
+
+    Service service(String name) {
+        Service service = services.get(name);
+        if (service == null) {
+            throw new ShardRequestException("this version has no service '" + name + "'");
+        }
+        return service;
+    }
+
+    /** Returns the reason for a refusal, or null. */
+    @Nullable
+    String admit(String name, ControlSession session) {
+        Peer peer = peers.get(name);
+        if (!running) {
+            return "shard " + list().self() + " is starting or stopping";
+        }
+        if (peer == null) {
+            return notListed(name);
+        }
+        if (peer.session != null) {
+            return "shard " + list().self() + " is already connected to a shard named " + name
+                    + "; if this persists, two processes have that name";
+        }
+        peer.session = session;
+        return null;
+    }
+
+    void onEstablished(String name) {
+        if (peers.get(name) instanceof Peer peer) {
+            peer.reason = "";
+            peer.logged.clear();
+            peer.retryNanos = MIN_RETRY_NANOS;
+            publishReasons();
+            LogEvent.SHARD_CONNECTED.log(LOG, "Connected to shard {}", name);
+            listeners.forEach(each -> each.onConnected(name));
+        }
+    }
+
+    void onEnded(String name, ControlSession session, String reason) {
+        Peer peer = peers.get(name);
+        if (peer != null && (peer.session == session || (peer.session == null && peer.dialed == session.isDialed()))) {
+            peer.session = null;
+            peer.onFailed(reason);
+            if (session.isEstablished()) {
+                listeners.forEach(each -> each.onDisconnected(name));
+            }
+        } else if (running) {
+            LogEvent.SHARD_UNAVAILABLE.log(LOG, refusalLog, home.nanoTime(),
+                    "Refused a connection in the name of shard '{}': {}", name, reason);
+        }
+    }
+
+    /** Another shard. If this one dials it, at most one attempt or connection exists at a time. */
+    private final class Peer implements OutboundConnector.ConnectHandler {
+        final String name;
+        final boolean dialed;
+        final Set<String> logged = new HashSet<>();
+        /** Set from authentication to the end of the connection. */
+        @Nullable
+        ControlSession session;
+        String reason;
+        long retryNanos = MIN_RETRY_NANOS;
+        private boolean attempting;
+        private int failures;
+        private String prefix = "";
+
+        Peer(String name) {
+            this.name = name;
+            this.dialed = list().self().compareTo(name) < 0;
+            this.reason = dialed
+                    ? "connecting"
+                    : "it has not connected; check that it runs, and that its list has the URLs of shard "
+                            + list().self();
+        }
+
+        void dial() {
+            if (peers.get(name) == this) {
+                List<BridgeUrl> urls = list().find(name).orElseThrow().urls();
+                BridgeUrl url = urls.get(Math.floorMod(failures, urls.size()));
+                prefix = url + ": ";
+                attempting = true;
+                connector.connect(url, credentials.get().tls, home, this);
+            }
+        }
+
+        @Override
+        public ProtocolEngine onConnected(TransportConnection transport) {
+            return new ControlConnection(transport, list().self(), credentials.get().secret, name,
+                    new ControlSession(ShardMesh.this, prefix));
+        }
+
+        @Override
+        public void onConnectFailed(String cause) {
+            onFailed(prefix + cause);
+        }
+
+        void onFailed(String cause) {
+            reason = cause;
+            publishReasons();
+            if (running && logged.size() < MAX_LOGGED_REASONS && logged.add(cause)) {
+                LogEvent.SHARD_UNAVAILABLE.log(LOG, "No connection to shard {}: {}", name, cause);
+            }
+            if (attempting) {
+                attempting = false;
+                failures++;
+                home.schedule(retryNanos, this::dial);
+                retryNanos = Math.min(MAX_RETRY_NANOS, retryNanos + retryNanos / 2);
+            }
+        }
+    }
+}

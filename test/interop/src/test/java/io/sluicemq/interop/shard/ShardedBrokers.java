@@ -1,0 +1,210 @@
+package io.sluicemq.interop.shard;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import com.rabbitmq.client.Channel;
+import com.rabbitmq.client.Connection;
+import com.rabbitmq.client.ConnectionFactory;
+import io.sluicemq.api.admin.ClusterUnavailableException;
+import io.sluicemq.api.shard.ShardNetwork;
+import io.sluicemq.server.ReloadResult;
+import io.sluicemq.server.SluiceMQ;
+import java.io.IOException;
+import java.net.InetAddress;
+import java.net.ServerSocket;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.Deque;
+import java.util.HashMap;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.ThreadLocalRandom;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.stream.Collectors;
+import java.util.stream.IntStream;
+import org.awaitility.Awaitility;
+import org.awaitility.core.ThrowingRunnable;
+
+/**
+ * Shards in this JVM. Each keeps its port and data directory across restarts. The first one is the owner. Closing the
+ * fixture closes the clients and the brokers, and asserts that no event loop task has failed.
+ */
+final class ShardedBrokers {
+
+    static final String SECRET = "the secret of the shards";
+
+    /** Below the ephemeral range, so that no outgoing connection or port 0 takes the port of a stopped shard. */
+    private static final AtomicInteger NEXT_PORT = new AtomicInteger(ThreadLocalRandom.current().nextInt(2000, 9000));
+
+    private final Path directory;
+    private final Map<String, Integer> ports = new HashMap<>();
+    private final Map<String, SluiceMQ> running = new LinkedHashMap<>();
+    private final List<SluiceMQ> started = new ArrayList<>();
+    private final Deque<AutoCloseable> resources = new ArrayDeque<>();
+
+    /** The list that the next start or reload writes. */
+    final List<String> members = new ArrayList<>();
+
+    /** Further top-level keys, which the next start or reload writes. */
+    String yaml = "";
+
+    /** Starts nothing. */
+    ShardedBrokers(Path directory, String... names) {
+        this.directory = directory;
+        members.addAll(List.of(names));
+    }
+
+    /** Starts the shards with the same further configuration, and waits until all are connected. */
+    static ShardedBrokers start(Path directory, String yaml, String... names) throws Exception {
+        ShardedBrokers shards = new ShardedBrokers(directory, names);
+        shards.yaml = yaml;
+        for (String name : List.of(names).reversed()) { // a shard dials those whose names sort after its own
+            shards.launch(name, shards.config(name));
+        }
+        shards.awaitConnected();
+        return shards;
+    }
+
+    /** Returns the port that is reserved for a name. */
+    int port(String name) {
+        return ports.computeIfAbsent(name, _ -> IntStream.generate(NEXT_PORT::getAndIncrement)
+                .filter(ShardedBrokers::isFree)
+                .findFirst()
+                .orElseThrow());
+    }
+
+    private static boolean isFree(int port) {
+        try (var _ = new ServerSocket(port, 1, InetAddress.getLoopbackAddress())) {
+            return true;
+        } catch (IOException e) {
+            return false;
+        }
+    }
+
+    String url(String name) {
+        return "amqp://127.0.0.1:" + port(name);
+    }
+
+    Path data(String name) {
+        return directory.resolve(name);
+    }
+
+    /** Returns the configuration of a shard. */
+    String config(String name) {
+        String list = members.stream()
+                .map(each -> "{name: " + each + ", urls: ['" + url(each) + "']}")
+                .collect(Collectors.joining(", "));
+        return "shards: {name: " + name + ", secret: " + SECRET + ", members: [" + list + "]}\n" + yaml;
+    }
+
+    /** Starts a broker with this configuration on the port and directory of a name, and does not wait for others. */
+    SluiceMQ launch(String name, String config) throws IOException {
+        Path file = write(name, config);
+        SluiceMQ broker = SluiceMQ.builder().config(file).port(port(name)).ioThreads(2).data(data(name)).start();
+        running.put(name, broker);
+        started.add(broker);
+        return broker;
+    }
+
+    /** Starts a stopped shard, and waits until all running shards are connected. */
+    SluiceMQ start(String name) throws IOException {
+        SluiceMQ broker = launch(name, config(name));
+        awaitConnected();
+        return broker;
+    }
+
+    /** Stops a shard, and waits until the others have noticed. */
+    void stop(String name) {
+        running.remove(name).stop();
+        eventually(() -> running.forEach((_, other) -> other.shards()
+                .filter(each -> !each.list().self().equals(name))
+                .ifPresent(each -> assertThat(each.unavailable(name)).isNotNull())));
+    }
+
+    SluiceMQ restart(String name) throws IOException {
+        stop(name);
+        return start(name);
+    }
+
+    /** Extends the owner's list, reloads the owner and starts the new shard. */
+    SluiceMQ add(String name) throws Exception {
+        members.add(name);
+        reload(network(running.keySet().iterator().next()).list().owner());
+        return start(name);
+    }
+
+    ReloadResult reload(String name) throws Exception {
+        return reload(name, config(name));
+    }
+
+    ReloadResult reload(String name, String config) throws Exception {
+        write(name, config);
+        return broker(name).reload();
+    }
+
+    private Path write(String name, String config) throws IOException {
+        String storage = config.contains("storage:") ? "" : "\nstorage: {segment-size: 1MiB}\n";
+        return Files.writeString(directory.resolve(name + ".yaml"), config + storage);
+    }
+
+    /** Waits until the control connections between all running shards exist. Data connections follow shortly. */
+    void awaitConnected() {
+        eventually(() -> running.keySet().forEach(from -> running.keySet()
+                .forEach(to -> assertThat(network(from).unavailable(to)).as("%s to %s", from, to).isNull())));
+    }
+
+    SluiceMQ broker(String name) {
+        assertThat(running).containsKey(name);
+        return running.get(name);
+    }
+
+    ShardNetwork network(String name) {
+        return broker(name).shards().orElseThrow();
+    }
+
+    /** Opens an AMQP 0-9-1 connection as guest, and returns a channel in confirm mode. */
+    Channel channel(String name) throws Exception {
+        return channel(name, "guest", "guest", "/");
+    }
+
+    Channel channel(String name, String user, String password, String virtualHost) throws Exception {
+        ConnectionFactory factory = new ConnectionFactory();
+        factory.setUri(broker(name).amqpUri(user, password, virtualHost));
+        factory.setAutomaticRecoveryEnabled(false);
+        Connection connection = factory.newConnection();
+        resources.push(connection::abort);
+        Channel channel = connection.createChannel();
+        channel.confirmSelect();
+        return channel;
+    }
+
+    /** Closes the resource before the brokers stop. */
+    <T extends AutoCloseable> T closing(T resource) {
+        resources.push(resource);
+        return resource;
+    }
+
+    static void eventually(ThrowingRunnable assertion) {
+        Awaitility.await()
+                .pollInSameThread()
+                .pollInterval(Duration.ofMillis(20))
+                .atMost(Duration.ofSeconds(60))
+                .ignoreException(ClusterUnavailableException.class)
+                .untilAsserted(assertion);
+    }
+
+    void close() throws Exception {
+        try {
+            while (!resources.isEmpty()) {
+                resources.pop().close();
+            }
+        } finally {
+            started.forEach(SluiceMQ::stop);
+        }
+        assertThat(started).allSatisfy(broker -> assertThat(broker.failedTasks()).isZero());
+    }
+}
