@@ -2,6 +2,7 @@ package io.sluicemq.simulation.link;
 
 import io.sluicemq.api.Callback;
 import io.sluicemq.api.auth.Authenticator;
+import io.sluicemq.api.auth.Authenticator.Peer;
 import io.sluicemq.api.auth.SaslExchange;
 import io.sluicemq.api.auth.SaslStep;
 import io.sluicemq.api.auth.UserAccess;
@@ -14,7 +15,11 @@ import java.util.List;
 /** Both sides of a SASL exchange that always succeeds. */
 final class AnonymousLinkLogin implements Authenticator, SaslClientExchange {
 
-    private final UserPrincipal principal = UserPrincipal.named("link", UserAccess.ALL.withLink(true));
+    private final UserPrincipal principal;
+
+    AnonymousLinkLogin(String user) {
+        this.principal = UserPrincipal.named(user, UserAccess.ALL.withLink(true));
+    }
 
     @Override
     public List<String> mechanisms(Peer peer) {

@@ -37,6 +37,20 @@ record BridgeLayout(int brokers, boolean ring, BridgePolicy.Mode mode, boolean d
         return new BridgeLayout(shape == 0 ? 2 : 3, shape == 2, mode, duplex, oneOf(random, 1, 2, 2, 5));
     }
 
+    /** Three consecutive seeds cover two, three and four shards. */
+    static BridgeLayout ofShards(long seed) {
+        return new BridgeLayout(2 + Math.floorMod(seed, 3), false, BridgePolicy.Mode.SHARD, true, 1);
+    }
+
+    boolean isSharded() {
+        return mode == BridgePolicy.Mode.SHARD;
+    }
+
+    /** Returns whether each broker has its own copy of a queue's messages. Shards share even a subscription. */
+    boolean isCopied(String queue) {
+        return queue.equals(SUBSCRIPTION) && !isSharded();
+    }
+
     boolean onDemand() {
         return mode != BridgePolicy.Mode.BRIDGE_ALWAYS;
     }
@@ -52,14 +66,15 @@ record BridgeLayout(int brokers, boolean ring, BridgePolicy.Mode mode, boolean d
 
     /** Returns whether a consumer on this broker must receive a queue's messages, wherever they are. */
     boolean attractsAll(int broker) {
-        return (onDemand() || !ring) && IntStream.range(0, brokers).allMatch(from -> hops(from, broker) <= maxHops);
+        return isSharded()
+                || (onDemand() || !ring) && IntStream.range(0, brokers).allMatch(from -> hops(from, broker) <= maxHops);
     }
 
     /** Returns a broker's entries, with new random windows. A URL's port is the index of the peer. */
     List<BridgeConfig> entries(int broker, RandomGenerator random) {
         boolean pulls = mode == BridgePolicy.Mode.FEDERATION;
         int peer = pulls ? broker - 1 : broker + 1;
-        if (!ring && (peer < 0 || peer == brokers)) {
+        if (isSharded() || !ring && (peer < 0 || peer == brokers)) {
             return List.of();
         }
         List<BridgeUrl> urls = List.of(new BridgeUrl(false, "broker", Math.floorMod(peer, brokers)));

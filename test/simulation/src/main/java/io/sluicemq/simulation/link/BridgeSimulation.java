@@ -5,41 +5,33 @@ import static io.sluicemq.broker.settings.AddressConfigKeys.BLOCK_TIMEOUT;
 import static io.sluicemq.broker.settings.AddressConfigKeys.MAX_SIZE_BYTES;
 import static io.sluicemq.simulation.SimulationProfile.oneOf;
 
+import io.sluicemq.api.shard.ShardList;
 import io.sluicemq.broker.settings.AddressFullPolicy;
 import io.sluicemq.broker.settings.AddressRule;
 import io.sluicemq.broker.settings.AddressSettings;
 import io.sluicemq.simulation.InvariantViolationError;
+import io.sluicemq.simulation.SimulationProfile;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.SplittableRandom;
-import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
-import java.util.random.RandomGenerator;
 
 /**
  * One deterministic run of linked brokers, on the caller's thread in virtual time. The seed chooses the layout, client
  * actions, scheduling and faults. After the faults end, the links must serve the remaining consumers and then fall
  * silent. Finally, consumers on every broker must find each confirmed message exactly once.
  */
-public final class BridgeSimulation {
+public final class BridgeSimulation extends SimulatedBrokers {
 
     /** Exceeds the brokers' timeouts and retry intervals. */
     private static final long QUIET_NANOS = TimeUnit.SECONDS.toNanos(12);
 
-    private static final long TICK_NANOS = TimeUnit.MILLISECONDS.toNanos(10);
-    private static final int MAX_SETTLING_ROUNDS = 30_000;
-
-    final RandomGenerator random;
     final BridgeLayout layout;
     final TransferLedger ledger;
-    final List<SimulatedNode> nodes = new ArrayList<>();
-    boolean losesRefusals;
 
-    private final List<CompletableFuture<?>> operations = new ArrayList<>();
-    private long elapsedNanos;
-    private long activeNanos;
+    /** The index of the draining shard, or -1. */
+    private int draining = -1;
     private int crashes;
     private int cuts;
 
@@ -50,15 +42,20 @@ public final class BridgeSimulation {
         }
     }
 
-    private BridgeSimulation(long seed) {
-        random = new SplittableRandom(seed);
-        layout = BridgeLayout.of(seed, random);
+    private BridgeSimulation(long seed, boolean shards) {
+        super(seed);
+        layout = shards ? BridgeLayout.ofShards(seed) : BridgeLayout.of(seed, random);
         ledger = new TransferLedger(layout);
     }
 
     /** @throws AssertionError with a replay command and the brokers' states; its root cause is the violation */
     public static Totals run(long seed, int steps) {
-        BridgeSimulation simulation = new BridgeSimulation(seed);
+        return run(seed, steps, false);
+    }
+
+    /** Like {@link #run(long, int)}; if {@code shards}, the brokers are shards, and drains are among the faults. */
+    public static Totals run(long seed, int steps, boolean shards) {
+        BridgeSimulation simulation = new BridgeSimulation(seed, shards);
         try {
             simulation.start();
             simulation.runWorkload(steps);
@@ -66,7 +63,8 @@ public final class BridgeSimulation {
             return new Totals(simulation.ledger.forwarded(), simulation.crashes, simulation.cuts);
         } catch (RuntimeException | AssertionError e) {
             StringBuilder report = new StringBuilder("repeat with: test/run simulate-links --seed " + seed + " --steps "
-                    + steps + "\n" + simulation.layout + " after " + Duration.ofNanos(simulation.elapsedNanos));
+                    + steps + (shards ? " --shards" : "") + "\n" + simulation.layout + " after "
+                    + Duration.ofNanos(simulation.elapsedNanos()));
             for (SimulatedNode node : simulation.nodes) {
                 try {
                     report.append('\n').append(node.describe());
@@ -78,27 +76,24 @@ public final class BridgeSimulation {
         }
     }
 
-    <T> T pick(List<T> choices) {
-        return choices.get(random.nextInt(choices.size()));
+    @Override
+    ShardList shardList(int broker) {
+        return layout.isSharded() ? shardList(broker, layout.brokers(), each -> each == draining) : null;
     }
 
-    long elapsedNanos() {
-        return elapsedNanos;
+    @Override
+    void onStarted(SimulatedNode node) {
+        reloadLinks(node);
+        node.client = new BridgeWorkload(this, node, node.pickLoop());
     }
 
-    /** Records a delivery, or a frame other than a heartbeat. */
-    void onActivity() {
-        activeNanos = elapsedNanos;
-    }
-
-    /** The operation must not fail, but a crash may keep it from completing. */
-    void expectSuccess(CompletableFuture<?> operation) {
-        operations.add(operation);
+    private void reloadLinks(SimulatedNode node) {
+        expectSuccess(node.links.apply(layout.entries(node.index, random)));
     }
 
     private void start() {
         for (int i = 0; i < layout.brokers(); i++) {
-            nodes.add(new SimulatedNode(this, i));
+            nodes.add(new SimulatedNode(this, i, SimulationProfile.of(random)));
         }
         runUntilQuiet();
         onAllClients(BridgeWorkload::declareQueues);
@@ -122,6 +117,9 @@ public final class BridgeSimulation {
             } else {
                 node.repairDisk();
             }
+            if (layout.isSharded() && random.nextInt(4) == 0) {
+                connectShard(node);
+            }
             for (int i = random.nextInt(maxRounds); i > 0; i--) {
                 stepAll(0.6);
             }
@@ -135,7 +133,13 @@ public final class BridgeSimulation {
             case 2, 3, 12, 13 -> node.diskStalled = true;
             case 4, 5 -> node.engine.finalCheckpoint();
             case 6, 7 -> node.setLimits(randomLimits());
-            case 8 -> node.reloadLinks();
+            case 8 -> {
+                if (layout.isSharded()) {
+                    drain(draining < 0 && node.index > 0 ? node.index : -1);
+                } else {
+                    reloadLinks(node);
+                }
+            }
             case 9 -> node.disk.setCapacityBytes(node.disk.usedBytes() + random.nextInt(40_000));
             case 10 -> node.sockets.forEach(socket -> socket.delay(random.nextLong(50 * TICK_NANOS)));
             case 11 -> node.disk.failSync(1 + random.nextInt(3));
@@ -143,8 +147,17 @@ public final class BridgeSimulation {
         }
     }
 
+    /** @param shard -1 to cancel the drain */
+    private void drain(int shard) {
+        draining = shard;
+        nodes.forEach(node -> node.shards.setList(shardList(node.index)));
+    }
+
     private void cut(SimulatedNode node) {
-        if (!node.sockets.isEmpty()) {
+        if (layout.isSharded() && random.nextInt(3) == 0) {
+            cuts++;
+            node.shards.cut(shardName(pick(nodes).index)::equals);
+        } else if (!node.sockets.isEmpty()) {
             cuts++;
             pick(node.sockets).cut();
         }
@@ -152,6 +165,7 @@ public final class BridgeSimulation {
 
     private void crash(SimulatedNode node) {
         crashes++;
+        ledger.onCrash(node.index);
         node.crash();
     }
 
@@ -189,6 +203,15 @@ public final class BridgeSimulation {
             // A static bridge retries a full queue for as long as it stays full.
             onAllClients(client -> client.subscribe(BridgeLayout.BOUNDED, false));
         }
+        if (draining >= 0) {
+            SimulatedNode drained = nodes.get(draining);
+            drained.client.run(BridgeWorkload::cancelAll);
+            // The other shards may have no capacity for the queue with a length limit.
+            nodes.getFirst().client.run(client -> client.subscribe(BridgeLayout.BOUNDED, false));
+            runUntilQuiet();
+            drained.checkEmpty();
+            drain(-1);
+        }
         runUntilQuiet();
         List<TransferLedger.Copy> stranded = ledger.outstanding().stream()
                 .filter(copy -> nodes.stream()
@@ -201,7 +224,7 @@ public final class BridgeSimulation {
         runUntilQuiet();
         nodes.forEach(SimulatedNode::checkEmpty);
         InvariantViolationError.unless(ledger.outstanding().isEmpty(), "lost: %s", ledger.outstanding());
-        operations.stream().filter(CompletableFuture::isDone).forEach(CompletableFuture::join);
+        checkOperations();
     }
 
     private void onAllClients(Consumer<BridgeWorkload> action) {
@@ -209,24 +232,6 @@ public final class BridgeSimulation {
     }
 
     private void runUntilQuiet() {
-        onActivity();
-        for (int round = 0; elapsedNanos - activeNanos < QUIET_NANOS; round++) {
-            InvariantViolationError.unless(round < MAX_SETTLING_ROUNDS, "loop: the links never become idle");
-            boolean worked = stepAll(0.6) || stepAll(1);
-            passTime(worked ? TICK_NANOS / 100 : Math.clamp(elapsedNanos - activeNanos, TICK_NANOS, 25 * TICK_NANOS));
-        }
-    }
-
-    private boolean stepAll(double probability) {
-        boolean worked = false;
-        for (SimulatedNode node : nodes) {
-            worked |= node.step(probability);
-        }
-        return worked;
-    }
-
-    private void passTime(long nanos) {
-        elapsedNanos += nanos;
-        nodes.forEach(node -> node.passTime(nanos));
+        runUntilQuiet(QUIET_NANOS);
     }
 }

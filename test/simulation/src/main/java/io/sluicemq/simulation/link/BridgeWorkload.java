@@ -2,19 +2,11 @@ package io.sluicemq.simulation.link;
 
 import static io.sluicemq.simulation.SimulationProfile.oneOf;
 
-import io.sluicemq.api.BrokerError;
-import io.sluicemq.api.Callback;
 import io.sluicemq.api.Completion;
-import io.sluicemq.api.auth.UserAccess;
-import io.sluicemq.api.auth.UserPrincipal;
 import io.sluicemq.api.consumer.ConsumerHandle;
 import io.sluicemq.api.consumer.ConsumerSpec;
-import io.sluicemq.api.consumer.ConsumerTarget;
 import io.sluicemq.api.consumer.Delivery;
 import io.sluicemq.api.message.Message;
-import io.sluicemq.api.session.Broker;
-import io.sluicemq.api.session.BrokerSession;
-import io.sluicemq.api.session.SessionListener;
 import io.sluicemq.api.topology.AddressOperations;
 import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
 import io.sluicemq.simulation.InvariantViolationError;
@@ -23,11 +15,12 @@ import io.sluicemq.testkit.ManualLoop;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.SplittableRandom;
 import java.util.function.Consumer;
 import java.util.random.RandomGenerator;
 
 /** The producers and consumers of one broker, until it crashes. */
-final class BridgeWorkload implements SessionListener {
+final class BridgeWorkload extends SimulatedSession {
 
     private static final int MAX_UNCONFIRMED = 30;
     private static final int MAX_BODY_BYTES = 2000;
@@ -38,25 +31,19 @@ final class BridgeWorkload implements SessionListener {
 
     private final BridgeSimulation simulation;
     private final SimulatedNode node;
-    private final ManualLoop loop;
     private final RandomGenerator random;
     private final TransferLedger ledger;
     private final List<HeldDelivery> held = new ArrayList<>();
-    private BrokerSession session;
     private int unconfirmed;
     private int tags;
     private boolean acknowledgesAtOnce;
 
     BridgeWorkload(BridgeSimulation simulation, SimulatedNode node, ManualLoop loop) {
+        super(node, loop);
         this.simulation = simulation;
         this.node = node;
-        this.loop = loop;
         this.random = simulation.random;
         this.ledger = simulation.ledger;
-        Broker.SessionSpec spec = new Broker.SessionSpec(
-                "/", UserPrincipal.named("client", UserAccess.ALL), "client", "test", "test", this);
-        // Like a real connection, this one is registered after the tasks that restore the queues.
-        loop.execute(() -> node.engine.connect(spec, loop, expect(opened -> session = opened)));
     }
 
     /** Runs an action on the client's loop, unless the client is still connecting. */
@@ -67,6 +54,9 @@ final class BridgeWorkload implements SessionListener {
     }
 
     void declareQueues() {
+        // All shards must declare the same queues.
+        RandomGenerator random =
+                simulation.layout.isSharded() ? new SplittableRandom(simulation.seed) : simulation.random;
         Map<String, Object> priorities = random.nextBoolean() ? Map.of() : Map.of("x-max-priority", 2);
         // With a limit in bytes, a small message can fit directly after a large one was refused.
         Map<String, Object> limit = Map.of(
@@ -151,6 +141,10 @@ final class BridgeWorkload implements SessionListener {
         }));
     }
 
+    void cancelAll() {
+        List.copyOf(consumers).forEach(Subscriber::cancel);
+    }
+
     /** Acknowledges all present and future deliveries. */
     void acknowledgeAll() {
         acknowledgesAtOnce = true;
@@ -176,46 +170,8 @@ final class BridgeWorkload implements SessionListener {
         durable.seal();
     }
 
-    private Completion completion(Consumer<BrokerError> result) {
-        return new Completion(loop) {
-            @Override
-            protected void complete(BrokerError error) {
-                result.accept(error);
-            }
-        };
-    }
-
-    private static <T> Callback<T> expect(Consumer<T> success) {
-        return new Callback<>() {
-            @Override
-            public void onSuccess(T result) {
-                success.accept(result);
-            }
-
-            @Override
-            public void onFailure(BrokerError error) {
-                throw new InvariantViolationError("a client request failed: " + error);
-            }
-        };
-    }
-
-    @Override
-    public void onCloseRequested(String reason) {
-        throw new InvariantViolationError("the broker closed the client's session: " + reason);
-    }
-
-    @Override
-    public void onResourceAlarm(String reason) {
-        // MAX_UNCONFIRMED bounds the publishes.
-    }
-
-    @Override
-    public void onResourceAlarmCleared() {
-        // The client has not paused.
-    }
-
     /** A consumer with a prefetch limit and an optional selector. */
-    final class Subscriber implements ConsumerTarget {
+    final class Subscriber extends StrictConsumer {
         private final String queue;
         private final RemainderSelector selector;
         private ConsumerHandle handle;
@@ -227,7 +183,7 @@ final class BridgeWorkload implements SessionListener {
 
         /** Returns whether the links must bring this copy to the consumer. */
         boolean attracts(TransferLedger.Copy copy) {
-            boolean reachable = queue.equals(BridgeLayout.SUBSCRIPTION)
+            boolean reachable = simulation.layout.isCopied(queue)
                     ? copy.broker() == node.index
                     : simulation.layout.attractsAll(node.index);
             return reachable && copy.queue().equals(queue) && (selector == null || selector.matchesId(copy.id()));
@@ -250,21 +206,6 @@ final class BridgeWorkload implements SessionListener {
                     acknowledgeAll();
                 }
             });
-        }
-
-        @Override
-        public void onCancelled(String reason) {
-            throw new InvariantViolationError("the broker cancelled a consumer: " + reason);
-        }
-
-        @Override
-        public void disconnectSlowConsumer(DisconnectScope scope) {
-            onCancelled(TOO_SLOW);
-        }
-
-        @Override
-        public long sentBytes() {
-            return 0;
         }
 
         @Override

@@ -1,8 +1,11 @@
 package io.sluicemq.simulation.link;
 
 import io.sluicemq.api.bridge.BridgeStatus;
+import io.sluicemq.api.bridge.BridgeTlsConfig;
 import io.sluicemq.api.bridge.OutboundConnector;
 import io.sluicemq.api.message.MessageFormat;
+import io.sluicemq.api.shard.ShardList;
+import io.sluicemq.api.shard.ShardNetwork;
 import io.sluicemq.base.Loop;
 import io.sluicemq.bridge.BridgeEngine;
 import io.sluicemq.bridge.BridgeEnvironment;
@@ -42,26 +45,29 @@ final class SimulatedNode {
     final SimulatedDisk disk = new SimulatedDisk();
     final List<SimulatedSocket> sockets = new ArrayList<>();
     BrokerEngine engine;
+    BridgeEngine links;
     BridgeWorkload client;
+
+    /** Null unless the broker is a shard. */
+    SimulatedShardNetwork shards;
     /** Whether the journal's workers are suspended, so that nothing becomes durable. */
     boolean diskStalled;
 
-    private final BridgeSimulation simulation;
+    private final SimulatedBrokers simulation;
     private final RandomGenerator random;
     private final SimulationProfile profile;
     private final List<ManualLoop> loops = new ArrayList<>();
     private ManualLoopGroup group;
     private ManualWorkerScheduler workers;
     private Journal journal;
-    private BridgeEngine links;
     private AddressSettings limits = AddressSettings.NONE;
     private int names;
 
-    SimulatedNode(BridgeSimulation simulation, int index) {
+    SimulatedNode(SimulatedBrokers simulation, int index, SimulationProfile profile) {
         this.simulation = simulation;
         this.index = index;
         this.random = simulation.random;
-        this.profile = SimulationProfile.of(random);
+        this.profile = profile;
         start();
     }
 
@@ -78,11 +84,12 @@ final class SimulatedNode {
             throw new UncheckedIOException(e);
         }
         journal = store.journal();
+        ShardList list = simulation.shardList(index);
         Supplier<String> nextName = () -> "name-" + names++;
         List<MessageFormat> formats = List.of(SimulatedMessageFormat.FORMAT);
         BrokerConfig config = new BrokerConfig(List.of("/"), 4 * profile.memoryBytes(), nextName);
         engine = new BrokerEngine(config.withFormats(formats).withAddressSettings(limits), loops, store, state -> {});
-        AnonymousLinkLogin login = new AnonymousLinkLogin();
+        AnonymousLinkLogin login = new AnonymousLinkLogin(list == null ? "link" : ShardNetwork.USER);
         links = new BridgeEngine(new BridgeEnvironment(
                 engine,
                 engine.operations(null),
@@ -94,8 +101,16 @@ final class SimulatedNode {
                 formats,
                 random.nextLong(),
                 Duration.ZERO));
-        reloadLinks();
-        client = new BridgeWorkload(simulation, this, simulation.pick(loops));
+        if (list != null) {
+            shards = new SimulatedShardNetwork(simulation, engine.homeLoop(), list);
+            engine.joinShards(shards);
+            simulation.expectSuccess(links.applyShards(shards, List.of("/"), "secret", BridgeTlsConfig.DEFAULT));
+        }
+        simulation.onStarted(this);
+    }
+
+    ManualLoop pickLoop() {
+        return simulation.pick(loops);
     }
 
     /** Short timeouts end half-open connections soon, so that the links are up for most of a run. */
@@ -123,7 +138,7 @@ final class SimulatedNode {
 
     private void connect(SimulatedNode peer, Loop loop, OutboundConnector.ConnectHandler handler) {
         SimulatedSocket near = new SimulatedSocket(simulation, loop);
-        SimulatedSocket far = new SimulatedSocket(simulation, simulation.pick(peer.loops));
+        SimulatedSocket far = new SimulatedSocket(simulation, peer.pickLoop());
         near.open(far, handler::onConnected);
         far.open(near, peer.links.protocol()::open);
         sockets.add(near);
@@ -133,7 +148,9 @@ final class SimulatedNode {
     void crash() {
         sockets.forEach(SimulatedSocket::cut);
         sockets.clear();
-        simulation.ledger.onCrash(index);
+        if (shards != null) {
+            shards.cut(_ -> true);
+        }
         disk.crash(random, simulation.pick(List.of(SimulatedDisk.Loss.values())));
         repairDisk();
         start();
@@ -143,10 +160,6 @@ final class SimulatedNode {
         diskStalled = false;
         disk.setCapacityBytes(Long.MAX_VALUE);
         disk.failSync(Integer.MAX_VALUE);
-    }
-
-    void reloadLinks() {
-        simulation.expectSuccess(links.apply(simulation.layout.entries(index, random)));
     }
 
     void setLimits(AddressSettings settings) {
@@ -167,6 +180,7 @@ final class SimulatedNode {
                 worked = true;
             }
         }
+        worked |= shards != null && shards.transmit(probability);
         sockets.removeIf(SimulatedSocket::isClosed);
         for (SimulatedSocket socket : sockets) {
             worked |= random.nextDouble() < probability && socket.transmit();

@@ -21,7 +21,7 @@ final class SimulatedSocket implements TransportConnection {
     /** The end of a disposition frame that settles with the outcome {@code released}. */
     private static final ByteBuf REFUSAL = Unpooled.wrappedBuffer(new byte[] {0x41, 0x00, 0x53, 0x26});
 
-    private final BridgeSimulation simulation;
+    private final SimulatedBrokers simulation;
     private final Loop loop;
     private final ByteBuf output = Unpooled.buffer();
     /** Sent by the other end and still in the network. */
@@ -37,7 +37,7 @@ final class SimulatedSocket implements TransportConnection {
     private boolean endOfStream;
     private boolean closed;
 
-    SimulatedSocket(BridgeSimulation simulation, Loop loop) {
+    SimulatedSocket(SimulatedBrokers simulation, Loop loop) {
         this.simulation = simulation;
         this.loop = loop;
     }
@@ -117,6 +117,7 @@ final class SimulatedSocket implements TransportConnection {
         if (!closed) {
             if (output.readableBytes() > HEARTBEAT_BYTES) {
                 simulation.onActivity();
+                simulation.sentBytes += output.readableBytes();
             }
             remote.inTransit.writeBytes(output);
             output.clear();

@@ -1,6 +1,7 @@
 package io.sluicemq.simulation.link;
 
 import io.sluicemq.api.consumer.Delivery;
+import io.sluicemq.broker.queue.entry.ShardPath;
 import io.sluicemq.simulation.InvariantViolationError;
 import io.sluicemq.simulation.SimulatedMessageFormat;
 import java.util.ArrayList;
@@ -26,6 +27,8 @@ final class TransferLedger {
     private final Set<Copy> acknowledged = new HashSet<>();
 
     private final Set<Copy> removed = new HashSet<>();
+    private final Set<Copy> delivered = new HashSet<>();
+    private boolean crashed;
     private long lastId;
     private long forwarded;
 
@@ -43,7 +46,7 @@ final class TransferLedger {
     }
 
     void onConfirmed(long id, String queue, int origin) {
-        if (!queue.equals(BridgeLayout.SUBSCRIPTION)) {
+        if (!layout.isCopied(queue)) {
             confirmed.add(new Copy(id, queue, ANY, ANY));
             return;
         }
@@ -56,7 +59,7 @@ final class TransferLedger {
 
     Copy onDelivered(Delivery delivery, SimulatedNode node) {
         long id = SimulatedMessageFormat.id(delivery.message());
-        List<String> path = delivery.message().path();
+        List<String> path = ShardPath.nodes(delivery.message().path());
         InvariantViolationError.unless(
                 path.size() <= layout.maxHops()
                         && Set.copyOf(path).size() == path.size()
@@ -65,13 +68,15 @@ final class TransferLedger {
                 id,
                 node.index,
                 path);
-        forwarded += path.isEmpty() ? 0 : 1;
-        Copy copy = delivery.queue().equals(BridgeLayout.SUBSCRIPTION)
+        forwarded += delivery.message().path().isEmpty() ? 0 : 1;
+        Copy copy = layout.isCopied(delivery.queue())
                 ? new Copy(id, delivery.queue(), node.index, path.size())
                 : new Copy(id, delivery.queue(), ANY, ANY);
         boolean unique = holders.put(copy, node.index) == null && !removed.contains(copy);
         InvariantViolationError.unless(
                 unique || !delivery.message().durable(), "duplicated: %s on broker %d", copy, node.index);
+        InvariantViolationError.unless(!layout.isSharded() || delivered.add(copy) || delivery.redelivered()
+                || crashed, "%s was delivered again without the flag", copy);
         acknowledged.remove(copy);
         return copy;
     }
@@ -90,6 +95,7 @@ final class TransferLedger {
     }
 
     void onCrash(int broker) {
+        crashed = true;
         holders.values().removeIf(holder -> holder == broker);
     }
 
