@@ -484,6 +484,7 @@ final class BridgedPeer implements PeerConnection.Handler, RunningEntry {
     public void onProperties(Map<Symbol, Object> properties) {
         if (running && partitions != null) {
             partitions.onProperties(new LinkProperties(properties));
+            topics.onProperties(new LinkProperties(properties));
         }
     }
 

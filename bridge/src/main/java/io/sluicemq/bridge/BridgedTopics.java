@@ -82,6 +82,14 @@ final class BridgedTopics {
                 false);
     }
 
+    /** Returns the queue for all local queues of another shard. */
+    BridgeQueueSpec ofShard(String peerNode, String connectionId) {
+        String hash = HexFormat.of().toHexDigits(queueName("", connectionId).hashCode());
+        return new BridgeQueueSpec(
+                BridgeQueueSpec.SHARD_PREFIX + entry.name() + "." + hash, entry.key(), peerNode, 1, "#", _ -> true,
+                _ -> true, _ -> false, false, false);
+    }
+
     /** Returns whether this broker sends from the topic queue with this name. */
     boolean uses(String queue) {
         return entry.transfers(true) && patterns.stream().anyMatch(pattern -> queueName(pattern, "").equals(queue));

@@ -179,7 +179,7 @@ final class RouteReceiver extends RouteLink implements PeerReceiver.Handler {
             lastNumber = stream().highWaterMark();
             boolean toQueue = !resolveOnly && route.linkQueue() == null;
             link().start(newAttach(Role.RECEIVER), toQueue ? route.queue() : null);
-            if (route.linkQueue() != null && !peer.isForeign()) {
+            if (route.linkQueue() != null && !peer.isForeign() && !route.carriesShardTopics()) {
                 interestWatch = peer.operations().watchInterests(route.linkQueue(), this::sendInterests);
             }
             schedule();

@@ -97,7 +97,8 @@ final class RouteSender extends RouteLink implements PeerSender.Handler, BridgeC
     RouteSender(QueueRoute route, Purpose purpose) {
         super(route);
         this.purpose = purpose;
-        this.numbered = purpose == Purpose.RESOLVE || peer.numbersMessages() && !route.carriesReplies();
+        this.numbered = purpose == Purpose.RESOLVE || peer.numbersMessages() && !route.carriesReplies()
+                && !route.carriesShardTopics();
         this.interestCodec = route.linkQueue() == null ? null : new InterestCodec();
     }
 

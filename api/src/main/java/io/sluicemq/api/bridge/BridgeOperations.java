@@ -63,6 +63,14 @@ public interface BridgeOperations {
     void receivePublished(
             @Nullable String stream, BridgeQueueSpec spec, Runnable onReplaced, Callback<InboundStream> callback);
 
+    /**
+     * Starts to exchange the bindings of local queues with another shard. Call once, before the link queue is used.
+     *
+     * @param output sends a block of bytes to the peer, which passes it to its own result of this method
+     * @return the receiver of the peer's blocks; it throws {@link IllegalArgumentException} for a malformed one
+     */
+    Consumer<byte[]> exchangeBindings(BridgeQueueSpec spec, Consumer<byte[]> output);
+
     /** Receives the events of a watch. It is never called from within a call to the session. */
     interface QueueListener {
         /** Reports a new queue or a change, at most once per iteration of the queue's event loop. */

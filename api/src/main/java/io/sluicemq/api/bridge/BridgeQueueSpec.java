@@ -38,6 +38,14 @@ public record BridgeQueueSpec(
     /** The queue argument that holds {@link #link}. */
     public static final String ARGUMENT = "x-link";
 
+    /** The prefix of the queues that stand for the local queues of another shard. No other link has a colon. */
+    public static final String SHARD_PREFIX = PREFIX + "shard:";
+
+    /** Returns whether a queue stands for the local queues of another shard. No settings or policies apply to it. */
+    public static boolean isForShard(String queue) {
+        return queue.startsWith(SHARD_PREFIX);
+    }
+
     /** Returns the link that owns a queue, or null for an ordinary queue. */
     public static @Nullable String linkOf(TopologyOperations.QueueSpec queue) {
         return queue.name().startsWith(PREFIX) && queue.arguments().get(ARGUMENT) instanceof CharSequence link

@@ -209,7 +209,8 @@ public abstract class AdmissionRequest {
             if (isChargedTo(exchanges[i])) {
                 CapacityAccount full = exchanges[i].reserve(
                         here, exchangeBytes(exchanges[i]), exchangeMessages(exchanges[i]), pool, servedGates);
-                if (full != null) {
+                if (full != null
+                        && !overdraw(exchanges[i], full, exchangeBytes(exchanges[i]), exchangeMessages(exchanges[i]))) {
                     releaseExchanges(here, i, pool);
                     return full;
                 }
@@ -220,7 +221,7 @@ public abstract class AdmissionRequest {
             CapacityAccount account = targets[i].queue().account();
             if (account.isLimited()) {
                 CapacityAccount full = account.reserve(here, bytes(i), messages(i), pool, servedGates);
-                if (full != null) {
+                if (full != null && !overdraw(account, full, bytes(i), messages(i))) {
                     release(here, pool);
                     return full;
                 }
@@ -228,6 +229,20 @@ public abstract class AdmissionRequest {
             }
         }
         return null;
+    }
+
+    /** Returns null unless the request may exceed limits. */
+    protected @Nullable Overdraft overdraft() {
+        return null;
+    }
+
+    private boolean overdraw(CapacityAccount account, CapacityAccount full, long bytes, long messages) {
+        if (!(overdraft() instanceof Overdraft overdraft) || policy(full) == AddressFullPolicy.DROP) {
+            return false;
+        }
+        account.addUnreserved(bytes, messages);
+        overdraft.onOverdrawn(full);
+        return true;
     }
 
     /** False if all messages through the exchange were dropped or reach no queue. */

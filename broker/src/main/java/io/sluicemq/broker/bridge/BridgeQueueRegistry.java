@@ -18,12 +18,15 @@ import org.jspecify.annotations.Nullable;
 @LoopOwned
 public final class BridgeQueueRegistry {
 
+    final BindingAnnouncer announcer;
+
     private final VirtualHost host;
     private final Map<String, BridgeQueue> queues = new HashMap<>();
     private final PartitionRegistry partitions;
 
     public BridgeQueueRegistry(VirtualHost host) {
         this.host = host;
+        this.announcer = new BindingAnnouncer(host);
         this.partitions = new PartitionRegistry(host);
     }
 

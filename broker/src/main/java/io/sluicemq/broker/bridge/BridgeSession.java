@@ -48,7 +48,7 @@ public interface BridgeSession extends BrokerSession, QueueOwner {
                 RoutingResult route,
                 @Nullable MulticastAccounts multicast,
                 Completion completion,
-                Producer producer,
+                @Nullable Producer producer,
                 boolean onCredit);
     }
 }

@@ -49,6 +49,9 @@ public final class SessionBridgeOperations implements BridgeOperations {
 
     private int pruneAt;
 
+    /** Null unless the peer is a shard. */
+    private @Nullable ShardTopicLink shardTopics;
+
     private final BridgeQueueRegistry registry;
 
     /** The link queues that this session has declared. Their bindings are authorized instead of their consumer. */
@@ -137,6 +140,8 @@ public final class SessionBridgeOperations implements BridgeOperations {
             @Nullable String stream, BridgeQueueSpec spec, Runnable onReplaced, Callback<InboundStream> callback) {
         if (spec.isForReplies()) {
             callback.onSuccess(new ReplyReceiver(session));
+        } else if (shardTopics != null) {
+            callback.onSuccess(shardTopics);
         } else {
             open(stream, new StreamReceiver(this, stream, null, spec, onReplaced), callback);
         }
@@ -154,7 +159,18 @@ public final class SessionBridgeOperations implements BridgeOperations {
             Callback<@Nullable Void> callback) {
         ownQueues.add(spec.queue());
         CrossLoopCallback<@Nullable Void> response = new CrossLoopCallback<>(session.loop(), callback);
-        session.host().change(session.loop(), topology -> registry.update(session, spec, interests, response));
+        if (shardTopics != null && !spec.isForReplies()) {
+            shardTopics.declareQueue(response);
+        } else {
+            session.host().change(session.loop(), topology -> registry.update(session, spec, interests, response));
+        }
+    }
+
+    @Override
+    public Consumer<byte[]> exchangeBindings(BridgeQueueSpec spec, Consumer<byte[]> output) {
+        shardTopics = new ShardTopicLink(session, registry.announcer, spec, output);
+        resources.add(shardTopics);
+        return shardTopics::onAnnouncement;
     }
 
     @Override

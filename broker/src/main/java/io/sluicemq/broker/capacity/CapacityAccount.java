@@ -337,7 +337,7 @@ public final class CapacityAccount {
         }
     }
 
-    /** For a queue's account, home loop only. */
+    /** For a queue's account without limits, home loop only. */
     public void addUnreserved(long bytes, long messages) {
         usage.acquire(bytes, messages);
         if (parent != null) {

@@ -12,6 +12,7 @@ import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -50,6 +51,18 @@ public record RoutingResult(QueueProxy[] targets, long[] journaledIds, boolean i
             targets[i] = found.get(i);
         }
         return filtered(targets, found.isDelayed(), found.filters(), anycast);
+    }
+
+    /** Returns the route to the selected queues among those found, without the candidates for anycast. */
+    public static RoutingResult of(TargetQueueSet<QueueProxy> found, Predicate<QueueProxy> selected) {
+        QueueProxy[] targets = new QueueProxy[found.size()];
+        int count = 0;
+        for (int i = 0; i < targets.length; i++) {
+            if (selected.test(found.get(i))) {
+                targets[count++] = found.get(i);
+            }
+        }
+        return filtered(Arrays.copyOf(targets, count), false, found.filters(), null);
     }
 
     public static RoutingResult of(QueueProxy... targets) {

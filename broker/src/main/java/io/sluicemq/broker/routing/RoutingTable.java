@@ -173,6 +173,7 @@ public final class RoutingTable<Q> {
         return IntStream.range(0, found.size())
                 .mapToObj(found::get)
                 .filter(queue -> AddressIndex.isSubscription(queue)
+                        || AddressIndex.specOf(queue) instanceof QueueSpec own && BridgeQueueSpec.isForShard(own.name())
                         || AddressIndex.specOf(queue) instanceof QueueSpec spec
                                 && BridgeQueueSpec.linkOf(spec) == null
                                 && toQueues.getOrElse(spec.name(), HashSet.empty())

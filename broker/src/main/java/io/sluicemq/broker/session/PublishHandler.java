@@ -9,6 +9,7 @@ import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.admission.AdmissionController;
 import io.sluicemq.broker.admission.MessageAdmissionRequest;
 import io.sluicemq.broker.admission.MulticastAccounts;
+import io.sluicemq.broker.admission.Overdraft;
 import io.sluicemq.broker.admission.PublishDeferrer;
 import io.sluicemq.broker.admission.credit.CreditReservation;
 import io.sluicemq.broker.capacity.BodyCharge;
@@ -275,6 +276,11 @@ final class PublishHandler {
         @Override
         protected @Nullable Producer producer() {
             return producer;
+        }
+
+        @Override
+        protected @Nullable Overdraft overdraft() {
+            return completion instanceof Overdraft overdraft ? overdraft : null;
         }
 
         @Override

@@ -11,6 +11,7 @@ import static io.sluicemq.broker.settings.AddressConfigKeys.NON_DURABLE_DEAD_LET
 import static io.sluicemq.broker.settings.AddressConfigKeys.PAGE_LIMIT_BYTES;
 import static io.sluicemq.broker.settings.AddressConfigKeys.SLOW_CONSUMER;
 
+import io.sluicemq.api.bridge.BridgeQueueSpec;
 import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
 import io.sluicemq.base.WildcardPattern;
 import io.sluicemq.broker.queue.options.QueueOptions;
@@ -320,7 +321,8 @@ public final class AddressSettings {
     }
 
     private List<Entry> matching(String address, RoutingType type) {
-        boolean internal = DeferralQueue.isName(address) || SessionQueues.isRetained(address);
+        boolean internal = DeferralQueue.isName(address) || SessionQueues.isRetained(address)
+                || BridgeQueueSpec.isForShard(address);
         return type == RoutingType.ANYCAST && internal ? List.of() : select(address, type);
     }
 

@@ -5,6 +5,7 @@ import static java.util.Objects.requireNonNull;
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.BrokerError.Kind;
 import io.sluicemq.api.Callback;
+import io.sluicemq.api.Completion;
 import io.sluicemq.api.admin.Counter;
 import io.sluicemq.api.auth.UserPrincipal;
 import io.sluicemq.api.topology.Ownership;
@@ -200,7 +201,7 @@ public final class TopologyWriter {
                 publish(applied, record);
                 host.onBound(binding);
                 removeReplacedBy(binding);
-                respond(record != null, response, null);
+                respond(spec.destination(), record != null, response, null);
             }
             return;
         }
@@ -209,6 +210,13 @@ public final class TopologyWriter {
             published.publish(published.get().withFilterOf(binding));
         }
         apply(outcome, record, false, kind, spec.destination(), response);
+    }
+
+    private <T extends @Nullable Object> void respond(
+            String queue, boolean durable, CrossLoopCallback<T> response, T result) {
+        Completion announced = Completion.of(home.loop, _ -> respond(durable, response, result));
+        host.topologyListeners().forEach(listener -> listener.beforeResponse(queue, announced));
+        announced.seal();
     }
 
     /** Applies the queue's {@code no-local}. Fails the response and returns null if the queue is locked. */
@@ -495,7 +503,7 @@ public final class TopologyWriter {
         if (host.ruleApplier().bindingOf(spec.name()) instanceof Binding binding) {
             bindUnlimited(binding);
         }
-        respond(record != null, response, new QueueStatus(spec.name(), 0, 0));
+        respond(spec.name(), record != null, response, new QueueStatus(spec.name(), 0, 0));
     }
 
     private void releaseQuotas(@Nullable String user) {

@@ -4,6 +4,7 @@ import static java.util.Objects.requireNonNull;
 
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.auth.ResourceQuotas;
+import io.sluicemq.api.bridge.BridgeQueueSpec;
 import io.sluicemq.api.message.MessageFilter;
 import io.sluicemq.api.shard.ShardNetwork;
 import io.sluicemq.api.topology.AddressOperations;
@@ -276,12 +277,16 @@ public final class VirtualHost implements RoutingView {
     void onBound(Binding binding) {
         slowConsumerSettings.bound(binding, table.get());
         events.onBound(binding);
+        topologyListeners.forEach(listener -> listener.onBindingChanged(binding, table.get(), true));
     }
 
     /** Like {@link #onBound}, for removed bindings. */
     void onUnbound(List<Binding> bindings, RoutingTable<QueueProxy> before) {
         slowConsumerSettings.unbound(bindings, before, table.get());
-        bindings.forEach(binding -> events.onAddressChanged(binding.routingKey(), before));
+        for (Binding binding : bindings) {
+            events.onAddressChanged(binding.routingKey(), before);
+            topologyListeners.forEach(listener -> listener.onBindingChanged(binding, before, false));
+        }
     }
 
     MulticastRecount recount() {
@@ -512,6 +517,9 @@ public final class VirtualHost implements RoutingView {
         }
         for (QueueProxy proxy : table.get().queues()) {
             Queue queue = proxy.queue();
+            if (BridgeQueueSpec.isForShard(queue.name())) {
+                continue; // its limits come from the other shard
+            }
             AddressLimits limits = next.limitsOf(queue.spec());
             proxy.run(home.loop, () -> {
                 queue.reconfigure(next);

@@ -1,0 +1,241 @@
+package io.sluicemq.broker.bridge;
+
+import io.sluicemq.api.BrokerError;
+import io.sluicemq.api.Completion;
+import io.sluicemq.api.bridge.BridgeConsumerSpec;
+import io.sluicemq.api.bridge.BridgeQueueSpec;
+import io.sluicemq.api.bridge.InboundStream;
+import io.sluicemq.api.message.AddressScope;
+import io.sluicemq.api.message.Message;
+import io.sluicemq.api.producer.Producer;
+import io.sluicemq.base.Loop;
+import io.sluicemq.base.LoopOwned;
+import io.sluicemq.broker.admission.MulticastAccounts;
+import io.sluicemq.broker.admission.Overdraft;
+import io.sluicemq.broker.admission.credit.CreditReservation;
+import io.sluicemq.broker.capacity.CapacityAccount;
+import io.sluicemq.broker.capacity.CapacityRequest;
+import io.sluicemq.broker.eventloop.CrossLoopCallback;
+import io.sluicemq.broker.eventloop.QueueProxy;
+import io.sluicemq.broker.eventloop.RoutingResult;
+import io.sluicemq.broker.journal.MalformedRecordException;
+import io.sluicemq.broker.journal.TopologyRecord;
+import io.sluicemq.broker.routing.Exchange;
+import io.sluicemq.broker.routing.MatchingLimitException;
+import io.sluicemq.broker.routing.MessageRouter;
+import io.sluicemq.broker.routing.RoutingTable;
+import io.sluicemq.broker.settings.AddressFullPolicy;
+import io.sluicemq.broker.vhost.VirtualHost;
+import java.nio.BufferUnderflowException;
+import java.nio.ByteBuffer;
+import java.util.ArrayList;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The part of a data connection that serves local queues. It relays the announcements of both shards, and routes each
+ * of the peer's messages to the local queues only, because the peer has served the shared ones.
+ *
+ * <p>All topics share the link, so no message waits here. A message for a full account overdraws it, and the peer
+ * blocks the account's producers until it has capacity again. Owned by the session's loop.
+ */
+@LoopOwned
+final class ShardTopicLink implements InboundStream, SessionBridgeOperations.Resource {
+
+    private static final byte[] ACKNOWLEDGEMENT = {};
+
+    private final BridgeSession session;
+    private final VirtualHost host;
+    private final Loop loop;
+    private final Loop home;
+    private final Consumer<byte[]> output;
+    private final String description;
+    private final BindingAnnouncer.Peer announcer;
+    private final BindingMirror mirror;
+    private final MessageRouter<QueueProxy> router = new MessageRouter<>();
+    private final Map<CapacityAccount, CapacityRequest> full = new LinkedHashMap<>();
+    private boolean closed;
+
+    ShardTopicLink(BridgeSession session, BindingAnnouncer bindings, BridgeQueueSpec spec, Consumer<byte[]> output) {
+        this.session = session;
+        this.host = session.host();
+        this.loop = session.loop();
+        this.home = host.home().loop;
+        this.output = output;
+        this.description = "shard " + spec.link().substring(BridgeConsumerSpec.SHARD_PREFIX.length());
+        this.announcer = bindings.new Peer(this::send);
+        this.mirror = new BindingMirror(session, spec);
+        loop.send(home, announcer::open);
+    }
+
+    private void send(byte[] batch) {
+        home.send(loop, () -> output.accept(batch));
+    }
+
+    void declareQueue(CrossLoopCallback<@Nullable Void> response) {
+        loop.send(home, () -> response.complete(home, mirror.open(), null));
+    }
+
+    /** @throws IllegalArgumentException if the batch is malformed */
+    void onAnnouncement(byte[] batch) {
+        List<TopologyRecord> records = new ArrayList<>();
+        try {
+            for (ByteBuffer in = ByteBuffer.wrap(batch); in.hasRemaining();) {
+                int length = in.getInt();
+                records.add(TopologyRecord.decode(in.slice(in.position(), length)));
+                in.position(in.position() + length);
+            }
+        } catch (MalformedRecordException | BufferUnderflowException | IndexOutOfBoundsException e) {
+            throw new IllegalArgumentException("malformed announcement of bindings", e);
+        }
+        loop.send(home, records.isEmpty() ? announcer::onAcknowledged : () -> {
+            var _ = mirror.open(); // the link reports a failure when it attaches
+            records.forEach(mirror::apply);
+            send(ACKNOWLEDGEMENT);
+        });
+    }
+
+    @Override
+    public long highWaterMark() {
+        return 0;
+    }
+
+    @Override
+    public boolean mayReject() {
+        return false;
+    }
+
+    @Override
+    public void publish(Message message, long number, Completion completion, Producer producer) {
+        if (producer.credit() instanceof CreditReservation credit) {
+            credit.spendUnreserved();
+        }
+        RoutingResult route = route(message);
+        if (route.size() > 0) {
+            completion.addPending();
+            Publish publish = new Publish(completion);
+            // Without a producer, a subscriber that falls behind cannot throttle the link.
+            session.producers().publishRouted(
+                    message, route, MulticastAccounts.of(host, message), publish, null, false);
+            publish.seal();
+        }
+    }
+
+    private RoutingResult route(Message message) {
+        List<String> unstored = message.hiddenKeys(); // see BindingMirror.topicsOf
+        if (!unstored.isEmpty()) {
+            boolean multicast = !unstored.getFirst().equals(AddressScope.NONE.name())
+                    && !unstored.getFirst().equals(AddressScope.ANYCAST.name());
+            message.scope(AddressScope.of(false, multicast)).hiddenKeys(unstored.subList(1, unstored.size()));
+        }
+        RoutingTable<QueueProxy> table = host.table();
+        try {
+            if (table.exchange(message.exchange()) instanceof Exchange<QueueProxy> exchange) {
+                router.route(table, host.rules(), exchange, message);
+            }
+            RoutingResult route = RoutingResult.of(router.targets(), BindingAnnouncer::isLocal);
+            return route.isSelective() ? route.forMessage(message, "") : route;
+        } catch (MatchingLimitException e) {
+            session.context().metrics.limitExceeded("message to exchange '" + message.exchange() + "' in vhost '"
+                    + host.name() + "' over the matching work limit, published on " + description);
+            return RoutingResult.EMPTY;
+        } finally {
+            router.targets().clear();
+            message.hiddenKeys(List.of());
+        }
+    }
+
+    @Override
+    public void close(boolean forgetMark) {
+        // No message waits here, and the announcements last as long as the session.
+    }
+
+    @Override
+    public void close() {
+        closed = true;
+        full.forEach((account, request) -> loop.send(account.home(), () -> account.gate().leave(request)));
+        loop.send(home, () -> {
+            announcer.close();
+            mirror.close();
+        });
+    }
+
+    private final class Publish extends Completion implements Overdraft {
+
+        private final Completion transfer;
+
+        Publish(Completion transfer) {
+            super(session.loop());
+            this.transfer = transfer;
+        }
+
+        @Override
+        public void onOverdrawn(CapacityAccount account) {
+            if (!closed && !full.containsKey(account)) {
+                // A refusing account has no resume threshold, which does not apply to an internal request.
+                boolean internal = account.limits().policy() == AddressFullPolicy.FAIL;
+                CapacityRequest request = new CapacityRequest(
+                        account, new CapacityWait(), loop, internal, 1, 1, 1, 1, loop.nanoTime(), account.limits());
+                full.put(account, request);
+                String reason = account.blockedBy() + " of " + account.kind().label() + " '" + account.name() + "'";
+                loop.send(home, () -> announcer.block(account, reason));
+                loop.send(account.home(), () -> account.gate().enter(request));
+            }
+        }
+
+        @Override
+        protected void complete(@Nullable BrokerError error) {
+            // One subscriber's length limit may have rejected it; sending it again would duplicate it elsewhere.
+            transfer.succeed(loop);
+        }
+    }
+
+    /** Waits at a full account in place of the peer's producers. */
+    private final class CapacityWait implements CapacityRequest.Requester {
+
+        @Override
+        public void onGranted(CapacityRequest request, long bytes, long messages) {
+            new CapacityAccount.Grant(request.account(), bytes, messages).close(loop);
+            retry(request);
+        }
+
+        @Override
+        public void retry(CapacityRequest request) {
+            full.remove(request.account());
+            loop.send(home, () -> announcer.unblock(request.account()));
+        }
+
+        @Override
+        public boolean alwaysBlocks() {
+            return true;
+        }
+
+        @Override
+        public String connection() {
+            return description;
+        }
+
+        @Override
+        public String producer() {
+            return "its producers";
+        }
+
+        @Override
+        public boolean isWaitingFor(CapacityRequest request) {
+            return full.containsKey(request.account());
+        }
+
+        @Override
+        public int parkedMessages() {
+            return 0;
+        }
+
+        @Override
+        public long parkedBytes() {
+            return 0;
+        }
+    }
+}

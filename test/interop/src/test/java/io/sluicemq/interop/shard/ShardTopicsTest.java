@@ -1,0 +1,311 @@
+package io.sluicemq.interop.shard;
+
+import static io.sluicemq.interop.shard.ShardedBrokers.eventually;
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import com.rabbitmq.client.AMQP.BasicProperties;
+import com.rabbitmq.client.Channel;
+import io.sluicemq.api.bridge.BridgeState;
+import io.sluicemq.api.bridge.BridgeStatus;
+import io.sluicemq.clients.StompClient;
+import jakarta.jms.ConnectionFactory;
+import jakarta.jms.JMSConsumer;
+import jakarta.jms.JMSContext;
+import jakarta.jms.TextMessage;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.BlockingQueue;
+import java.util.concurrent.LinkedBlockingQueue;
+import java.util.concurrent.TimeUnit;
+import java.util.stream.IntStream;
+import org.apache.activemq.artemis.jms.client.ActiveMQConnectionFactory;
+import org.apache.qpid.jms.JmsConnectionFactory;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/** Subscribers and exclusive queues that exist on one shard receive what is published on the others. */
+@Tag("full")
+class ShardTopicsTest {
+
+    private static final Duration TIMEOUT = Duration.ofSeconds(60);
+
+    private static ShardedBrokers shards;
+
+    @BeforeAll
+    static void start(@TempDir Path directory) throws Exception {
+        shards = ShardedBrokers.start(directory, """
+                address-settings:
+                  - {match: "blocking.#", max-size-messages: 20, address-full-policy: block}
+                  - {match: "failing.#", max-size-messages: 20, address-full-policy: fail}
+                  - {match: "dropping.#", max-size-messages: 20, address-full-policy: drop}
+                diverts:
+                  - {name: copy, match: diverted.from, targets: [{name: diverted.to, type: topic}]}
+                """, "a", "b", "c");
+        awaitDataConnections(shards);
+    }
+
+    static void awaitDataConnections(ShardedBrokers shards) {
+        eventually(() -> assertThat(shards.members).allSatisfy(name -> assertThat(shards.broker(name).links())
+                .filteredOn(link -> link.state() == BridgeState.FLOWING)
+                .hasSize(shards.members.size() - 1)));
+    }
+
+    @AfterAll
+    static void stop() throws Exception {
+        shards.close();
+    }
+
+    /** An exclusive queue and what its consumer has received. */
+    private record Subscriber(Channel channel, String queue, BlockingQueue<String> bodies) {
+
+        static Subscriber on(String shard, String exchange, String... keys) throws Exception {
+            return idle(shard, exchange, keys).consume();
+        }
+
+        static Subscriber idle(String shard, String exchange, String... keys) throws Exception {
+            Channel channel = shards.channel(shard);
+            String queue = channel.queueDeclare().getQueue();
+            for (String key : keys) {
+                channel.queueBind(queue, exchange, key);
+            }
+            return new Subscriber(channel, queue, new LinkedBlockingQueue<>());
+        }
+
+        Subscriber consume() throws IOException {
+            channel.basicConsume(queue, true, (_, each) -> bodies.add(new String(each.getBody(), UTF_8)), _ -> {});
+            return this;
+        }
+
+        List<String> take(int count) throws InterruptedException {
+            List<String> taken = new ArrayList<>();
+            while (taken.size() < count) {
+                taken.add(bodies.poll(TIMEOUT.toSeconds(), TimeUnit.SECONDS));
+                assertThat(taken.getLast()).as("message %d", taken.size()).isNotNull();
+            }
+            return taken;
+        }
+    }
+
+    private static void publish(Channel channel, String exchange, String key, String body) throws IOException {
+        channel.basicPublish(exchange, key, null, body.getBytes(UTF_8));
+    }
+
+    private static List<String> numbers(int count) {
+        return IntStream.range(0, count).mapToObj(Integer::toString).toList();
+    }
+
+    private static long sent(String from, String to) {
+        return shards.broker(from).links().stream()
+                .filter(link -> link.name().equals(to))
+                .mapToLong(BridgeStatus::sent)
+                .sum();
+    }
+
+    @Test
+    void shouldCrossOnceAndKeepTheOrderOverSeveralTopics() throws Exception {
+        Subscriber wildcard = Subscriber.on("b", "amq.topic", "order.#", "order.*");
+        Subscriber both = Subscriber.on("b", "amq.topic", "order.0", "order.1");
+        Subscriber local = Subscriber.on("a", "amq.topic", "order.#");
+        Channel producer = shards.channel("a");
+
+        for (String body : numbers(500)) {
+            publish(producer, "amq.topic", "order." + Integer.parseInt(body) % 2, body);
+        }
+
+        for (Subscriber each : List.of(wildcard, both, local)) {
+            assertThat(each.take(500)).isEqualTo(numbers(500));
+        }
+    }
+
+    @Test
+    void shouldSendOnlyWhatHasASubscriberThere() throws Exception {
+        Subscriber first = Subscriber.on("b", "amq.topic", "counted");
+        Subscriber second = Subscriber.on("b", "amq.topic", "counted");
+        Subscriber gone = Subscriber.idle("b", "amq.topic", "uncounted");
+        gone.channel.queueDelete(gone.queue);
+        Subscriber.idle("b", "amq.topic", "answered after the unbinding");
+        Channel producer = shards.channel("c"); // no other test publishes there
+
+        publish(producer, "amq.topic", "uncounted", "nobody");
+        publish(producer, "amq.topic", "counted", "two subscribers");
+
+        assertThat(first.take(1)).isEqualTo(second.take(1)).containsExactly("two subscribers");
+        eventually(() -> assertThat(sent("c", "b")).isEqualTo(1));
+        assertThat(sent("c", "a")).isZero();
+    }
+
+    @Test
+    void shouldRouteAsOneBrokerDoes() throws Exception {
+        for (String shard : List.of("a", "b")) {
+            Channel channel = shards.channel(shard);
+            channel.exchangeDeclare("unmatched", "fanout");
+            channel.exchangeDeclare("behind", "fanout");
+            channel.exchangeDeclare("front", "direct", false, false, Map.of("alternate-exchange", "unmatched"));
+            channel.exchangeBind("behind", "front", "through");
+            channel.queueDeclare("shared", false, false, false, null);
+            channel.queueBind("shared", "behind", "");
+        }
+        Subscriber all = Subscriber.on("b", "front", "direct", "hidden");
+        all.channel.queueBind(all.queue, "behind", "");
+        all.channel.queueBind(all.queue, "amq.headers", "", Map.of("x-match", "all", "n", 1));
+        all.channel.queueBind(all.queue, "amq.topic", "diverted.to");
+        Subscriber alternate = Subscriber.on("b", "unmatched", "");
+        Subscriber shared = new Subscriber(shards.channel("b"), "shared", new LinkedBlockingQueue<>()).consume();
+        Subscriber.idle("a", "front", "only on a");
+        Channel producer = shards.channel("a");
+
+        for (String key : List.of("direct", "through", "only on a", "other")) {
+            publish(producer, "front", key, key);
+        }
+        producer.basicPublish("amq.headers", "", headers(Map.of("n", 2)), "two".getBytes(UTF_8));
+        producer.basicPublish("amq.headers", "", headers(Map.of("n", 1L)), "one".getBytes(UTF_8));
+        producer.basicPublish("front", "none", headers(Map.of("BCC", List.of("hidden"))), "bcc".getBytes(UTF_8));
+        publish(producer, "amq.topic", "diverted.from", "copy");
+        publish(producer, "front", "direct", "last");
+
+        assertThat(all.take(6)).containsExactly("direct", "through", "one", "bcc", "copy", "last");
+        assertThat(alternate.take(1)).containsExactly("other");
+        assertThat(shared.take(1)).containsExactly("through");
+        publish(producer, "front", "through", "no second copy");
+        assertThat(shared.take(1)).containsExactly("no second copy");
+    }
+
+    private static BasicProperties headers(Map<String, Object> headers) {
+        return new BasicProperties.Builder().headers(headers).build();
+    }
+
+    @Test
+    void shouldGiveEachKeyOfAConsistentHashToOneQueue() throws Exception {
+        BlockingQueue<String> bodies = new LinkedBlockingQueue<>();
+        List<Subscriber> subscribers = new ArrayList<>();
+        for (String shard : shards.members) {
+            shards.channel(shard).exchangeDeclare("hash", "x-consistent-hash");
+        }
+        for (String shard : List.of("a", "b", "b", "c")) {
+            Subscriber idle = Subscriber.idle(shard, "hash", "1");
+            subscribers.add(new Subscriber(idle.channel, idle.queue, bodies).consume());
+        }
+        Channel producer = shards.channel("a");
+
+        for (String key : numbers(100)) {
+            publish(producer, "hash", key, key);
+        }
+
+        assertThat(subscribers.getFirst().take(100)).containsExactlyInAnyOrderElementsOf(numbers(100));
+    }
+
+    @Test
+    void shouldReachAnExclusiveQueueByTheNameThatItsClientChose() throws Exception {
+        Channel channel = shards.channel("b");
+        channel.queueDeclare("my-replies", false, true, true, null);
+        Subscriber replies = new Subscriber(channel, "my-replies", new LinkedBlockingQueue<>()).consume();
+
+        publish(shards.channel("a"), "", "my-replies", "0-9-1");
+        assertThat(replies.take(1)).containsExactly("0-9-1");
+        stomp("a").send("/queue/my-replies", "STOMP");
+        assertThat(replies.take(1)).containsExactly("STOMP");
+    }
+
+    private static StompClient stomp(String shard) throws IOException {
+        return shards.closing(new StompClient(shards.port(shard), TIMEOUT, "login", "guest", "passcode", "guest"));
+    }
+
+    @Test
+    void shouldServeTheSubscribersOfEveryProtocol() throws Exception {
+        List<JMSConsumer> consumers = new ArrayList<>();
+        for (ConnectionFactory factory : List.of(
+                new JmsConnectionFactory(shards.url("b")),
+                shards.closing(new ActiveMQConnectionFactory("tcp://127.0.0.1:" + shards.port("c")
+                        + "?useTopologyForLoadBalancing=false")),
+                new org.apache.activemq.ActiveMQConnectionFactory("tcp://127.0.0.1:" + shards.port("b")))) {
+            JMSContext context = shards.closing(factory.createContext("guest", "guest"));
+            consumers.add(context.createConsumer(context.createTopic("news"), "wanted", true));
+        }
+        StompClient stomp = stomp("b");
+        stomp.subscribe("1", "/topic/news");
+        JMSContext sender = shards.closing(new JmsConnectionFactory(shards.url("a")).createContext("guest", "guest"));
+
+        sender.createProducer().setProperty("wanted", false).send(sender.createTopic("news"), "first");
+        sender.createProducer().setProperty("wanted", true).send(sender.createTopic("news"), "second");
+
+        for (JMSConsumer each : consumers) {
+            assertThat(((TextMessage) each.receive(TIMEOUT.toMillis())).getText()).isEqualTo("second");
+        }
+        assertThat(List.of(stomp.receive("1").text(), stomp.receive("1").text())).containsExactly("first", "second");
+    }
+
+    @Test
+    void shouldBlockOnlyTheProducersOfAFullSubscription() throws Exception {
+        Subscriber full = Subscriber.idle("b", "amq.topic", "blocking.t");
+        Subscriber other = Subscriber.on("b", "amq.topic", "unaffected");
+        Channel producer = shards.channel("a");
+
+        int published = 0;
+        while (!awaitsRemoteCapacity(producer, "blocking.t", Integer.toString(published++))) {
+            assertThat(published).isLessThan(10_000);
+        }
+        publish(shards.channel("a"), "amq.topic", "unaffected", "passes");
+
+        assertThat(other.take(1)).containsExactly("passes");
+        assertThat(full.consume().take(published)).isEqualTo(numbers(published));
+        assertThat(producer.waitForConfirms(TIMEOUT.toMillis())).isTrue();
+    }
+
+    /** Publishes a message, and returns false once it is confirmed or true once it is blocked by shard b. */
+    private static boolean awaitsRemoteCapacity(Channel producer, String topic, String body) throws Exception {
+        List<Boolean> blocked = Collections.synchronizedList(new ArrayList<>());
+        producer.clearConfirmListeners();
+        producer.addConfirmListener((_, _) -> blocked.add(false), (_, _) -> {});
+        publish(producer, "amq.topic", topic, body);
+        eventually(() -> {
+            if (shards.broker("a").addressStates().toString()
+                    .contains("max-size-messages 20 of topic 'blocking.t' on shard 'b'")) {
+                blocked.add(true);
+            }
+            assertThat(blocked).isNotEmpty();
+        });
+        return blocked.contains(true);
+    }
+
+    @Test
+    void shouldRefuseForAFullSubscriptionAndLoseNothingConfirmed() throws Exception {
+        Subscriber full = Subscriber.idle("b", "amq.topic", "failing.t");
+        Channel producer = shards.channel("a");
+
+        int confirmed = -1;
+        do {
+            publish(producer, "amq.topic", "failing.t", Integer.toString(++confirmed));
+            assertThat(confirmed).isLessThan(10_000);
+        } while (producer.waitForConfirms(TIMEOUT.toMillis()));
+
+        assertThat(full.consume().take(confirmed)).isEqualTo(numbers(confirmed));
+        eventually(() -> {
+            publish(producer, "amq.topic", "failing.t", "again");
+            assertThat(producer.waitForConfirms(TIMEOUT.toMillis())).isTrue();
+        });
+    }
+
+    @Test
+    void shouldDropAtTheLimitOfTheSubscribersShard() throws Exception {
+        Subscriber full = Subscriber.idle("b", "amq.topic", "dropping.t");
+        Subscriber marker = Subscriber.on("b", "amq.topic", "marker");
+        Channel producer = shards.channel("a");
+
+        for (String body : numbers(50)) {
+            publish(producer, "amq.topic", "dropping.t", body);
+        }
+        publish(producer, "amq.topic", "marker", "last");
+
+        marker.take(1);
+        eventually(() -> assertThat(full.channel.messageCount(full.queue)).isEqualTo(20));
+    }
+}
