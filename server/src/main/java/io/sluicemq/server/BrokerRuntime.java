@@ -157,7 +157,7 @@ final class BrokerRuntime {
             history = saver;
         }
         if (started.shards() != null) {
-            next.joinShards(new ShardRuntime(this, next, started.shards()));
+            next.joinShards(new ShardRuntime(this, next, reloader().shards()));
         }
         next.declare(effectiveConfig());
         reloader().startLinks(next); // the queues of static bridges must exist before clients publish
@@ -337,6 +337,11 @@ final class BrokerRuntime {
     /** Empty unless the broker is a shard, and on a cluster node that does not lead. */
     Optional<ShardRuntime> shards() {
         return serving().flatMap(EngineRuntime::shards);
+    }
+
+    ShardRuntime requireShards() {
+        return requireServing().shards()
+                .orElseThrow(() -> new ClusterUnavailableException("this shard is starting", null));
     }
 
     SharedSettings settings() {

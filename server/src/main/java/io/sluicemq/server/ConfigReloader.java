@@ -4,6 +4,7 @@ import io.sluicemq.api.bridge.BridgeConfig;
 import io.sluicemq.base.AuditLogger;
 import io.sluicemq.base.LogEvent;
 import io.sluicemq.base.option.ConfigValues;
+import io.sluicemq.server.config.ShardsConfig;
 import io.sluicemq.server.config.format.ConfigException;
 import io.sluicemq.server.config.format.ConfigTree;
 import io.sluicemq.server.config.listener.HttpConfigKeys;
@@ -15,6 +16,7 @@ import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -34,10 +36,14 @@ final class ConfigReloader {
     /** Null for plain HTTP. */
     private @Nullable TlsServerContext httpTls;
 
+    /** Null unless the broker was started as a shard. */
+    private @Nullable ShardsConfig shards;
+
     ConfigReloader(BrokerRuntime runtime, ReloadableConfig.LoadedConfig loaded) {
         this.runtime = runtime;
         this.started = loaded;
         this.current = loaded;
+        this.shards = loaded.shards();
         this.httpTls = loaded.config().http().enabled() ? loaded.httpTls() : null;
     }
 
@@ -67,6 +73,7 @@ final class ConfigReloader {
         List<String> needRestart = ConfigTree.diff(started.settings(), next.settings());
         applied.retainAll(ReloadResult.RELOADABLE);
         needRestart.removeAll(ReloadResult.RELOADABLE);
+        reloadShards(next.shards(), applied, needRestart);
         reloadTls(next, applied, needRestart);
         runtime.configureIdentityProviders(next);
         runtime.node().ifPresent(node -> node.reload(next.cluster(), applied, needRestart));
@@ -75,10 +82,37 @@ final class ConfigReloader {
         runtime.serving().ifPresent(engine -> applied.addAll(engine.declare(runtime.effectiveConfig())));
         reloadLinks(next, applied);
         current = next;
-        ReloadResult reload = new ReloadResult(file, applied, needRestart.stream().distinct().toList());
+        ReloadResult reload = new ReloadResult(file, applied.stream().distinct().toList(),
+                needRestart.stream().distinct().toList());
         LogEvent.CONFIGURATION_RELOADED.log(LOG, "{}", reload);
         AuditLogger.logChange(LogEvent.RELOAD_AUDIT, actor, reload.toString());
         return reload;
+    }
+
+    synchronized ShardsConfig shards() {
+        return Objects.requireNonNull(shards);
+    }
+
+    /** Runs first, so that nothing has changed if the list is refused. */
+    private void reloadShards(@Nullable ShardsConfig next, List<String> applied, List<String> needRestart) {
+        ShardsConfig before = shards;
+        if (before == null || next == null || !next.list().self().equals(before.list().self())) {
+            return;
+        }
+        needRestart.removeIf(key -> key.startsWith("shards."));
+        if (runtime.shards().orElse(null) instanceof ShardRuntime serving) {
+            serving.reload(next, applied);
+        } else if (!next.list().equals(before.list())) {
+            applied.add("shards.members (not applied: reload the leader of the owner)");
+        }
+        if (!next.secret().equals(before.secret())) {
+            runtime.users().setShardSecret(next.secret());
+            applied.add("shards.secret");
+        }
+        if (!next.tls().equals(before.tls())) {
+            applied.add("shards.tls");
+        }
+        shards = next;
     }
 
     synchronized void startLinks(EngineRuntime engine) {

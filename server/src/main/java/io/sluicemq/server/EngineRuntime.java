@@ -268,7 +268,7 @@ final class EngineRuntime {
     void closeConnections(String reason, Duration timeout, List<CompletableFuture<Void>> clientsClosed) {
         List<CompletableFuture<?>> closed = new ArrayList<>(clientsClosed);
         linkLogins.close();
-        shards().ifPresent(each -> each.network().stop());
+        shards().ifPresent(ShardRuntime::stop);
         if (linkConnector != null) {
             closed.add(linkConnector.stop(reason, timeout));
         }

@@ -5,13 +5,10 @@ import io.sluicemq.api.admin.ClusterUnavailableException;
 import io.sluicemq.api.blocking.BlockingHistory;
 import io.sluicemq.base.LogEvent;
 import java.io.IOException;
-import java.nio.file.Files;
-import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
-import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import tools.jackson.databind.json.JsonMapper;
@@ -48,7 +45,7 @@ final class HistorySaver {
     /** A history that cannot be read must not prevent a start. */
     void start() {
         try {
-            if (read() instanceof byte[] content) {
+            if (runtime.settings().documents().read(DOCUMENT) instanceof byte[] content) {
                 HistoryDocument past = JsonMapper.shared().readValue(content, HistoryDocument.class);
                 List<BrokerEvent> events = past.events().stream().map(HistoryDocument.Event::toEvent).toList();
                 engine.await(_ -> engine.operations().restoreHistory(past.blocking(), events), "restoring the history");
@@ -57,13 +54,6 @@ final class HistorySaver {
             LogEvent.HISTORY_NOT_STORED.log(LOG, "Cannot restore {}: {}", DOCUMENT, e.toString());
         }
         thread.start();
-    }
-
-    private byte @Nullable [] read() throws IOException {
-        Path file = runtime.data().path().resolve(DOCUMENT);
-        return runtime.node().isPresent()
-                ? runtime.node().get().cluster().documents().get(DOCUMENT)
-                : Files.exists(file) ? Files.readAllBytes(file) : null;
     }
 
     private void run() {

@@ -3,7 +3,6 @@ package io.sluicemq.server;
 import io.sluicemq.api.users.AdminRole;
 import io.sluicemq.api.users.UserChangeException;
 import io.sluicemq.cluster.ClusterDirectory;
-import io.sluicemq.management.http.LeaderForwarder;
 import io.sluicemq.management.http.route.ApiException;
 import io.sluicemq.management.http.route.ApiJson;
 import io.sluicemq.management.http.route.ApiRequest;
@@ -12,7 +11,6 @@ import io.sluicemq.management.http.route.HttpRoute;
 import io.sluicemq.server.config.format.ConfigException;
 import io.sluicemq.server.users.UserEdit;
 import io.sluicemq.server.users.UsersFileEditor;
-import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
 import tools.jackson.databind.node.ObjectNode;
@@ -20,7 +18,7 @@ import tools.jackson.databind.node.ObjectNode;
 /** The routes that only the admin socket serves. A follower forwards the changes to the leader. */
 record InternalHttpRoutes(BrokerRuntime runtime) {
 
-    private static final String CONFIGURATION_PATH = "/api/internal/configuration";
+    static final String CONFIGURATION_PATH = "/api/internal/configuration";
 
     List<HttpRoute> routes() {
         return List.of(
@@ -42,7 +40,8 @@ record InternalHttpRoutes(BrokerRuntime runtime) {
             runtime.requireServing();
         }
         try {
-            runtime.users().apply(UserEdit.fromJson(call.json()), "sluicemq user, the admin socket", member);
+            runtime.users().apply(UserEdit.fromJson(call.json()), "sluicemq user, the admin socket",
+                    member || runtime.shards().isPresent());
         } catch (UserChangeException e) {
             throw e.getCause() instanceof ConfigException
                     ? ApiException.badRequest(e.getMessage())
@@ -51,30 +50,8 @@ record InternalHttpRoutes(BrokerRuntime runtime) {
         return ApiResponse.of(204);
     }
 
-    /** Sends a follower's reloaded configuration to the leader, and updates the two lists of keys. */
-    static void reconfigureLeader(
-            LeaderForwarder leader, ObjectNode configuration, String actor, List<String> applied,
-            List<String> needRestart) {
-        ObjectNode response = leader.post(
-                CONFIGURATION_PATH, ApiJson.object().put("actor", actor).set("configuration", configuration));
-        response.path("applied").forEach(each -> applied.add(each.asString()));
-        response.path("needRestart").forEach(each -> needRestart.add(each.asString()));
-    }
-
     private ApiResponse configure(ApiRequest call) {
         ObjectNode request = ApiJson.read(call.body()); // a configuration can exceed the token limit of other requests
-        if (!(request.path("configuration") instanceof ObjectNode configuration)) {
-            throw ApiException.badRequest("configuration is missing from the request");
-        }
-        List<String> applied = new ArrayList<>();
-        List<String> needRestart = new ArrayList<>();
-        ApiException.run(() -> {
-            runtime.settings().reconfigure(configuration, request.path("actor").asString(), applied, needRestart);
-            applied.addAll(runtime.requireServing().declare(runtime.effectiveConfig()));
-        });
-        ObjectNode response = ApiJson.object();
-        applied.forEach(response.putArray("applied")::add);
-        needRestart.forEach(response.putArray("needRestart")::add);
-        return ApiResponse.of(response);
+        return ApiResponse.of(ApiException.call(() -> runtime.settings().reconfigure(request)));
     }
 }

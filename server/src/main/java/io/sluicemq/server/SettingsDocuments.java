@@ -1,8 +1,10 @@
 package io.sluicemq.server;
 
 import io.sluicemq.api.admin.ClusterUnavailableException;
+import io.sluicemq.api.shard.ShardList;
 import io.sluicemq.base.LogEvent;
 import io.sluicemq.cluster.ClusterDirectory;
+import io.sluicemq.server.config.stored.ShardState;
 import io.sluicemq.server.config.stored.StoredSettings;
 import io.sluicemq.server.config.user.UserConfigKeys;
 import io.sluicemq.server.users.UsersFile;
@@ -61,6 +63,43 @@ final class SettingsDocuments {
                 : StoredSettings.parse(Files.readString(data.resolve(SETTINGS)));
     }
 
+    /**
+     * Returns the stored state of this shard, or a new one.
+     *
+     * @throws StartupException if it is unreadable or belongs to another shard
+     */
+    ShardState readShardState(ShardList configured) {
+        try {
+            byte[] content = read(ShardState.FILE);
+            ShardState state = content == null ? ShardState.initial(configured) : ShardState.parse(content);
+            if (state.joined() && !state.name().equals(configured.self())) {
+                throw new IllegalArgumentException(
+                        "the directory belongs to shard " + state.name() + ", but shards.name is " + configured.self());
+            }
+            return state;
+        } catch (IOException | IllegalArgumentException e) {
+            throw new StartupException("cannot use " + ShardState.FILE + " in " + data + ": " + e.getMessage(), e);
+        }
+    }
+
+    /** Returns null if the document does not exist. A node reads its file until it is a member of a cluster. */
+    byte @Nullable [] read(String name) throws IOException {
+        Path file = Objects.requireNonNull(data).resolve(name);
+        return runtime.node().isPresent() && ClusterDirectory.isMember(data)
+                ? runtime.node().get().cluster().documents().get(name)
+                : Files.exists(file) ? Files.readAllBytes(file) : null;
+    }
+
+    /** Writes a shard's settings or users where a broker that is no shard keeps them, for backups and followers. */
+    void copy(String name, String text) {
+        byte[] content = encode(name, text);
+        if (runtime.node().isEmpty()) {
+            mirror(name, content);
+        } else if (!Arrays.equals(runtime.node().get().cluster().documents().getOrDefault(name, new byte[0]), content)) {
+            put(name, text);
+        }
+    }
+
     /** Returns when the document is durable: on a majority, in a cluster. */
     void put(String name, String text) {
         byte[] content = encode(name, text);
@@ -90,11 +129,11 @@ final class SettingsDocuments {
         return content;
     }
 
-    /** @param content null if the cluster has no such document */
+    /** @param content null or empty if the cluster has no such document */
     synchronized void mirror(String name, byte @Nullable [] content) {
         Path file = Objects.requireNonNull(data).resolve(name).toAbsolutePath();
         try {
-            if (content == null) {
+            if (content == null || content.length == 0) {
                 Files.deleteIfExists(file);
             } else if (Files.notExists(file) || !Arrays.equals(Files.readAllBytes(file), content)) {
                 UsersFile.replace(file, new String(content, StandardCharsets.UTF_8));

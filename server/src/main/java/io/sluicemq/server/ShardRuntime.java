@@ -9,23 +9,49 @@ final class ShardRuntime {
 
     private final BrokerRuntime runtime;
     private final EngineRuntime engine;
+    private final ShardReplicator replicator;
     private final ShardMesh network;
+    private final ShardChanges changes;
     private volatile ShardsConfig config;
 
     ShardRuntime(BrokerRuntime runtime, EngineRuntime engine, ShardsConfig config) {
         this.runtime = runtime;
         this.engine = engine;
         this.config = config;
-        this.network = new ShardMesh(
-                engine.engine().homeLoop(), engine.linkConnector(), config.list(), config.secret(), config.tls(),
-                new ShardMesh.Verifier() {});
+        this.replicator = new ShardReplicator(runtime, engine, config.list());
+        this.network = new ShardMesh(engine.engine().homeLoop(), engine.linkConnector(), replicator.state().list(),
+                config.secret(), config.tls(), replicator);
+        this.changes = new ShardChanges(runtime, replicator, network);
     }
 
     /** Registers the services and listeners, and then connects. The engine has no clients yet. */
     void start() {
         engine.engine().joinShards(network);
         applyDataConnections();
+        replicator.start(network);
+        changes.warnIfDifferent(config.list());
         network.start();
+    }
+
+    void stop() {
+        network.stop();
+        replicator.stop();
+    }
+
+    /** Applies a reloaded section, and adds the changed keys to {@code applied}. */
+    void reload(ShardsConfig next, List<String> applied) {
+        changes.reload(next.list(), applied);
+        config = next;
+        network.setCredentials(next.secret(), next.tls());
+        applyDataConnections();
+    }
+
+    ShardReplicator replicator() {
+        return replicator;
+    }
+
+    ShardChanges membership() {
+        return changes;
     }
 
     /** Call whenever the virtual hosts or the credentials have changed. */

@@ -11,6 +11,7 @@ import io.sluicemq.base.option.Option;
 import io.sluicemq.broker.settings.AddressConfigKeys;
 import io.sluicemq.broker.settings.AddressRule;
 import io.sluicemq.broker.settings.AddressSettings;
+import io.sluicemq.management.http.route.ApiJson;
 import io.sluicemq.server.config.ServerConfig;
 import io.sluicemq.server.config.ServerConfigKeys;
 import io.sluicemq.server.config.address.VhostConfigKeys;
@@ -18,6 +19,8 @@ import io.sluicemq.server.config.declaration.DeclaredTopology;
 import io.sluicemq.server.config.declaration.PolicyMapper;
 import io.sluicemq.server.config.format.ConfigException;
 import io.sluicemq.server.config.stored.SettingOverrides;
+import io.sluicemq.server.config.stored.ShardDefinitions;
+import io.sluicemq.server.config.stored.ShardState;
 import io.sluicemq.server.config.stored.SharedConfiguration;
 import io.sluicemq.server.config.stored.StoredSettings;
 import io.sluicemq.server.users.UsersFile;
@@ -32,6 +35,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
+import java.util.function.BiFunction;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -40,7 +44,7 @@ import tools.jackson.databind.node.ObjectNode;
 
 /**
  * The virtual hosts, address settings and limits in effect: a configuration plus the {@link StoredSettings}. The
- * configuration is this process's own or, on a cluster member, the replicated one. Every change is validated, stored
+ * configuration is this process's own or, on a cluster member or a shard, the replicated one. Every change is validated, stored
  * and only then applied. Thread-safe; changes block, so they must not run on an event loop.
  */
 final class SharedSettings {
@@ -70,7 +74,7 @@ final class SharedSettings {
     private volatile ReloadableConfig.LoadedConfig local;
     private volatile State state;
 
-    /** Whether the state came from the cluster. */
+    /** Whether the state came from the cluster or from the owner of the shards. */
     private volatile boolean replicated;
 
     SharedSettings(BrokerRuntime runtime, ReloadableConfig.LoadedConfig started) {
@@ -78,8 +82,12 @@ final class SharedSettings {
         this.started = started;
         this.local = started;
         this.documents = new SettingsDocuments(runtime);
+        ShardState shard = started.shards() == null || started.cluster() != null
+                ? null
+                : documents.readShardState(started.shards().list());
+        boolean joined = shard != null && shard.joined();
         try {
-            StoredSettings found = documents.readSettings();
+            StoredSettings found = joined ? StoredSettings.empty() : documents.readSettings();
             StoredSettings stored = found.copy();
             stored.rebase(SharedConfiguration.overridable(started.settings()))
                     .forEach(each -> LogEvent.CONFIGURATION_RELOADED.log(LOG, "The configuration changed {}", each));
@@ -92,12 +100,15 @@ final class SharedSettings {
             throw new StartupException("cannot use " + StoredSettings.FILE + " in " + started.config().data() + ": "
                     + e.getMessage() + "; correct the file or restore a backup", e);
         }
-        if (started.cluster() != null) {
+        if (shard != null && joined) {
+            load(stateOf(shard.definitions().settings()), shard.definitions().users());
+        }
+        if (started.cluster() != null || started.shards() != null) {
             runtime.users().replicateWith(users -> {
                 if (!documents.canWrite(RecordVersion.V2)) {
                     refuseVersion2(users.version2Settings());
                 }
-                documents.put(SettingsDocuments.USERS, UsersFile.text(users));
+                put(SettingsDocuments.USERS, UsersFile.text(users), ShardDefinitions::withUsers);
             });
         }
     }
@@ -134,6 +145,10 @@ final class SharedSettings {
         initial.put(SettingsDocuments.SETTINGS, SettingsDocuments.encode(SettingsDocuments.SETTINGS, stored.text()));
         runtime.users().storedText().ifPresent(
                 text -> initial.put(SettingsDocuments.USERS, SettingsDocuments.encode(SettingsDocuments.USERS, text)));
+        if (started.shards() != null && documents.readShardState(started.shards().list()) instanceof ShardState shard
+                && shard.joined()) {
+            initial.put(ShardState.FILE, SettingsDocuments.encode(ShardState.FILE, shard.text()));
+        }
         return initial;
     }
 
@@ -147,26 +162,89 @@ final class SharedSettings {
         if (settings == null) {
             return;
         }
-        StoredSettings stored = StoredSettings.parse(new String(settings, StandardCharsets.UTF_8));
-        boolean reconfigured = !replicated || !stored.configuration().equals(stored().configuration());
-        setState(new State(reconfigured ? baseOf(stored.configuration()) : state.base(), stored));
-        replicated = true;
-        byte[] users = all.get(SettingsDocuments.USERS);
-        runtime.users().load(
-                state.base().accounts(),
-                Optional.ofNullable(users).map(each -> new String(each, StandardCharsets.UTF_8)));
+        byte[] users = all.getOrDefault(SettingsDocuments.USERS, new byte[0]);
+        load(stateOf(new String(settings, StandardCharsets.UTF_8)), new String(users, StandardCharsets.UTF_8));
         documents.mirror(SettingsDocuments.SETTINGS, settings);
         documents.mirror(SettingsDocuments.USERS, users);
+    }
+
+    private State stateOf(String settings) {
+        StoredSettings stored = StoredSettings.parse(settings);
+        return new State(reconfigures(stored) ? baseOf(stored.configuration()) : state.base(), stored);
+    }
+
+    private boolean reconfigures(StoredSettings next) {
+        return !replicated || !next.configuration().equals(stored().configuration());
+    }
+
+    /** @param users empty if no user has ever been stored */
+    private void load(State next, String users) {
+        boolean reconfigured = reconfigures(next.stored());
+        runtime.users().load(next.base().accounts(), Optional.of(users).filter(text -> !text.isEmpty()));
+        apply(next).forEach(each -> LogEvent.SHARED_SETTINGS_DIFFER.log(LOG, "A restart is required for: {}", each));
+        replicated = true;
         if (reconfigured) {
             warnIfDifferent();
         }
     }
 
+    /** The settings that a shard starts with until it joins the others. */
+    String sharedText() {
+        StoredSettings stored = stored().copy();
+        if (!replicated) {
+            stored.rebase(localConfiguration());
+        }
+        return stored.text();
+    }
+
+    /**
+     * Applies the definitions of the shards' owner to the running engine.
+     *
+     * @param joined whether the owner's deletions apply to this shard's virtual hosts
+     * @param commit stores the definitions; it runs after they have been validated
+     */
+    synchronized void adopt(ShardDefinitions definitions, boolean joined, Runnable commit) {
+        State next = stateOf(definitions.settings());
+        EngineRuntime serving = runtime.requireServing();
+        List<String> removed = new ArrayList<>(serving.virtualHosts());
+        removed.removeAll(next.effective().virtualHosts());
+        for (String name : removed) {
+            if (!(joined && definitions.deletedVirtualHosts().contains(name))
+                    && serving.await(_ -> serving.operations().virtualHost(name), "counting messages")
+                            .filter(host -> host.readyMessages() + host.unsettledMessages() + host.delayedMessages() > 0)
+                            .isPresent()) {
+                throw new IllegalStateException("a shard holds messages in vhost '" + name
+                        + "', which the owner does not have; create that vhost on the owner");
+            }
+        }
+        removed.forEach(name -> serving.await(engine -> engine.deleteVirtualHost(name), "deleting a virtual host"));
+        commit.run();
+        documents.copy(SettingsDocuments.SETTINGS, definitions.settings());
+        documents.copy(SettingsDocuments.USERS, definitions.users());
+        load(next, definitions.users());
+    }
+
+    /** Returns when the document is durable, and in effect on the other connected shards. */
+    private void put(String name, String text, BiFunction<ShardDefinitions, String, ShardDefinitions> change) {
+        if (started.shards() == null) {
+            documents.put(name, text);
+            return;
+        }
+        ShardReplicator replicator = runtime.requireShards().replicator();
+        replicator.change(definitions -> change.apply(definitions, text));
+        documents.copy(name, text);
+        replicator.awaitShards();
+    }
+
     private void warnIfDifferent() {
-        List<String> keys = SharedConfiguration.changedKeys(stored().configuration(), localConfiguration());
+        ObjectNode own = localConfiguration();
+        List<String> keys = SharedConfiguration.changedKeys(stored().configuration(), own);
+        if (started.shards() != null) {
+            keys.removeIf(key -> own.at("/" + key.replace('.', '/')).isMissingNode()); // left to the owner
+        }
         if (!keys.isEmpty()) {
-            LogEvent.SHARED_SETTINGS_DIFFER.log(LOG,
-                    "Using the cluster's settings; this node's configuration differs in: {}", String.join(", ", keys));
+            LogEvent.SHARED_SETTINGS_DIFFER.log(LOG, "Using the {} settings; this node's configuration differs in: {}",
+                    started.shards() == null ? "cluster's" : "shards'", String.join(", ", keys));
         }
     }
 
@@ -183,21 +261,55 @@ final class SharedSettings {
 
     /** Applies a reloaded file and updates the two lists. A cluster member applies it to the whole cluster. */
     void reload(ReloadableConfig.LoadedConfig next, String actor, List<String> applied, List<String> needRestart) {
+        ReloadableConfig.LoadedConfig previous = local;
         local = next;
         if (reloadLocally(next, actor, applied, needRestart)) {
             return;
         }
         SharedConfiguration.ENTRIES.forEach(entry -> applied.remove(entry.key()));
         ObjectNode configuration = localConfiguration();
+        if (started.shards() != null && !documents.readShardState(started.shards().list()).list().isOwner()) {
+            // This file may omit what the owner defines, or be out of date, so only the edited keys count.
+            configuration = SharedConfiguration.withEdits(
+                    stored().configuration(), SharedConfiguration.of(previous.settings(), configuration), configuration);
+        }
         if (configuration.equals(stored().configuration())) {
             return; // renewing certificates or addresses must work without a leader
         }
-        if (runtime.serving().isPresent()) {
-            reconfigure(configuration, actor, applied, needRestart);
-        } else {
-            InternalHttpRoutes.reconfigureLeader(
-                    runtime.node().orElseThrow().forwarder(), configuration, actor, applied, needRestart);
+        ObjectNode request = ApiJson.object().put("actor", actor).set("configuration", configuration);
+        try {
+            ObjectNode response = runtime.serving().isPresent()
+                    ? reconfigure(request)
+                    : runtime.node().orElseThrow().forwarder().post(InternalHttpRoutes.CONFIGURATION_PATH, request);
+            response.path("applied").forEach(each -> applied.add(each.asString()));
+            response.path("needRestart").forEach(each -> needRestart.add(each.asString()));
+        } catch (RuntimeException e) {
+            local = previous; // the next reload must see the same edits
+            throw e;
         }
+    }
+
+    /**
+     * Replaces the replicated configuration. Runs on a leader, and continues on the owner of the shards.
+     *
+     * @param request has the {@code actor} and the {@code configuration}
+     * @return the lists {@code applied} and {@code needRestart}
+     */
+    ObjectNode reconfigure(ObjectNode request) {
+        if (runtime.shards().filter(each -> !each.network().list().isOwner()).isPresent()) {
+            return runtime.requireShards().membership().reconfigureOwner(request);
+        }
+        if (!(request.path("configuration") instanceof ObjectNode configuration)) {
+            throw new IllegalArgumentException("configuration is missing from the request");
+        }
+        List<String> applied = new ArrayList<>();
+        List<String> needRestart = new ArrayList<>();
+        reconfigure(configuration, request.path("actor").asString(), applied, needRestart);
+        applied.addAll(runtime.requireServing().declare(effectiveConfig()));
+        ObjectNode response = ApiJson.object();
+        applied.forEach(response.putArray("applied")::add);
+        needRestart.forEach(response.putArray("needRestart")::add);
+        return response;
     }
 
     /** Returns false on a cluster member. */
@@ -217,8 +329,7 @@ final class SharedSettings {
         return true;
     }
 
-    /** Replaces the cluster's configuration. Runs on the leader. */
-    synchronized void reconfigure(ObjectNode configuration, String actor, List<String> applied,
+    private synchronized void reconfigure(ObjectNode configuration, String actor, List<String> applied,
             List<String> needRestart) {
         for (String key : SharedConfiguration.changedKeys(stored().configuration(), configuration)) {
             (ReloadResult.RELOADABLE.contains(key) ? applied : needRestart).add(key);
@@ -272,6 +383,9 @@ final class SharedSettings {
         runtime.requireRunning();
         if (started.cluster() != null) {
             throw new IllegalStateException("a cluster's address settings change by a reload or over HTTP");
+        }
+        if (started.shards() != null) {
+            throw new IllegalStateException("a shard's address settings change by a reload or over HTTP");
         }
         ConfigValues settings = new ConfigValues(ServerConfigKeys.ROOT, ConfigLocation.of("the call"));
         List<ConfigProblem> problems = new ArrayList<>();
@@ -407,6 +521,7 @@ final class SharedSettings {
         if (!stored().virtualHosts().containsKey(name)) {
             return false;
         }
+        serving.shards().ifPresent(each -> each.replicator().requireOwner());
         serving.await(engine -> engine.deleteVirtualHost(name), "deleting a virtual host");
         runtime.users().revokeAll(name, actor);
         change(stored -> {
@@ -432,7 +547,7 @@ final class SharedSettings {
             added.removeAll(stored().version2Settings());
             refuseVersion2(added);
         }
-        documents.put(SettingsDocuments.SETTINGS, next.stored().text());
+        put(SettingsDocuments.SETTINGS, next.stored().text(), ShardDefinitions::withSettings);
     }
 
     private static void refuseVersion2(Set<String> settings) {

@@ -3,6 +3,7 @@ package io.sluicemq.server;
 import io.sluicemq.api.admin.ClusterAdmin;
 import io.sluicemq.api.admin.ServerAdmin.ListenerView;
 import io.sluicemq.api.bridge.BridgeStatus;
+import io.sluicemq.api.shard.ShardMembership;
 import io.sluicemq.api.shard.ShardNetwork;
 import io.sluicemq.api.users.UserDirectory;
 import io.sluicemq.base.option.HostPort;
@@ -160,6 +161,11 @@ public final class SluiceMQ implements AutoCloseable {
      */
     public Optional<ShardNetwork> shards() {
         return runtime.requireServing().shards().map(ShardRuntime::network);
+    }
+
+    /** Changes the list of shards; empty under the same conditions as {@link #shards}. */
+    public Optional<ShardMembership> shardMembership() {
+        return runtime.requireServing().shards().map(ShardRuntime::membership);
     }
 
     /** The broker's users and their permissions. */

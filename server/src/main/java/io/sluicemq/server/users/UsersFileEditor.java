@@ -21,6 +21,7 @@ import io.sluicemq.server.config.ServerConfig;
 import io.sluicemq.server.config.ServerConfigKeys;
 import io.sluicemq.server.config.format.ConfigException;
 import io.sluicemq.server.config.format.YamlConfigReader;
+import io.sluicemq.server.config.stored.ShardState;
 import io.sluicemq.server.config.user.UserConfigKeys;
 import java.io.IOException;
 import java.io.PrintWriter;
@@ -217,10 +218,15 @@ public final class UsersFileEditor {
     private int change(String done, UserEdit edit) {
         Path directory = file.path().resolveSibling("");
         boolean member = ClusterDirectory.isMember(directory); // its users file is only a copy
+        boolean shard = Files.exists(directory.resolve(ShardState.FILE));
         try {
-            return member ? send(directory, edit, done + " in the cluster.") : changeSingleBroker(done, edit);
+            return member || shard
+                    ? send(directory, edit, done + (shard ? " on all shards." : " in the cluster."))
+                    : changeSingleBroker(done, edit);
         } catch (AdminSocketUnreachableException e) {
-            return failed((member ? "changing a cluster's users requires a running node: " : "") + e.getMessage());
+            return failed((shard
+                    ? "changing the users of shards requires a running shard: "
+                    : member ? "changing a cluster's users requires a running node: " : "") + e.getMessage());
         } catch (UserChangeException e) {
             return rejected(e);
         } catch (ConfigException e) {

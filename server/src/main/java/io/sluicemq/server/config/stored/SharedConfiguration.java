@@ -68,6 +68,18 @@ public final class SharedConfiguration {
         return HashedPassword.parse(text.substring(0, space), text.substring(space + 1));
     }
 
+    /** Returns a copy of {@code base} with the top-level keys that differ between two versions of a file. */
+    public static ObjectNode withEdits(ObjectNode base, ObjectNode before, ObjectNode after) {
+        ObjectNode edited = base.deepCopy();
+        before.propertyNames().stream().filter(key -> !after.has(key)).forEach(edited::remove);
+        after.forEachEntry((key, value) -> {
+            if (!value.equals(before.get(key))) {
+                edited.set(key, value);
+            }
+        });
+        return edited;
+    }
+
     public static List<String> changedKeys(JsonNode before, JsonNode after) {
         return ConfigTree.diff(decode(before), decode(after));
     }
