@@ -129,7 +129,8 @@ final class EngineRuntime {
                 engine, operations, authenticator, Amqp10Provider.options(factory.settings()), loops.all(),
                 linkConnector, linkLogins, factory.formats(), System.nanoTime(),
                 config.limits().absentPeerTimeout()));
-        protocols = factory.create(engine, authenticator);
+        links.protocol().setShards(engine.shardDirectory());
+        protocols = factory.create(engine, authenticator, engine.shardDirectory());
     }
 
     /** A transaction that filled the journal would block its own producer and could never end. */

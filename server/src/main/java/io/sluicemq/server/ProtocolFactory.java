@@ -4,6 +4,7 @@ import io.sluicemq.api.auth.Authenticator;
 import io.sluicemq.api.message.MessageFilter;
 import io.sluicemq.api.message.MessageFormat;
 import io.sluicemq.api.session.Broker;
+import io.sluicemq.api.shard.ShardDirectory;
 import io.sluicemq.api.transport.Protocol;
 import io.sluicemq.bridge.BridgeEngine;
 import io.sluicemq.broker.queue.options.Conventions;
@@ -79,9 +80,9 @@ final class ProtocolFactory {
     }
 
     /** Returns all protocols. The first is offered to a peer that sends an unknown protocol header. */
-    List<Protocol> create(Broker broker, Authenticator authenticator) {
+    List<Protocol> create(Broker broker, Authenticator authenticator, ShardDirectory shards) {
         List<Protocol> protocols = providers.stream()
-                .map(provider -> provider.create(new ProtocolContext(broker, authenticator, settings)))
+                .map(provider -> provider.create(new ProtocolContext(broker, authenticator, settings, shards)))
                 .toList();
         Protocol webSocket = new WebSocketProtocol(protocols, webSocketOrigins, settings.handshakeTimeout());
         return Stream.concat(protocols.stream(), Stream.of(webSocket)).toList();

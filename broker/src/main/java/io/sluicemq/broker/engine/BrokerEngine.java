@@ -15,6 +15,7 @@ import io.sluicemq.api.bridge.InDoubtMessages;
 import io.sluicemq.api.message.DuplicateId;
 import io.sluicemq.api.message.MessageEncoder;
 import io.sluicemq.api.session.BrokerSession;
+import io.sluicemq.api.shard.ShardDirectory;
 import io.sluicemq.api.shard.ShardList;
 import io.sluicemq.api.shard.ShardNetwork;
 import io.sluicemq.api.topology.TopologyOperations;
@@ -53,6 +54,7 @@ import io.sluicemq.broker.session.SessionRegistry;
 import io.sluicemq.broker.session.WillPublisher;
 import io.sluicemq.broker.settings.AddressLimits;
 import io.sluicemq.broker.settings.AddressSettings;
+import io.sluicemq.broker.transaction.RemoteXaBranches;
 import io.sluicemq.broker.vhost.MulticastAccountRecovery;
 import io.sluicemq.broker.vhost.VirtualHost;
 import io.sluicemq.broker.vhost.VirtualHostDeletion;
@@ -89,6 +91,7 @@ public final class BrokerEngine implements BridgeBroker {
 
     private final Map<VirtualHost, BridgeQueueRegistry> linkQueues = new CopyOnWriteMap<>();
     private final SnapshotRef<@Nullable ShardNetwork> shards = new SnapshotRef<>(null);
+    private final ShardDirectory shardDirectory = new ShardDirectory();
     private final UUID secret;
     private final String brokerId;
     private @Nullable CheckpointCoordinator checkpoints;
@@ -122,7 +125,7 @@ public final class BrokerEngine implements BridgeBroker {
             contexts[i] = new LoopContext(loops.get(i), loops, memory, duplicateIds,
                     recorder, recorder);
             credits[i] = new CreditRegistry();
-            sessions[i] = new SessionRegistry(contexts[i], credits[i], sessions);
+            sessions[i] = new SessionRegistry(contexts[i], credits[i], sessions, shardDirectory);
         }
         queueIds.add(1 + (store == null ? 0 : store.recovery().highestQueueId()));
         for (String name : config.virtualHosts()) {
@@ -157,16 +160,28 @@ public final class BrokerEngine implements BridgeBroker {
     /** Makes the broker a shard. Call once, before the network starts and before clients connect. */
     public void joinShards(ShardNetwork network) {
         shards.publish(network);
+        shardDirectory.join(network);
+        RemoteXaBranches.serve(network, name -> hosts.get(name) instanceof VirtualHost host ? host.xa() : null);
         hosts.values().forEach(host -> join(host, network));
         network.addListener(new ShardNetwork.Listener() {
             @Override
             public void onListChanged(ShardList list) {
                 linkQueues.forEach((host, queues) -> host.home().loop.execute(queues.partitions()::update));
+                if (shardDirectory.refusal() instanceof String reason) {
+                    for (LoopContext context : contexts) {
+                        context.loop.execute(() -> sessions[context.loop.index()].closeClients(reason));
+                    }
+                }
             }
         });
     }
 
+    public ShardDirectory shardDirectory() {
+        return shardDirectory;
+    }
+
     private void join(VirtualHost host, ShardNetwork network) {
+        host.xa().joinShards(network);
         host.joinShards(network);
         host.home().loop.execute(requireNonNull(linkQueues.get(host)).partitions()::start);
     }

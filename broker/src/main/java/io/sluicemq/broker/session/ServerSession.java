@@ -430,6 +430,10 @@ public final class ServerSession implements BridgeSession, UnsentMessageBudget.R
         return !admin && spec.name().equals(name);
     }
 
+    SessionSpec spec() {
+        return spec;
+    }
+
     void requestClose(String reason) {
         spec.listener().onCloseRequested(reason);
     }

@@ -8,6 +8,7 @@ import io.sluicemq.api.admin.ManagementService;
 import io.sluicemq.api.message.MessageEncoder;
 import io.sluicemq.api.session.Broker.SessionSpec;
 import io.sluicemq.api.session.BrokerSession;
+import io.sluicemq.api.shard.ShardDirectory;
 import io.sluicemq.api.shard.ShardNetwork;
 import io.sluicemq.base.LogEvent;
 import io.sluicemq.base.LogRateLimiter;
@@ -54,9 +55,12 @@ public final class SessionRegistry {
     @Nullable
     Function<ServerSession, ManagementRequests> management;
     private final CreditRegistry credits;
+    private final ShardDirectory shards;
     private final LogRateLimiter droppedLines = new LogRateLimiter(TimeUnit.SECONDS.toNanos(30));
 
-    public SessionRegistry(LoopContext context, CreditRegistry credits, SessionRegistry[] peers) {
+    public SessionRegistry(
+            LoopContext context, CreditRegistry credits, SessionRegistry[] peers, ShardDirectory shards) {
+        this.shards = shards;
         this.context = context;
         this.spoolReader = new SpoolReader(context);
         this.credits = credits;
@@ -119,6 +123,10 @@ public final class SessionRegistry {
                     "access to vhost '" + spec.virtualHost() + "' refused for user '" + spec.user().name() + "'"));
             return;
         }
+        if (shards.refusal() instanceof String reason && isClient(spec)) {
+            callback.onFailure(new BrokerError.Unavailable(reason));
+            return;
+        }
         Quota userQuota = spec.user().usage().connections();
         Quota hostQuota = host.usage().connections();
         if (spec.user().name().equals(ShardNetwork.USER)) {
@@ -177,6 +185,22 @@ public final class SessionRegistry {
         budget.onOpened();
         session.producers().alarm().refresh();
         session.accessChanged(); // permissions may have changed while the client ID was acquired
+        if (shards.refusal() instanceof String reason && isClient(spec)) { // and a drain may have begun
+            session.requestClose(reason);
+        }
+    }
+
+    private static boolean isClient(SessionSpec spec) {
+        return spec.listener().isInbound() && !spec.user().name().equals(ShardNetwork.USER);
+    }
+
+    /** Asks all connections to close, except those of other shards and those that this broker has opened. */
+    public void closeClients(String reason) {
+        for (ServerSession session : sessions.toArray(ServerSession[]::new)) {
+            if (isClient(session.spec())) {
+                session.requestClose(reason);
+            }
+        }
     }
 
     private void refreshAlarms() {

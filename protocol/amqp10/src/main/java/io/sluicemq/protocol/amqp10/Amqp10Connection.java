@@ -127,6 +127,11 @@ final class Amqp10Connection extends ProtocolConnection {
         return initiator;
     }
 
+    @Override
+    public boolean isInbound() {
+        return handshake instanceof Amqp10Handshake;
+    }
+
     void setPeerHandler(PeerConnection.Handler handler) {
         initiator = new PeerLinkInitiator(this, handler);
     }

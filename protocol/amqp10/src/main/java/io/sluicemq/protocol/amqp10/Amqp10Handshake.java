@@ -6,6 +6,7 @@ import io.sluicemq.api.auth.Authenticator;
 import io.sluicemq.api.auth.UserPrincipal;
 import io.sluicemq.api.bridge.BridgeUrl;
 import io.sluicemq.api.session.Broker;
+import io.sluicemq.api.shard.ShardDirectory;
 import io.sluicemq.api.transport.TransportConnection;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.protocol.amqp10.codec.Amqp10Exception;
@@ -19,6 +20,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
+import java.util.stream.Stream;
 import org.apache.qpid.protonj2.buffer.ProtonBuffer;
 import org.apache.qpid.protonj2.buffer.impl.ProtonByteArrayBufferAllocator;
 import org.apache.qpid.protonj2.types.Symbol;
@@ -58,6 +60,9 @@ final class Amqp10Handshake implements ConnectionHandshake {
     /** Enough for an open frame that lists a cluster's nodes by their longest possible host names. */
     private static final int MIN_FRAME_FOR_SERVER_LIST = 4096;
 
+    /** The share of the frame for each advertised server, whose host name has at most 253 characters. */
+    private static final int SERVER_BYTES = 400;
+
     private static final Symbol FAILOVER_SERVER_LIST = Symbol.valueOf("failover-server-list");
 
     private static final String VIRTUAL_HOST_PREFIX = "vhost:";
@@ -89,13 +94,15 @@ final class Amqp10Handshake implements ConnectionHandshake {
     private final Amqp10Options options;
     private final PeerConnection.Acceptor acceptor;
     private final Supplier<List<BridgeUrl>> failoverServers;
+    private final ShardDirectory shards;
     private Step step = Step.HEADER;
     private boolean headerSent;
     private boolean openSent;
 
     Amqp10Handshake(
             Amqp10Connection connection, TransportConnection transport, Broker broker, Authenticator authenticator,
-            PeerConnection.Acceptor acceptor, Supplier<List<BridgeUrl>> failoverServers) {
+            PeerConnection.Acceptor acceptor, Supplier<List<BridgeUrl>> failoverServers, ShardDirectory shards) {
+        this.shards = shards;
         this.failoverServers = failoverServers;
         this.acceptor = acceptor;
         this.connection = connection;
@@ -272,7 +279,7 @@ final class Amqp10Handshake implements ConnectionHandshake {
             }
             sendOpen(open, peer == null ? rabbitMqProperties(open) : peer.onSession(client));
             connection.opened(client, open);
-        }, this::connectRefused);
+        }, error -> connectRefused(error, open.getHostname()));
     }
 
     /** Validates the peer's open frame and applies its frame size. */
@@ -334,7 +341,13 @@ final class Amqp10Handshake implements ConnectionHandshake {
         Symbol[] offered =
                 CAPABILITIES.stream().filter(each -> has(remote.getDesiredCapabilities(), each)).toArray(Symbol[]::new);
         Map<Symbol, Object> properties = new LinkedHashMap<>(more);
-        List<BridgeUrl> servers = failoverServers.get();
+        // The list replaces the client's own and is sent only once, so it includes the shards that are down.
+        List<BridgeUrl> servers = Stream.concat(
+                        failoverServers.get().stream(),
+                        shards.entries(transport.entryPoint().tls()).stream().flatMap(shard -> shard.urls().stream()))
+                .distinct()
+                .limit(remote.getMaxFrameSize() / SERVER_BYTES)
+                .toList();
         if (!servers.isEmpty() && remote.hasContainerId() && remote.getMaxFrameSize() >= MIN_FRAME_FOR_SERVER_LIST) {
             properties.put(FAILOVER_SERVER_LIST, servers.stream().map(Amqp10Redirect::describe).toList());
         }
@@ -362,12 +375,16 @@ final class Amqp10Handshake implements ConnectionHandshake {
         return open;
     }
 
-    private void connectRefused(BrokerError error) {
+    private void connectRefused(BrokerError error, @Nullable String hostname) {
         if (error instanceof BrokerError.IdentityInUse inUse) {
             refuse(new ErrorCondition(
                     AmqpError.INVALID_FIELD,
                     "container-id '" + inUse.identity() + "' is in use in vhost '" + inUse.virtualHost() + "'",
                     Map.of(INVALID_FIELD_INFO, CONTAINER_ID)));
+        } else if (error instanceof BrokerError.Unavailable && shards.refusal() instanceof String reason) {
+            refuse(shards.alternative(transport.entryPoint().tls())
+                    .map(url -> Amqp10Redirect.to(url, hostname, reason).error())
+                    .orElseGet(() -> new ErrorCondition(ConnectionError.CONNECTION_FORCED, reason)));
         } else {
             refuse(Amqp10Error.of(error).toCondition());
         }

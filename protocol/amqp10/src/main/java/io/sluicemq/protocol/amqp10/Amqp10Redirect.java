@@ -19,6 +19,7 @@ import java.util.function.Supplier;
 import org.apache.qpid.protonj2.types.Symbol;
 import org.apache.qpid.protonj2.types.transport.ConnectionError;
 import org.apache.qpid.protonj2.types.transport.Open;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The protocol of a cluster node that does not serve clients. It authenticates an AMQP 1.0 client and redirects it to
@@ -43,12 +44,15 @@ public final class Amqp10Redirect implements Protocol {
         if (target.isEmpty()) {
             return Amqp10Exception.connection(ConnectionError.CONNECTION_FORCED, "the cluster has no leader");
         }
-        Map<Symbol, Object> info = describe(target.get());
-        if (open.getHostname() != null) {
-            info.put(Symbol.valueOf("hostname"), open.getHostname()); // selects the virtual host
+        return to(target.get(), open.getHostname(), "the cluster leader is " + target.get());
+    }
+
+    static Amqp10Exception to(BridgeUrl target, @Nullable String hostname, String reason) {
+        Map<Symbol, Object> info = describe(target);
+        if (hostname != null) {
+            info.put(Symbol.valueOf("hostname"), hostname); // selects the virtual host
         }
-        return Amqp10Exception.connection(ConnectionError.REDIRECT, "the cluster leader is " + target.get())
-                .with(info);
+        return Amqp10Exception.connection(ConnectionError.REDIRECT, reason).with(info);
     }
 
     /** The fields that identify a server, in a redirect and in {@code failover-server-list}. */

@@ -239,7 +239,7 @@ final class CoreConnection extends ProtocolConnection {
         in.bool(); // whether the peer is a broker
         int version = Math.min(VERSION, in.int32());
         if (announcer == null) {
-            announcer = new CoreClusterAnnouncer(this, cluster, context.broker().brokerId(), version);
+            announcer = new CoreClusterAnnouncer(this, cluster, context, version);
         }
         announcer.announce();
     }
@@ -295,7 +295,9 @@ final class CoreConnection extends ProtocolConnection {
 
     /** Closing the socket at once would make the client report a lost connection instead of the refusal. */
     private void onLoginRefused(BrokerError error) {
-        refuse(CoreError.of(error));
+        CoreError refusal = CoreError.of(error);
+        boolean redirected = error instanceof BrokerError.Unavailable && announcer != null && announcer.redirect();
+        refuse(redirected ? new CoreError(CoreError.REDIRECTED, refusal.text()) : refusal);
         if (++failedLogins > MAX_FAILED_LOGINS) {
             fail("too many failed logins");
         }
@@ -359,8 +361,10 @@ final class CoreConnection extends ProtocolConnection {
 
     @Override
     protected void closeForced(String reason) {
-        // The client needs an ID. That of a cluster node would remove the node, and its backup, from the topology.
-        packet(PacketType.DISCONNECT, PING_CHANNEL).nullableSimpleString(context.broker().brokerId()).end();
+        if (announcer == null || !announcer.redirect()) {
+            // The client needs an ID. That of a cluster node would remove the node, and its backup, from the topology.
+            packet(PacketType.DISCONNECT, PING_CHANNEL).nullableSimpleString(context.broker().brokerId()).end();
+        }
         close();
     }
 

@@ -171,7 +171,9 @@ final class OpenWireConnection extends ProtocolConnection {
 
     @Override
     protected void closeForced(String reason) {
-        if (!handshake.isFaultTolerant()) { // otherwise the application must not notice
+        if (handshake.isFaultTolerant()) { // the application must not notice
+            handshake.announceShards(false);
+        } else {
             notifyListener(OpenWireError.general(reason));
         }
         close();

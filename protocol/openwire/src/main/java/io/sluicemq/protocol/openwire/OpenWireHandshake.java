@@ -6,7 +6,9 @@ import io.sluicemq.api.auth.Permission;
 import io.sluicemq.api.auth.UserPrincipal;
 import io.sluicemq.api.session.Broker;
 import io.sluicemq.api.session.WaitReason;
+import io.sluicemq.api.shard.ShardDirectory;
 import io.sluicemq.base.LoopOwned;
+import io.sluicemq.base.option.HostPort;
 import io.sluicemq.protocol.common.ProtocolContext;
 import io.sluicemq.protocol.common.ProtocolSettings;
 import io.sluicemq.protocol.common.connection.LoginSequence;
@@ -15,6 +17,7 @@ import io.sluicemq.protocol.openwire.codec.OpenWireCommand.NegotiateWireFormat;
 import io.sluicemq.protocol.openwire.codec.OpenWireCommand.OpenConnection;
 import io.sluicemq.protocol.openwire.codec.OpenWireFormatException;
 import io.sluicemq.protocol.openwire.codec.OpenWireFrames;
+import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.TimeUnit;
@@ -33,11 +36,17 @@ final class OpenWireHandshake {
     private static final long MAX_INACTIVITY_MILLIS = TimeUnit.DAYS.toMillis(1);
     private static final long MIN_HEARTBEAT_MILLIS = 100;
 
+    /** A client moves on another thread and gives no sign if it stays, so its first login waits this long. */
+    private static final long REBALANCE_NANOS = TimeUnit.MILLISECONDS.toNanos(100);
+
     private final OpenWireConnection connection;
     private final ProtocolSettings settings;
     private final FailoverRegistry registry;
     private final LoginSequence login;
     private final Broker broker;
+    private final ShardDirectory shards;
+    private Runnable unsubscribe = () -> {};
+    private boolean reconnected;
     private @Nullable NegotiateWireFormat format;
     private boolean resumed;
     private boolean legacy;
@@ -53,6 +62,7 @@ final class OpenWireHandshake {
         this.connection = connection;
         this.settings = context.settings();
         this.broker = context.broker();
+        this.shards = context.shards();
         this.registry = registry;
         this.login = new LoginSequence(connection, context.broker(), context.authenticator());
     }
@@ -72,6 +82,10 @@ final class OpenWireHandshake {
     /** Returns whether the client uses {@code failover:}, and so repeats its commands after it reconnects. */
     boolean isFaultTolerant() {
         return claim != null;
+    }
+
+    boolean mayHaveChangedShard() {
+        return reconnected && !shards.isEmpty();
     }
 
     /**
@@ -165,7 +179,8 @@ final class OpenWireHandshake {
                 claim = new FailoverRegistry.Key(host, login.user().id(), connectionId);
                 FailoverRegistry.Key key = claim;
                 connection.pauses().add(WaitReason.HANDSHAKE);
-                registry.claim(key, connection, () -> open(request));
+                reconnected = connect.reconnected();
+                registry.claim(key, connection, () -> spread(request));
             } else {
                 open(request);
             }
@@ -173,6 +188,32 @@ final class OpenWireHandshake {
         login.withQualifiedName(
                 connect.user(), connect.password(), settings.virtualHosts(),
                 Callback.of(authenticated, error -> refuse(request, error)));
+    }
+
+    /** Only a new connection is asked to move, because a client that moves repeats its unconfirmed sends. */
+    private void spread(CommandEnvelope request) {
+        if (!shards.isEmpty() && !connection.isClosing()) {
+            unsubscribe = shards.subscribe(() -> connection.loop().execute(() -> announceShards(false)));
+        }
+        boolean first = !reconnected && !resumed;
+        if (announceShards(first) && first) {
+            connection.loop().schedule(REBALANCE_NANOS, () -> open(request));
+        } else {
+            open(request);
+        }
+    }
+
+    /** Sends one address of each available shard, and returns whether there is a choice. */
+    boolean announceShards(boolean rebalance) {
+        List<String> urls = shards.entries(connection.transport().entryPoint().tls()).stream()
+                .filter(ShardDirectory.Entry::available)
+                .flatMap(shard -> shard.urls().stream().limit(1))
+                .map(url -> (url.tls() ? "ssl://" : "tcp://") + new HostPort(url.host(), url.port()))
+                .toList();
+        if (!urls.isEmpty()) {
+            connection.send(OpenWireFrames.connectionControl(String.join(",", urls), rebalance && urls.size() > 1));
+        }
+        return urls.size() > 1;
     }
 
     private void open(CommandEnvelope request) {
@@ -197,6 +238,10 @@ final class OpenWireHandshake {
 
     /** The application may try another client ID on the same connection. */
     private void refuse(CommandEnvelope request, BrokerError error) {
+        if (isFaultTolerant() && shards.refusal() != null) {
+            connection.close(); // the client then tries another shard, while an error would reach the application
+            return;
+        }
         connection.respond(request, OpenWireError.of(error));
         if (!(error instanceof BrokerError.IdentityInUse)) {
             connection.awaitCloseResponse();
@@ -204,6 +249,7 @@ final class OpenWireHandshake {
     }
 
     void release() {
+        unsubscribe.run();
         if (claim != null) {
             registry.release(claim, connection);
         }

@@ -270,6 +270,11 @@ public abstract class ProtocolConnection implements ProtocolEngine, SessionListe
         return report.details(this);
     }
 
+    @Override
+    public boolean isInbound() {
+        return true;
+    }
+
     // ---- opening
 
     /** Ends the handshake. If the connection is already closing, closes the session instead and returns false. */

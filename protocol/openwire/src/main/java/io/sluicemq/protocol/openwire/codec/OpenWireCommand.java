@@ -43,7 +43,9 @@ public sealed interface OpenWireCommand {
 
     record NegotiateWireFormat(int version, Map<String, @Nullable Object> options) implements OpenWireCommand {}
 
-    record OpenConnection(String connectionId, String clientId, String password, String user, boolean faultTolerant)
+    record OpenConnection(
+            String connectionId, String clientId, String password, String user, boolean faultTolerant,
+            boolean reconnected)
             implements OpenWireCommand {}
 
     record AddSession(long session) implements OpenWireCommand {}

@@ -57,6 +57,21 @@ public final class OpenWireFrames {
                 .zeros(5 + Long.BYTES + 2); // the fields for networks of brokers
     }
 
+    /**
+     * Tells a {@code failover:} client further brokers.
+     *
+     * @param brokers URLs, separated by commas
+     * @param rebalance whether the client should now choose among them again
+     */
+    public static Frame connectionControl(String brokers, boolean rebalance) {
+        return out -> out.command(OpenWireType.CONNECTION_CONTROL)
+                .zeros(5) // close, exit, faultTolerant, resume, suspend
+                .string(brokers)
+                .string(null) // reconnectTo would discard the URLs that the application gave
+                .bool(rebalance)
+                .bool(false); // token
+    }
+
     public static Frame keepAlive() {
         return out -> out.command(OpenWireType.KEEP_ALIVE_INFO);
     }
