@@ -67,7 +67,7 @@ public final class ShardDirectory implements ShardNetwork.Listener {
     }
 
     private static Entry entry(ShardList.Shard shard, boolean tls, boolean connected) {
-        List<BridgeUrl> urls = new ArrayList<>(shard.urls());
+        List<BridgeUrl> urls = new ArrayList<>(shard.clientUrls());
         urls.removeIf(url -> url.tls() != tls);
         Collections.shuffle(urls);
         UUID id = UUID.nameUUIDFromBytes((shard.name() + shard.urls().getFirst()).getBytes(StandardCharsets.UTF_8));

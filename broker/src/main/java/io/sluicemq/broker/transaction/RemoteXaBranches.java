@@ -87,6 +87,7 @@ public final class RemoteXaBranches {
     private void ask(Request request, String xid, String user, Consumer<List<XaResult>> done) {
         byte[] body = String.join(SEPARATOR, request.name(), xid, host, user).getBytes(UTF_8);
         List<CompletableFuture<XaResult>> results = network.list().peers().stream()
+                .filter(peer -> !peer.drained())
                 .map(peer -> network.request(peer.name(), SERVICE, body)
                         .thenApply(response -> new String(response, UTF_8).split(SEPARATOR, 2))
                         .thenApply(fields -> new XaResult(Code.valueOf(fields[0]), fields[1]))

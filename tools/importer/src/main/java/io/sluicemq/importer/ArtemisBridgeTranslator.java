@@ -9,14 +9,17 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.TreeMap;
+import java.util.UUID;
 import java.util.function.Function;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
-/** Translates the core bridges, federations and AMQP broker connections of Artemis and HornetQ. */
+/** Translates the core bridges, federations, cluster connections and AMQP broker connections of Artemis and HornetQ. */
 final class ArtemisBridgeTranslator {
 
     private static final int DEFAULT_PORT = 5672;
+    private static final int MAX_SHARD_NAME = 63;
     private static final String WINDOW = "consumer-window-size";
     private static final Function<SourceNode, @Nullable Object> WINDOW_SIZE = node -> {
         if (node.bytes() < 0) {
@@ -54,6 +57,7 @@ final class ArtemisBridgeTranslator {
             federation.each("downstream", stream -> stream(federation, stream, BRIDGES));
         });
         broker.each("broker-connections", "amqp-connection", this::amqpConnection);
+        broker.each("cluster-connections", "cluster-connection", this::shards);
         for (String name : List.of("connection-factory", "pooled-connection-factory")) {
             broker.each("connection-factories", name, factory -> config.clients.factory(factory, addressOf(factory)));
         }
@@ -102,6 +106,50 @@ final class ArtemisBridgeTranslator {
             }
         }
         return link;
+    }
+
+    /** Shards are named after their addresses and sorted, so that the files of all brokers give the same list. */
+    private void shards(SourceNode cluster) {
+        cluster.refuse("discovery-group-ref", "shards are not discovered; list the other brokers in static-connectors");
+        if (config.root.has("shards")) {
+            throw cluster.unsupported("a broker belongs to one set of shards");
+        }
+        cluster.find("name").ifPresent(SourceNode::text);
+        Map<String, String> urls = new TreeMap<>();
+        String own = addShard(cluster.get("connector-ref"), urls);
+        cluster.all("static-connectors/connector-ref").forEach(reference -> addShard(reference, urls));
+        if (urls.size() < 2) {
+            throw cluster.unsupported("shards need the other brokers in static-connectors");
+        }
+        cluster.find("address").filter(address -> !address.text().matches("|jms|#"))
+                .ifPresent(address -> address.approximated("shards share all addresses"));
+        cluster.find("message-load-balancing", "forward-when-no-consumers")
+                .filter(mode -> !mode.text().equalsIgnoreCase("OFF_WITH_REDISTRIBUTION"))
+                .ifPresent(mode -> mode.approximated(
+                        "a message is stored on its producer's shard, and moves only to a consumer with capacity"));
+        cluster.find("max-hops").filter(hops -> hops.number() != 1)
+                .ifPresent(hops -> hops.approximated("every shard connects directly to all others"));
+        OutputNode shards = new OutputNode(cluster).put("name", own).put("secret", UUID.randomUUID().toString());
+        urls.forEach((name, url) -> shards.at("members")
+                .append(name, new OutputNode(cluster).put("name", name).put("urls", List.of(url))));
+        config.root.put("data", "data").add("shards", shards);
+        cluster.approximated("all shards must be SluiceMQ, with the same members and the same secret, which is"
+                + " generated here: copy it from one file to the others. Add the brokers that are not listed, and"
+                + " remove backup servers");
+    }
+
+    /** Adds the shard at a connector, and returns its name. */
+    private String addShard(SourceNode reference, Map<String, String> urls) {
+        SourceNode connector = connectors.get(reference.text());
+        if (connector == null || !ArtemisTranslator.transport(connector).scheme().equals("tcp")) {
+            throw reference.unsupported("a shard needs a TCP connector that is defined in these files");
+        }
+        SourceUri uri = ArtemisTranslator.transport(connector);
+        unused.remove(connector);
+        String name = (uri.host() + "-" + uri.port()).replaceAll("[^A-Za-z0-9_-]", "-");
+        name = name.length() <= MAX_SHARD_NAME ? name : name.substring(0, 50) + "-%08x".formatted(name.hashCode());
+        urls.put(name, uri.linkUrl(ArtemisTranslator.isSet(connector, "sslEnabled", "ssl-enabled"), 61616));
+        return name;
     }
 
     private static void refuseChanges(SourceNode source) {

@@ -47,6 +47,64 @@ class ArtemisTranslatorTest extends ImportFixture {
     }
 
     @Test
+    void shouldMapAClusterConnectionToShards() throws IOException {
+        convert("broker.xml", """
+                <core>
+                  <connectors>
+                    <connector name="own">tcp://mq2.example.com:61616</connector>
+                    <connector name="other">tcp://mq1.example.com:61616</connector>
+                  </connectors>
+                  <cluster-connections>
+                    <cluster-connection name="static">
+                      <connector-ref>own</connector-ref>
+                      <message-load-balancing>STRICT</message-load-balancing>
+                      <max-hops>1</max-hops>
+                      <static-connectors><connector-ref>other</connector-ref></static-connectors>
+                    </cluster-connection>
+                    <cluster-connection name="discovered">
+                      <connector-ref>own</connector-ref>
+                      <discovery-group-ref discovery-group-name="all"/>
+                    </cluster-connection>
+                  </cluster-connections>
+                </core>
+                """);
+
+        assertOutput("""
+                data: data
+                shards:
+                  name: mq2-example-com-61616
+                  secret: %s
+                  members:
+                    - {name: mq1-example-com-61616, urls: ['amqp://mq1.example.com:61616']}
+                    - {name: mq2-example-com-61616, urls: ['amqp://mq2.example.com:61616']}
+                """.formatted(result.yaml().replaceAll("(?s).*secret: (\\S+).*", "$1")));
+        assertReported("broker.xml:7: approximated", "broker.xml:9: approximated");
+        assertThat(report()).anyMatch(line -> line.contains("unsupported") && line.contains("not discovered"));
+    }
+
+    @Test
+    void shouldMapAClusterConnectionOfHornetQ() throws IOException {
+        String connector = """
+                <connector name="%s">
+                  <factory-class>org.hornetq.core.remoting.impl.netty.NettyConnectorFactory</factory-class>
+                  <param key="port" value="%d"/>
+                </connector>
+                """;
+        convert("hornetq-configuration.xml", """
+                <configuration xmlns="urn:hornetq">
+                  <connectors>%s%s</connectors>
+                  <cluster-connections><cluster-connection name="all">
+                    <address>jms</address>
+                    <connector-ref>netty</connector-ref>
+                    <static-connectors><connector-ref>second</connector-ref></static-connectors>
+                  </cluster-connection></cluster-connections>
+                </configuration>
+                """.formatted(connector.formatted("netty", 5445), connector.formatted("second", 5446)));
+
+        assertThat(result.yaml()).contains("\nshards:", "name: localhost-5445", "amqp://localhost:5446");
+    }
+
+    @Test
     void shouldLeaveRoomForTheOtherMemoryLimits() throws IOException {
         convert("broker.xml", """
                 <core>
