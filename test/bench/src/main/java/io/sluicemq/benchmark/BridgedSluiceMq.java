@@ -72,6 +72,14 @@ final class BridgedSluiceMq implements BridgedNode {
                 .orElseThrow();
     }
 
+    JsonNode get(String path) throws Exception {
+        return JsonMapper.shared().readTree(request("GET", path));
+    }
+
+    long cpuNanos() {
+        return process.info().totalCpuDuration().orElseThrow().toNanos();
+    }
+
     boolean hasLink(String queue, String state) throws Exception {
         return links(queue).anyMatch(link -> state.equals(link.required("state").asString()));
     }

@@ -26,6 +26,11 @@ public final class ClusterHistory {
         boolean wasDelivered() {
             return firstDeliveredIn != Integer.MAX_VALUE;
         }
+
+        @Override
+        public String toString() {
+            return name;
+        }
     }
 
     public final List<String> declaredQueues = new ArrayList<>();

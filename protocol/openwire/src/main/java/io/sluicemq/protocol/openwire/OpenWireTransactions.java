@@ -60,7 +60,7 @@ final class OpenWireTransactions {
     /** The branches whose work had already ended on an earlier connection, oldest first. */
     private final SequencedSet<XaId> replayed = new LinkedHashSet<>(0);
 
-    /** The branches whose BEGIN {@link #probeReplay} has not answered yet. */
+    /** The branches whose END {@link #probeReplay} has not answered yet. */
     private final Set<XaId> unanswered = new HashSet<>(0);
 
     private @Nullable Long probeEnd;
@@ -179,11 +179,15 @@ final class OpenWireTransactions {
                 connection.respond(request, result.isOk() ? null : OpenWireError.of(result));
             }
         };
+        if (unanswered.contains(xid) && (step == TransactionStep.PREPARE || step == TransactionStep.COMMIT_ONE_PHASE)) {
+            xa().fail(xid, "its client reconnected before it was prepared");
+            onReplayed(xid);
+        }
         switch (step) {
-            case BEGIN -> xa().start(xid, XaSession.StartMode.NEW_OR_JOIN, 0, probeReplay(xid, respond));
+            case BEGIN -> xa().start(xid, XaSession.StartMode.NEW_OR_JOIN, 0, respond);
             // After a failed end the client never resets its consumers, and repeats their messages in all later
             // branches. The prepare or commit reports a failed or unknown branch instead, as in ActiveMQ.
-            case END -> end(xid, request.id(), () -> respond.accept(XaResult.OK));
+            case END -> end(xid, request.id(), probeReplay(xid, () -> respond.accept(XaResult.OK)));
             case PREPARE -> xa().prepare(xid, respond);
             case ROLLBACK -> {
                 rollingBack.add(xid);
@@ -204,10 +208,6 @@ final class OpenWireTransactions {
             return;
         }
         xa().end(xid, XaSession.EndMode.SUCCESS, _ -> {});
-        if (unanswered.contains(xid)) {
-            xa().fail(xid, "its client reconnected before it was prepared");
-            onReplayed(xid);
-        }
         DuplicateId request = DuplicateId.sequence(connection.handshake().failoverId(), commandId);
         xa().detectReplay(xid, request, acknowledges, replay -> {
             if (replay) {
@@ -225,9 +225,9 @@ final class OpenWireTransactions {
 
     /**
      * A shard has no record of the branches that ended on another one. An application waits for the response to its
-     * BEGIN and a replay does not, so the first responses after a reconnection are delayed to tell them apart.
+     * END and a replay does not, so the first responses after a reconnection are delayed to tell them apart.
      */
-    private Consumer<XaResult> probeReplay(XaId xid, Consumer<XaResult> respond) {
+    private Runnable probeReplay(XaId xid, Runnable respond) {
         if (!connection.handshake().mayHaveChangedShard()) {
             return respond;
         }
@@ -239,9 +239,9 @@ final class OpenWireTransactions {
         if (end - now <= 0 || unanswered.size() >= MAX_REPLAYED_BRANCHES || !unanswered.add(xid)) {
             return respond;
         }
-        return result -> connection.loop().schedule(Math.max(0, end - connection.loop().nanoTime()), () -> {
+        return () -> connection.loop().schedule(Math.max(0, end - connection.loop().nanoTime()), () -> {
             unanswered.remove(xid);
-            respond.accept(result);
+            respond.run();
         });
     }
 

@@ -74,9 +74,7 @@ class ShardClientsTest {
     private void assertSpread(Callable<Connection> client, String... names) throws Exception {
         String queue = declare();
         eventually(() -> {
-            try (Connection connection = client.call()) {
-                send(connection, queue);
-            }
+            send(shards.closing(client.call()), queue); // a Core client forgets the topology with its last connection
             for (String name : names) {
                 assertThat(count(name, queue)).as("messages on %s", name).isPositive();
             }
@@ -90,9 +88,7 @@ class ShardClientsTest {
         var core = shards.closing(new ActiveMQConnectionFactory(tcp("a")));
 
         for (ConnectionFactory factory : List.of(core, core, core, openWire("a"), openWire("a"), openWire("a"))) {
-            try (Connection connection = connect(factory)) {
-                send(connection, queue);
-            }
+            send(shards.closing(connect(factory)), queue);
         }
 
         assertThat(count("a", queue)).isEqualTo(6);

@@ -24,6 +24,7 @@ import java.util.concurrent.Callable;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.stream.IntStream;
+import java.util.stream.Stream;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.node.JsonNodeFactory;
 import tools.jackson.databind.node.ObjectNode;
@@ -50,6 +51,9 @@ final class ClusterProcesses implements AutoCloseable {
     /** The nodes that behave like a release with record version 1 at their next start. */
     final Set<String> oldNodes = new HashSet<>();
 
+    /** The single brokers other than {@link #REMOTE}, each with an index below {@link #PORTS_PER_NODE}. */
+    final Map<String, Integer> singleBrokers = new ConcurrentHashMap<>();
+
     private final Path directory;
     private final Map<String, ChildJvm> processes = new ConcurrentHashMap<>();
     private final AtomicReference<Throwable> violation = new AtomicReference<>();
@@ -65,7 +69,7 @@ final class ClusterProcesses implements AutoCloseable {
         this.nodes = layout.nodes();
         this.firstPort = new Random()
                 .ints(10_000, 30_000)
-                .filter(first -> IntStream.rangeClosed(first, first + nodes.size() * PORTS_PER_NODE)
+                .filter(first -> IntStream.range(first, first + (nodes.size() + 1) * PORTS_PER_NODE)
                         .allMatch(ClusterProcesses::isFree))
                 .findFirst()
                 .orElseThrow();
@@ -106,7 +110,13 @@ final class ClusterProcesses implements AutoCloseable {
 
     /** Returns the AMQP port. */
     int port(String node) {
-        return firstPort + (node.equals(REMOTE) ? nodes.size() : nodes.indexOf(node)) * PORTS_PER_NODE;
+        int block = nodes.contains(node) ? nodes.indexOf(node) : nodes.size();
+        return firstPort + block * PORTS_PER_NODE + singleBrokers.getOrDefault(node, 0);
+    }
+
+    /** Returns the AMQP ports of the nodes and of the {@link #singleBrokers}. */
+    List<Integer> ports() {
+        return Stream.concat(nodes.stream(), singleBrokers.keySet().stream()).map(this::port).toList();
     }
 
     Path config(String node) {
@@ -304,7 +314,7 @@ final class ClusterProcesses implements AutoCloseable {
                 directory.resolve("client-threads.txt").toAbsolutePath().toString(), ThreadDumpFormat.TEXT_PLAIN);
         for (String node : processes.keySet()) {
             signal(node, "QUIT");
-            for (String subject : List.of("cluster", "queues", "consumers", "connections", "why")) {
+            for (String subject : List.of("cluster", "links", "queues", "consumers", "connections", "why")) {
                 try {
                     JsonNode json = AdminSocketClient.request(data(node), "GET", "/api/" + subject, null).json();
                     Files.writeString(directory.resolve(node + "-" + subject + ".json"), json.toPrettyString());

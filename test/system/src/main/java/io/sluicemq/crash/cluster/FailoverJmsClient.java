@@ -16,10 +16,13 @@ import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
+import java.util.Set;
 import java.util.UUID;
+import java.util.concurrent.ConcurrentHashMap;
 import javax.transaction.xa.XAException;
 import javax.transaction.xa.XAResource;
 import javax.transaction.xa.Xid;
+import org.apache.activemq.artemis.jms.client.ActiveMQXAConnectionFactory;
 import org.apache.qpid.client.AMQConnection;
 
 /**
@@ -43,6 +46,9 @@ final class FailoverJmsClient implements HistoryClient {
             return new byte[] {1};
         }
     }
+
+    /** The decisions of all clients to roll back. A shard that was down at the time still has such a branch. */
+    private static final Set<String> ROLLED_BACK = ConcurrentHashMap.newKeySet();
 
     private final FailoverJmsLibrary library;
     private final String queue;
@@ -77,7 +83,9 @@ final class FailoverJmsClient implements HistoryClient {
     }
 
     private void connect() throws Exception {
-        String clientId = consumes && HistoryClient.isSubscription(queue) ? queue : "";
+        String clientId = consumes && HistoryClient.isSubscription(queue) && !HistoryClient.isShared(queue)
+                ? queue
+                : "";
         Collections.rotate(ports, 1); // a library without failover tries only the first
         Object opened = library.connect(ports, clientId, useXa);
         connection = opened instanceof Connection jakarta ? jakarta : JavaxJmsAdapter.adapt(opened);
@@ -114,7 +122,10 @@ final class FailoverJmsClient implements HistoryClient {
         xa = useXa ? ((XASession) transacted).getXAResource() : null;
         String name = (library.isLegacyQpid() ? "BURL:" : "") + queue;
         Topic topic = transacted.createTopic(name);
-        if (consumes) {
+        if (consumes && HistoryClient.isShared(queue)) {
+            consumer = transacted.createSharedDurableConsumer(topic, queue);
+            return;
+        } else if (consumes) {
             consumer = HistoryClient.isSubscription(queue)
                     ? transacted.createDurableSubscriber(topic, "history")
                     : transacted.createConsumer(transacted.createQueue(name));
@@ -235,6 +246,7 @@ final class FailoverJmsClient implements HistoryClient {
         if (xa == null) {
             transacted.rollback();
         } else if (branch != null) {
+            ROLLED_BACK.add(new String(branch.getGlobalTransactionId(), StandardCharsets.UTF_8));
             try {
                 if (associated) {
                     end(XAResource.TMFAIL);
@@ -250,6 +262,19 @@ final class FailoverJmsClient implements HistoryClient {
                 }
             }
             branch = null;
+        }
+    }
+
+    /** Does what a transaction manager's periodic recovery does. */
+    static void recoverBranches(int port) throws JMSException, XAException {
+        try (var factory = new ActiveMQXAConnectionFactory("tcp://127.0.0.1:" + port);
+                XAConnection connection = factory.createXAConnection()) {
+            XAResource resource = connection.createXASession().getXAResource();
+            for (Xid xid : resource.recover(XAResource.TMSTARTRSCAN)) {
+                if (ROLLED_BACK.contains(new String(xid.getGlobalTransactionId(), StandardCharsets.UTF_8))) {
+                    resource.rollback(xid);
+                }
+            }
         }
     }
 

@@ -15,7 +15,17 @@ interface HistoryClient {
 
     /** Whether the name is that of a topic with a durable subscription instead of a queue. */
     static boolean isSubscription(String name) {
-        return name.endsWith("-durable");
+        return name.endsWith("-durable") || isShared(name);
+    }
+
+    /** Whether the name is that of a topic with a shared subscription, which has two consumers. */
+    static boolean isShared(String name) {
+        return name.endsWith("-shared");
+    }
+
+    /** Whether the name is that of a queue which must keep the order of each producer's connection. */
+    static boolean isOrdered(String name) {
+        return name.startsWith("home.");
     }
 
     record Received(byte[] body, boolean redelivered) {}

@@ -7,11 +7,14 @@ import io.sluicemq.crash.VerifiableBody;
 import io.sluicemq.testkit.ClusterHistory;
 import java.util.ArrayList;
 import java.util.Collections;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Random;
 import java.util.Set;
+import java.util.WeakHashMap;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.stream.Stream;
 import javax.transaction.xa.XAException;
@@ -41,6 +44,12 @@ final class HistoryWorkload implements AutoCloseable {
 
     /** The queues whose consumer has connected, so that its subscription exists. */
     private final Set<String> consuming = ConcurrentHashMap.newKeySet();
+
+    /** The highest ID that was consumed of each producer's connection to an ordered queue. */
+    private final Map<HistoryClient, AtomicLong> senders = Collections.synchronizedMap(new WeakHashMap<>());
+
+    /** The same counters, by message ID. */
+    private final Map<Long, AtomicLong> lastConsumedBySender = new ConcurrentHashMap<>();
 
     private volatile boolean auditing;
     private volatile boolean closed;
@@ -84,14 +93,17 @@ final class HistoryWorkload implements AutoCloseable {
         for (String queue : profile.clients().keySet()) {
             start(queue, false, seeds,
                     (client, random) -> !auditing && consuming.contains(queue) && produce(client, queue, random));
-            start(queue, true, seeds, (client, random) -> {
-                consuming.add(queue);
-                return consume(client, queue, 1 + random.nextInt(8));
-            });
+            for (int i = HistoryClient.isShared(queue) ? 2 : 1; i > 0; i--) {
+                start(queue, true, seeds, (client, random) -> {
+                    consuming.add(queue);
+                    return consume(client, queue, 1 + random.nextInt(8));
+                });
+            }
         }
     }
 
     private void start(String queue, boolean consumer, Random seeds, Step step) {
+        // Either consumer of a shared subscription may make its progress.
         String name = queue + (consumer ? " consumer" : " producer");
         var random = new Random(seeds.nextLong());
         threads.add(Thread.ofPlatform()
@@ -109,7 +121,7 @@ final class HistoryWorkload implements AutoCloseable {
     private void runConnection(String queue, boolean consumer, String name, Random random, Step step) {
         try {
             Thread.sleep(100);
-            List<Integer> ports = new ArrayList<>(cluster.nodes.stream().map(cluster::port).toList());
+            List<Integer> ports = new ArrayList<>(cluster.ports());
             Collections.shuffle(ports, random);
             HistoryClient client = profile.clients().get(queue).connect(ports, queue, consumer);
             try (AutoCloseable _ = client::close) {
@@ -153,11 +165,17 @@ final class HistoryWorkload implements AutoCloseable {
 
     private boolean produce(HistoryClient client, String queue, Random random) throws Exception {
         var operation = new ClusterHistory.Operation();
-        operation.transactional = random.nextInt(3) == 0;
+        // A library repeats an unconfirmed send after a failover, which another shard cannot recognize.
+        operation.transactional = random.nextInt(3) == 0 || (client.failsOver() && !cluster.singleBrokers.isEmpty());
         operation.rolledBack = operation.transactional && random.nextInt(4) == 0;
         for (int i = operation.transactional ? 3 : 1; i > 0; i--) {
             int bytes = random.nextInt(random.nextInt(100) == 0 ? 300_000 : 1_000);
-            client.publish(body(operation, List.of(queue, RETAINED), bytes), operation.transactional);
+            byte[] body = body(operation, List.of(queue, RETAINED), bytes);
+            if (HistoryClient.isOrdered(queue)) {
+                lastConsumedBySender.put(
+                        VerifiableBody.read(body), senders.computeIfAbsent(client, _ -> new AtomicLong(-1)));
+            }
+            client.publish(body, operation.transactional);
             if (operation.transactional) {
                 Thread.sleep(random.nextInt(profile.maxPauseMillis()) / 2); // lets a fault hit the open transaction
             }
@@ -183,8 +201,16 @@ final class HistoryWorkload implements AutoCloseable {
 
     private boolean consume(HistoryClient client, String queue, int limit) throws Exception {
         List<ClusterHistory.Copy> copies = new ArrayList<>();
+        Map<AtomicLong, Long> lastInBatch = new HashMap<>();
         while (copies.size() < limit && client.receive() instanceof HistoryClient.Received next) {
             copies.add(onDelivered(queue, next));
+            if (HistoryClient.isOrdered(queue)) {
+                long id = VerifiableBody.read(next.body());
+                AtomicLong consumed = lastConsumedBySender.get(id);
+                long previous = lastInBatch.getOrDefault(consumed, consumed.get());
+                ClusterHistory.check(id > previous, "out of order", queue + "/" + id + " after " + previous);
+                lastInBatch.put(consumed, id);
+            }
         }
         if (copies.isEmpty()) {
             return false;
@@ -194,13 +220,21 @@ final class HistoryWorkload implements AutoCloseable {
         }
         client.commit();
         synchronized (this) {
-            copies.forEach(copy -> copy.removedIn = clock);
+            for (ClusterHistory.Copy copy : copies) {
+                ClusterHistory.check(copy.removedIn == Integer.MAX_VALUE, "consumed twice", copy);
+                copy.removedIn = clock;
+            }
         }
+        lastInBatch.forEach(AtomicLong::set);
         return true;
     }
 
     private synchronized ClusterHistory.Copy onDelivered(String queue, HistoryClient.Received message) {
         long id = VerifiableBody.read(message.body());
+        if (HistoryClient.isShared(queue)) {
+            // One consumer may still read its buffer after the other has taken over, so only their commits count.
+            return history.onDelivered(-1, queue, id, true);
+        }
         ClusterHistory.Copy copy = history.onDelivered(++clock, queue, id, message.redelivered());
         copy.ackSent = false; // an earlier commit with an unknown outcome did not take effect
         return copy;

@@ -45,6 +45,10 @@ final class PartitionableNetwork implements AutoCloseable {
         routes.forEach(route -> route.proxy().disconnect());
     }
 
+    void closeConnections(String initiator) {
+        routes.stream().filter(route -> route.from().equals(initiator)).forEach(route -> route.proxy().disconnect());
+    }
+
     @Override
     public void close() throws IOException {
         for (Route route : routes) {
