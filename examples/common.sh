@@ -23,13 +23,25 @@ clean_up() {
 }
 trap clean_up EXIT
 
-# start NAME [OPTION...]: starts the broker of NAME.yaml, or of $config.yaml if set, and waits until it is ready.
+# free_ports COUNT: prints the first of that many consecutive free ports below the ephemeral range.
+free_ports() {
+    local first=$((20000 + RANDOM % 10000)) next
+    for ((next = first; next < first + $1; next++)); do
+        if (: < "/dev/tcp/127.0.0.1/$next") 2> /dev/null; then
+            first=$((next + 1))
+        fi
+    done
+    echo "$first"
+}
+
+# start NAME [OPTION...]: starts the broker of NAME.yaml, or of $config.yaml if set, on $port if set, and waits until
+# it is ready.
 start() {
     local name=$1
     shift
     echo "Starting broker $name"
-    "$sluicemq" serve --config "$example/${config:-$name}.yaml" --data "$work/$name" --port 0 --set http.port=0 "$@" \
-        > "$work/$name.log" 2>&1 &
+    "$sluicemq" serve --config "$example/${config:-$name}.yaml" --data "$work/$name" --port "${port:-0}" \
+        --set http.port=0 "$@" > "$work/$name.log" 2>&1 &
     brokers="$! $brokers"
     until grep -qs '^SluiceMQ ready' "$work/$name.log"; do
         kill -0 $! 2> /dev/null || { cat "$work/$name.log" >&2; exit 1; }

@@ -33,6 +33,12 @@ class LinkExamplesIT {
         assertThat(run("cluster")).containsSubsequence("Kill a.", "unreachable", "Received 100 messages.");
     }
 
+    @Test
+    @Tag("extended")
+    void shouldRunTheShardsExample() throws Exception {
+        assertThat(run("shards")).containsSubsequence("Drain c.", "drained", "Received 200 messages.");
+    }
+
     private String run(String example) throws Exception {
         assumeTrue(ScriptRunner.succeeds("bash", "--version"), "Missing prerequisite: bash (Debian package bash)");
         Path script = TestInstallation.get().home().resolve("examples/" + example + "/run");

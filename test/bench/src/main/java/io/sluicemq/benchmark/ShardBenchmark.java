@@ -62,6 +62,9 @@ public final class ShardBenchmark implements Callable<Integer> {
             description = "Messages per second for each shard (default: ${DEFAULT-VALUE}).")
     private int rate;
 
+    @Option(names = "--total", description = "Divide the rate among the shards instead.")
+    private boolean constantTotal;
+
     @Option(names = "--warm-up", paramLabel = "N", defaultValue = "250000",
             description = "Messages for each shard before the measurement (default: ${DEFAULT-VALUE}).")
     private int warmUp;
@@ -109,7 +112,7 @@ public final class ShardBenchmark implements Callable<Integer> {
 
     /**
      * Every shard gets the same load, as when shards are added for more traffic. With a constant total instead, each
-     * would write smaller batches to its journal and sockets, and the figures would show that rather than the shards.
+     * writes smaller batches to its journal and sockets, which costs the same without shards.
      */
     private void spread() throws Exception {
         results.table("Shards", "Messages per second", "Crossed, %", "Broker CPU per message, us", "Relative",
@@ -158,8 +161,9 @@ public final class ShardBenchmark implements Callable<Integer> {
 
     /** Sends at the configured rate on every channel, and returns the number of messages. */
     private long offer(List<Channel> producers, int duration) throws Exception {
+        int own = constantTotal ? Math.ceilDiv(rate, producers.size()) : rate;
         List<Future<Integer>> sending = producers.stream()
-                .map(producer -> BridgeResults.inBackground(() -> publish(producer, rate * duration, rate)))
+                .map(producer -> BridgeResults.inBackground(() -> publish(producer, own * duration, own)))
                 .toList();
         long total = 0;
         for (Future<Integer> each : sending) {

@@ -71,7 +71,6 @@ final class ShardProcesses {
         for (String process : settings.keySet()) {
             Files.writeString(cluster.config(process), settings.get(process) + """
                     address-settings:
-                      - {match: '#', max-delivery-attempts: -1}
                       - {match: 'home.group.#', home-shard: %s}
                       - {match: 'home.first.#', home-shard: %s}
                     shards:
