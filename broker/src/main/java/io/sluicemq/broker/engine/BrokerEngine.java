@@ -54,8 +54,10 @@ import io.sluicemq.broker.session.SessionRegistry;
 import io.sluicemq.broker.session.WillPublisher;
 import io.sluicemq.broker.settings.AddressLimits;
 import io.sluicemq.broker.settings.AddressSettings;
+import io.sluicemq.broker.shard.DefinitionService;
 import io.sluicemq.broker.transaction.RemoteXaBranches;
 import io.sluicemq.broker.vhost.MulticastAccountRecovery;
+import io.sluicemq.broker.vhost.SharedTopology;
 import io.sluicemq.broker.vhost.VirtualHost;
 import io.sluicemq.broker.vhost.VirtualHostDeletion;
 import io.sluicemq.store.JournalState;
@@ -95,6 +97,7 @@ public final class BrokerEngine implements BridgeBroker {
     private final UUID secret;
     private final String brokerId;
     private @Nullable CheckpointCoordinator checkpoints;
+    private @Nullable DefinitionService definitions;
 
     /** Creates an in-memory broker. Each loop's position in the list must equal its {@link Loop#index}. */
     public BrokerEngine(BrokerConfig config, List<? extends Loop> loops) {
@@ -159,6 +162,7 @@ public final class BrokerEngine implements BridgeBroker {
 
     /** Makes the broker a shard. Call once, before the network starts and before clients connect. */
     public void joinShards(ShardNetwork network) {
+        definitions = new DefinitionService(network, hosts);
         shards.publish(network);
         shardDirectory.join(network);
         RemoteXaBranches.serve(network, name -> hosts.get(name) instanceof VirtualHost host ? host.xa() : null);
@@ -183,6 +187,7 @@ public final class BrokerEngine implements BridgeBroker {
     private void join(VirtualHost host, ShardNetwork network) {
         host.xa().joinShards(network);
         host.joinShards(network);
+        requireNonNull(definitions).add(host);
         host.home().loop.execute(requireNonNull(linkQueues.get(host)).partitions()::start);
     }
 
@@ -340,7 +345,11 @@ public final class BrokerEngine implements BridgeBroker {
                     new BrokerError.NotFound(BrokerError.Kind.VIRTUAL_HOST, spec.virtualHost(), spec.virtualHost()));
             return;
         }
-        sessions[loop.index()].open(spec, host, callback);
+        if (host.sharedTopology() instanceof SharedTopology shared) {
+            shared.whenCaughtUp(loop, () -> sessions[loop.index()].open(spec, host, callback));
+        } else {
+            sessions[loop.index()].open(spec, host, callback);
+        }
     }
 
     /** The estimated bytes of all queue, exchange and binding definitions. Initially unlimited; thread-safe. */

@@ -13,11 +13,14 @@ import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
 import io.sluicemq.base.Loop;
 import io.sluicemq.broker.journal.BrokerJournal;
 import io.sluicemq.broker.journal.StreamCompletion;
+import io.sluicemq.broker.journal.TopologyRecord;
 import io.sluicemq.broker.queue.Queue;
 import io.sluicemq.broker.queue.checkpoint.RecoveredMessages;
 import io.sluicemq.broker.queue.entry.PromisedMessage;
 import io.sluicemq.broker.queue.entry.QueueConsumer;
+import io.sluicemq.broker.queue.options.QueueOptions;
 import io.sluicemq.broker.routing.DeclaredQueue;
+import io.sluicemq.store.disk.RecordVersion;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
@@ -36,9 +39,13 @@ public record QueueProxy(Queue queue, LoopContext home, @Nullable String declare
 
     /** Returns whether every shard has a partition of the queue. Any other queue is local to one shard. */
     public boolean isShared() {
-        boolean ownSubscription = ownership.user() != null && spec().isNonDurableSubscription()
-                && !SubscriptionInfo.of(spec().arguments()).shared();
-        return queue.owner() == null && !ownSubscription
+        return isShared(spec(), queue.options(), ownership);
+    }
+
+    public static boolean isShared(QueueSpec spec, QueueOptions options, Ownership ownership) {
+        boolean ownSubscription = ownership.user() != null && spec.isNonDurableSubscription()
+                && !SubscriptionInfo.of(spec.arguments()).shared();
+        return !options.exclusive() && !options.deletedWithConnection() && !ownSubscription
                 && !ownership.is(Ownership.Kind.TEMPORARY) && !ownership.is(Ownership.Kind.INTERNAL);
     }
 
@@ -138,6 +145,24 @@ public record QueueProxy(Queue queue, LoopContext home, @Nullable String declare
         if (queue.id() != 0) {
             home.queuesById.put(queue.id(), queue);
         }
+    }
+
+    /** Durably pauses or resumes deliveries on an operator's request. Call on the queue's loop. */
+    public void pause(boolean paused, CrossLoopCallback<@Nullable Void> response) {
+        if (queue.isRemoved()) {
+            response.failed(home.loop,
+                    new BrokerError.NotFound(BrokerError.Kind.QUEUE, queue.name(), queue.account().virtualHost()));
+            return;
+        }
+        if (queue.isJournaled() && paused != queue.consumers().isPausedByOperator()) {
+            if (!home.requireJournal().canWrite(RecordVersion.V2)) {
+                response.failed(home.loop, new BrokerError.Unavailable(RecordVersion.V2.refusal("a pause")));
+                return;
+            }
+            home.requireJournal().append(new TopologyRecord.QueuePaused(queue.id(), paused));
+        }
+        queue.consumers().pauseDeliveries(paused);
+        whenDurable(() -> response.done(home.loop, null));
     }
 
     /** Runs {@code task} once the queue's changes so far are durable. Call on the queue's loop. */

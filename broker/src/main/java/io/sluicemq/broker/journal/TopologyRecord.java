@@ -1,8 +1,14 @@
 package io.sluicemq.broker.journal;
 
+import io.sluicemq.api.topology.AddressSpec;
 import io.sluicemq.api.topology.Ownership;
+import io.sluicemq.api.topology.RoutingType;
+import io.sluicemq.api.topology.TopologyOperations.BindingSpec;
+import io.sluicemq.api.topology.TopologyOperations.ExchangeSpec;
 import java.nio.ByteBuffer;
+import java.util.EnumSet;
 import java.util.Map;
+import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -20,6 +26,8 @@ import org.jspecify.annotations.Nullable;
  *  6 Unbound           the same
  *  7 AddressDeclared   types(u8; 1 anycast, 2 multicast; 0 deletes the declaration) host(text) name(text)
  *  9 QueuePaused       id(i64) paused(u8)
+ * 10 SharedDeletion    number(i64) host(text) command(block)
+ * 11 SharedProgress    mark(i64) trimmed(i64) servedAlone(u8) host(text)
  *
  *  ownership  0 not recorded, 16 ordinary, 32 internal, 48 queue of an address, 64 subscription of declaredBy
  *  text       bytes(varint) UTF-8
@@ -78,7 +86,12 @@ public sealed interface TopologyRecord {
             boolean autoDelete,
             boolean internal,
             Map<String, @Nullable Object> arguments)
-            implements TopologyRecord {}
+            implements TopologyRecord {
+
+        public ExchangeSpec toSpec() {
+            return new ExchangeSpec(name, type, durable, autoDelete, internal, arguments);
+        }
+    }
 
     record ExchangeDeleted(String host, String name) implements TopologyRecord {}
 
@@ -90,13 +103,37 @@ public sealed interface TopologyRecord {
             boolean toExchange,
             String routingKey,
             Map<String, @Nullable Object> arguments)
-            implements TopologyRecord {}
+            implements TopologyRecord {
+
+        public BindingSpec toSpec() {
+            return new BindingSpec(source, destination, toExchange, routingKey, arguments);
+        }
+    }
 
     /** The opposite of {@link Bound}. */
     record Unbound(Bound binding) implements TopologyRecord {}
 
     /** Sets the declared routing types of an address. Without any, the address is no longer declared. */
-    record AddressDeclared(String host, String name, boolean anycast, boolean multicast) implements TopologyRecord {}
+    record AddressDeclared(String host, String name, boolean anycast, boolean multicast) implements TopologyRecord {
+
+        public AddressSpec toSpec() {
+            Set<RoutingType> types = EnumSet.allOf(RoutingType.class);
+            types.removeIf(type -> !(type == RoutingType.ANYCAST ? anycast : multicast));
+            return new AddressSpec(name, types);
+        }
+    }
+
+    /** A deletion that some shard may not have applied. Needs record version 2. */
+    @SuppressWarnings("ArrayRecordComponent")
+    record SharedDeletion(String host, long number, byte[] command) implements TopologyRecord {}
+
+    /**
+     * A shard's position among the shared deletions. Needs record version 2.
+     *
+     * @param mark the number of the last deletion that this shard has applied
+     * @param trimmed the number up to which the {@link SharedDeletion} records are obsolete
+     */
+    record SharedProgress(String host, long mark, long trimmed, boolean servedAlone) implements TopologyRecord {}
 
     /** @throws IllegalArgumentException if an argument has an unsupported type or is nested deeper than 64 */
     default byte[] encode() {
@@ -120,6 +157,10 @@ public sealed interface TopologyRecord {
                         exchange.arguments);
             }
             case ExchangeDeleted exchange -> out.octet(4).text(exchange.host).text(exchange.name);
+            case SharedDeletion deletion ->
+                out.octet(10).fixed(deletion.number, Long.BYTES).text(deletion.host).block(deletion.command);
+            case SharedProgress progress -> out.octet(11).fixed(progress.mark, Long.BYTES)
+                    .fixed(progress.trimmed, Long.BYTES).octet(progress.servedAlone ? 1 : 0).text(progress.host);
             case Bound bound -> writeBinding(out.octet(5), bound);
             case Unbound unbound -> writeBinding(out.octet(6), unbound.binding);
             case AddressDeclared address ->
@@ -166,6 +207,16 @@ public sealed interface TopologyRecord {
                 yield new AddressDeclared(host, NumberCodec.readText(in), (types & 1) != 0, (types & 2) != 0);
             }
             case 9 -> new QueuePaused(NumberCodec.readLong(in), readFlags(in, 1) != 0);
+            case 10 -> {
+                long number = NumberCodec.readLong(in);
+                yield new SharedDeletion(NumberCodec.readText(in), number, NumberCodec.readBlock(in));
+            }
+            case 11 -> {
+                long mark = NumberCodec.readLong(in);
+                long trimmed = NumberCodec.readLong(in);
+                boolean servedAlone = readFlags(in, 1) != 0;
+                yield new SharedProgress(NumberCodec.readText(in), mark, trimmed, servedAlone);
+            }
             default -> throw new MalformedRecordException("unknown topology record kind " + (kind & 0xFF));
         };
         if (in.hasRemaining()) {

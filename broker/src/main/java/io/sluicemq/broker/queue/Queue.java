@@ -25,6 +25,7 @@ import io.sluicemq.broker.queue.enqueue.OverflowPolicyHandler;
 import io.sluicemq.broker.queue.entry.CommittedMessage;
 import io.sluicemq.broker.queue.entry.QueueConsumer;
 import io.sluicemq.broker.queue.entry.QueueEntry;
+import io.sluicemq.broker.queue.expiry.QueueExpiryTimer;
 import io.sluicemq.broker.queue.options.QueueOptions;
 import io.sluicemq.broker.queue.paging.PageOutBudget;
 import io.sluicemq.broker.queue.slowconsumer.SubscriptionKind;
@@ -254,6 +255,10 @@ public final class Queue {
     /** See {@link RetainedMessages#find}. */
     public void findRetained(String bindingKey, String from, Consumer<RetainedMessages.Batch> callback) {
         requireNonNull(parts.lastValues).findRetained(bindingKey, from, callback);
+    }
+
+    public QueueExpiryTimer expiryTimer() {
+        return parts.expiryTimer;
     }
 
     /** Restarts the {@code x-expires} timer. */

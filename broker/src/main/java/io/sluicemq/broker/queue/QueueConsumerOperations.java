@@ -31,6 +31,8 @@ public final class QueueConsumerOperations {
     private boolean paused;
     /** Whether deliveries are paused by an operator or because too many redeliveries are delayed. */
     private boolean dispatchPaused;
+
+    /** Whether the queue is an auto-delete queue that has had a consumer. */
     private boolean hadConsumers;
     private long windowBytes = AddressLimits.NONE;
 
@@ -53,7 +55,10 @@ public final class QueueConsumerOperations {
         if (consumer.isLocal() && (queue.consumers.hasExclusive() || consumer.spec().exclusive() && shared)) {
             return new BrokerError.ExclusiveUse(queue.name(), queue.account().virtualHost());
         }
-        hadConsumers |= consumer.isLocal();
+        if (!hadConsumers && consumer.isLocal() && consumer.isClient() && queue.options().autoDelete()) {
+            hadConsumers = true;
+            queue.host.onFirstConsumer(queue.facade);
+        }
         if (!consumer.browses()) {
             consumer.queuePaused(dispatchPaused);
         }
@@ -67,6 +72,15 @@ public final class QueueConsumerOperations {
         count(consumer, 1);
         queue.expiryTimer.stop();
         return null;
+    }
+
+    /** Records that another partition of an auto-delete queue has had a consumer. */
+    public void markConsumed() {
+        hadConsumers = queue.options().autoDelete();
+    }
+
+    public boolean hasClients() {
+        return queue.consumers.all().stream().anyMatch(QueueConsumer::isClient);
     }
 
     /** Counts a consumer that was added (1) or removed (-1), and emits its event. */
@@ -126,8 +140,9 @@ public final class QueueConsumerOperations {
         if (!queue.consumers.hasLocal()) {
             queue.throttle.release();
         }
-        if (delete || !queue.consumers.hasLocal() && consumer.isLocal() && queue.options().autoDelete()
-                && hadConsumers) {
+        boolean unused = hadConsumers && consumer.isClient()
+                && queue.consumers.all().stream().noneMatch(each -> each.isLocal() && each.isClient());
+        if ((delete || unused) && !queue.deferRemoval(false)) {
             queue.remove();
             return;
         }

@@ -330,6 +330,11 @@ final class QueueCoordinator extends QueueState {
     }
 
     @Override
+    public boolean deferRemoval(boolean expired) {
+        return host.deferRemoval(facade, expired);
+    }
+
+    @Override
     public void remove() {
         loop().assertCurrent();
         if (removed) {

@@ -358,6 +358,8 @@ public final class JournalReplayer implements JournalReplayVisitor {
             case TopologyRecord.ExchangeDeclared declared -> host(declared.host()).declared(declared);
             case TopologyRecord.AddressDeclared declared -> host(declared.host()).declared(declared);
             case TopologyRecord.ExchangeDeleted deleted -> host(deleted.host()).deleted(deleted);
+            case TopologyRecord.SharedDeletion deletion -> host(deletion.host()).add(deletion);
+            case TopologyRecord.SharedProgress progress -> host(progress.host()).update(progress);
             case TopologyRecord.Bound bound -> host(bound.host()).bound(bound);
             case TopologyRecord.Unbound(var binding) -> host(binding.host()).unbound(binding);
         }

@@ -26,7 +26,10 @@ final class CascadingTopologyRemoval<Q> {
     private final List<Exchange<Q>> deletedExchanges = new ArrayList<>();
     private final List<Binding> removedBindings = new ArrayList<>();
 
-    CascadingTopologyRemoval(RoutingTable<Q> table) {
+    private final boolean autoDelete;
+
+    CascadingTopologyRemoval(RoutingTable<Q> table, boolean autoDelete) {
+        this.autoDelete = autoDelete;
         this.exchanges = table.exchanges;
         this.queues = table.queues;
         this.toQueues = table.toQueues;
@@ -104,7 +107,7 @@ final class CascadingTopologyRemoval<Q> {
         exchanges = exchanges.put(rest.name(), rest);
         addresses = addresses.withBinding(binding, queue, false);
         removedBindings.add(binding);
-        if (rest.bindingCount() == 0 && rest.spec().autoDelete()) {
+        if (autoDelete && rest.bindingCount() == 0 && rest.spec().autoDelete()) {
             toDelete.add(rest.name());
         }
     }

@@ -4,6 +4,7 @@ import static java.util.Objects.requireNonNull;
 
 import io.vavr.collection.HashSet;
 import java.util.List;
+import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /** An exchange and its outgoing bindings. Immutable; successive routing tables share unchanged instances. */
@@ -77,6 +78,10 @@ public final class Exchange<Q> {
     /** Returns an unordered copy of the outgoing bindings. */
     public List<Binding> bindings() {
         return bindings.toJavaList();
+    }
+
+    public boolean hasBinding(Predicate<Binding> test) {
+        return bindings.exists(test);
     }
 
     boolean has(Binding binding) {

@@ -126,7 +126,7 @@ final class ServerResumableSession implements ResumableSession {
         boolean existed = state.values().containsKey(name);
         state.remove(context, name);
         CrossLoopCallback<@Nullable Void> response = session.crossLoop(Callback.always(() -> whenDurable(done)));
-        host.change(context.loop, topology -> {
+        host.define(context.loop, topology -> {
             if (subscription.group().isEmpty()) {
                 topology.unbind(
                         session, new BindingSpec(TOPIC_EXCHANGE, queue, false, subscription.key(), Map.of()), response);

@@ -13,8 +13,6 @@ import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.eventloop.CrossLoopCallback;
 import io.sluicemq.broker.eventloop.LoopContext;
 import io.sluicemq.broker.eventloop.QueueProxy;
-import io.sluicemq.broker.journal.BrokerJournal;
-import io.sluicemq.broker.journal.TopologyRecord;
 import io.sluicemq.broker.queue.Queue;
 import io.sluicemq.broker.queue.options.ArgumentValidator;
 import io.sluicemq.broker.queue.options.Conventions;
@@ -25,9 +23,9 @@ import io.sluicemq.broker.routing.RoutingTable;
 import io.sluicemq.broker.settings.DeferralQueue;
 import io.sluicemq.broker.settings.SessionQueues;
 import io.sluicemq.broker.vhost.QueueRedeclarationCheck;
+import io.sluicemq.broker.vhost.SharedTopology;
 import io.sluicemq.broker.vhost.TopologyWriter;
 import io.sluicemq.broker.vhost.VirtualHost;
-import io.sluicemq.store.disk.RecordVersion;
 import java.util.List;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
@@ -52,7 +50,7 @@ public final class SessionTopology implements TopologyOperations {
     public void declareAddress(AddressSpec address, Callback<@Nullable Void> callback) {
         if (!rejectIf(authorizer.configureAddress(address.name()), callback)) {
             CrossLoopCallback<@Nullable Void> response = session.crossLoop(callback);
-            host.change(context.loop, topology -> topology.addresses().declare(session, address, response));
+            host.define(context.loop, topology -> topology.declareAddress(session, address, response));
         }
     }
 
@@ -60,7 +58,7 @@ public final class SessionTopology implements TopologyOperations {
     public void deleteAddress(String name, Callback<@Nullable Void> callback) {
         if (!rejectIf(authorizer.configureAddress(name), callback)) {
             CrossLoopCallback<@Nullable Void> response = session.crossLoop(callback);
-            host.change(context.loop, topology -> topology.addresses().delete(name, response));
+            host.define(context.loop, topology -> topology.deleteAddress(name, response));
         }
     }
 
@@ -72,7 +70,7 @@ public final class SessionTopology implements TopologyOperations {
             return;
         }
         CrossLoopCallback<@Nullable Void> response = session.crossLoop(callback);
-        host.change(context.loop, topology -> topology.declareExchange(session, exchange, response));
+        host.define(context.loop, topology -> topology.declareExchange(session, exchange, response));
     }
 
     @Override
@@ -118,7 +116,7 @@ public final class SessionTopology implements TopologyOperations {
             return;
         }
         CrossLoopCallback<@Nullable Void> response = session.crossLoop(callback);
-        host.change(context.loop, topology -> topology.deleteExchange(name, ifUnused, response));
+        host.define(context.loop, topology -> topology.deleteExchange(name, ifUnused, response));
     }
 
     @Override
@@ -129,7 +127,7 @@ public final class SessionTopology implements TopologyOperations {
             return;
         }
         CrossLoopCallback<@Nullable Void> response = session.crossLoop(callback);
-        host.change(context.loop, topology -> topology.bind(session, binding, response));
+        host.define(context.loop, topology -> topology.bind(session, binding, response));
     }
 
     @Override
@@ -138,7 +136,7 @@ public final class SessionTopology implements TopologyOperations {
             return;
         }
         CrossLoopCallback<@Nullable Void> response = session.crossLoop(callback);
-        host.change(context.loop, topology -> topology.unbind(session, binding, response));
+        host.define(context.loop, topology -> topology.unbind(session, binding, response));
     }
 
     @Override
@@ -242,7 +240,7 @@ public final class SessionTopology implements TopologyOperations {
             callback.onFailure(mismatch == null ? e.error() : mismatch);
             return;
         }
-        host.change(context.loop,
+        host.define(context.loop,
                 topology -> topology.declareQueue(session, queue, ownership, options, bound, response));
     }
 
@@ -323,6 +321,10 @@ public final class SessionTopology implements TopologyOperations {
             session.runOn(proxy, callback, (queue, response) -> {
                 long messages = queue.gauges().ready();
                 BrokerError locked = checkLock(queue);
+                if (locked == null && sharedTopologyOf(proxy) instanceof SharedTopology shared) {
+                    host.change(queue.loop(), _ -> shared.deleteQueue(proxy, ifUnused, ifEmpty, response));
+                    return;
+                }
                 BrokerError error = locked != null ? locked : queue.removeIf(ifUnused, ifEmpty);
                 if (error != null) {
                     response.failed(queue.loop(), error);
@@ -344,6 +346,8 @@ public final class SessionTopology implements TopologyOperations {
                     response.failed(queue.loop(), host.noQueue(name));
                 } else if (checkLock(queue) instanceof BrokerError locked) {
                     response.failed(queue.loop(), locked);
+                } else if (sharedTopologyOf(proxy) instanceof SharedTopology shared) {
+                    host.change(queue.loop(), _ -> shared.purgeQueue(proxy, response));
                 } else {
                     long messages = queue.purge();
                     proxy.whenDiscarded(() -> response.done(queue.loop(), messages));
@@ -356,23 +360,16 @@ public final class SessionTopology implements TopologyOperations {
         if (!rejectIf(authorizer.control(name), callback)
                 && accessibleQueue(name, callback) instanceof QueueProxy proxy) {
             CrossLoopCallback<@Nullable Void> response = session.crossLoop(callback);
-            Queue queue = proxy.queue();
-            proxy.run(session.loop(), () -> {
-                if (queue.isRemoved()) {
-                    response.failed(queue.loop(), host.noQueue(name));
-                    return;
-                }
-                if (queue.isJournaled() && paused != queue.consumers().isPausedByOperator()) {
-                    BrokerJournal journal = proxy.home().requireJournal();
-                    if (!journal.canWrite(RecordVersion.V2)) {
-                        response.failed(queue.loop(), new BrokerError.Unavailable(RecordVersion.V2.refusal("a pause")));
-                        return;
-                    }
-                    journal.append(new TopologyRecord.QueuePaused(queue.id(), paused));
-                }
-                queue.consumers().pauseDeliveries(paused);
-                proxy.whenDurable(() -> response.done(queue.loop(), null));
-            });
+            if (sharedTopologyOf(proxy) instanceof SharedTopology shared) {
+                host.change(context.loop, _ -> shared.pauseQueue(proxy, paused, response));
+            } else {
+                proxy.run(context.loop, () -> proxy.pause(paused, response));
+            }
         }
+    }
+
+    /** Returns null unless other shards have partitions of the queue. */
+    private @Nullable SharedTopology sharedTopologyOf(QueueProxy queue) {
+        return queue.isShared() ? host.sharedTopology() : null;
     }
 }

@@ -16,7 +16,6 @@ import io.sluicemq.broker.routing.Address;
 import io.sluicemq.broker.routing.HeapSizeEstimator;
 import io.sluicemq.broker.routing.RoutingTable;
 import io.sluicemq.store.disk.RecordVersion;
-import java.util.EnumSet;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
@@ -68,7 +67,11 @@ public final class AddressWriter {
         return table.address(name) instanceof Address<?> address ? address.declaredTypes() : Set.of();
     }
 
-    public void declare(QueueOwner session, AddressSpec spec, CrossLoopCallback<@Nullable Void> response) {
+    public boolean wouldChange(AddressSpec spec) {
+        return !typesAfter(spec, published.get()).equals(declaredTypes(spec.name(), published.get()));
+    }
+
+    void declare(QueueOwner session, AddressSpec spec, CrossLoopCallback<@Nullable Void> response) {
         String name = spec.name();
         Set<RoutingType> before = declaredTypes(name, published.get());
         Set<RoutingType> types = typesAfter(spec, published.get());
@@ -87,7 +90,7 @@ public final class AddressWriter {
         }
     }
 
-    public void delete(String name, CrossLoopCallback<@Nullable Void> response) {
+    void delete(String name, CrossLoopCallback<@Nullable Void> response) {
         if (published.get().address(name) instanceof Address<QueueProxy> address) {
             if (address.hasQueues()) {
                 response.failed(home.loop, new BrokerError.InUse(Kind.ADDRESS, name, host.name()));
@@ -99,7 +102,7 @@ public final class AddressWriter {
     }
 
     /** Removes the address's declaration, if it has one. */
-    void remove(Address<QueueProxy> address) {
+    public void remove(Address<QueueProxy> address) {
         if (!declaredTypes(address.name(), published.get()).isEmpty()) {
             host.topology().budget.release(bytesOf(address.name()));
             publish(address.name(), Set.of());
@@ -114,6 +117,7 @@ public final class AddressWriter {
         published.publish(before.withAddress(name, types));
         host.routesChanged();
         host.events.onAddressChanged(name, before);
+        host.topologyListeners().forEach(listener -> listener.onAddressDeclared(name, types));
     }
 
     private boolean canJournal() {
@@ -140,9 +144,7 @@ public final class AddressWriter {
     RoutingTable<QueueProxy> restore(RoutingTable<QueueProxy> table, RecoveredVirtualHost recovered) {
         RoutingTable<QueueProxy> next = table;
         for (TopologyRecord.AddressDeclared each : recovered.addresses()) {
-            Set<RoutingType> types = EnumSet.allOf(RoutingType.class);
-            types.removeIf(type -> !(type == RoutingType.ANYCAST ? each.anycast() : each.multicast()));
-            next = next.withAddress(each.name(), types);
+            next = next.withAddress(each.name(), each.toSpec().routingTypes());
             host.topology().budget.restore(bytesOf(each.name()));
         }
         return next;

@@ -63,8 +63,7 @@ final class BindingFactory {
 
     /** Earlier versions stored selectors without parsing them. An invalid one keeps matching every message. */
     static Binding restore(TopologyRecord.Bound stored, @Nullable Function<String, @Nullable MessageFilter> selectors) {
-        BindingSpec spec = new BindingSpec(
-                stored.source(), stored.destination(), stored.toExchange(), stored.routingKey(), stored.arguments());
+        BindingSpec spec = stored.toSpec();
         try {
             return compile(spec, selectors, null);
         } catch (IllegalArgumentException e) {

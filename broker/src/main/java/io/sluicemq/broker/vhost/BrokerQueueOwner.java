@@ -9,16 +9,17 @@ import io.sluicemq.broker.eventloop.QueueProxy;
  * Declares resources on the broker's behalf, without a session.
  *
  * @param origin names the source of the declarations in log lines
+ * @param principal the user whose queue limit applies
  */
-record BrokerQueueOwner(VirtualHost host, String origin) implements QueueOwner {
+public record BrokerQueueOwner(VirtualHost host, String origin, UserPrincipal principal, boolean copiesDefinitions)
+        implements QueueOwner {
 
-    static final String USER = "(broker)";
+    public static final String USER = "(broker)";
 
     private static final UserPrincipal PRINCIPAL = UserPrincipal.named(USER, UserAccess.ALL);
 
-    @Override
-    public UserPrincipal principal() {
-        return PRINCIPAL;
+    BrokerQueueOwner(VirtualHost host, String origin) {
+        this(host, origin, PRINCIPAL, false);
     }
 
     @Override

@@ -9,6 +9,7 @@ import io.sluicemq.broker.admission.MulticastAccounts;
 import io.sluicemq.broker.capacity.CapacityAccount;
 import io.sluicemq.broker.deadletter.DeadLetterPublisher;
 import io.sluicemq.broker.eventloop.LoopContext;
+import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.journal.MalformedRecordException;
 import io.sluicemq.broker.journal.MessageRecord;
 import io.sluicemq.broker.journal.TopologyRecord;
@@ -24,6 +25,7 @@ import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
+import java.util.function.BiConsumer;
 import org.jspecify.annotations.Nullable;
 
 /** One virtual host on one loop: connects its queues there to the journal, dead-lettering and the topology. */
@@ -98,6 +100,27 @@ public final class LoopQueueHost implements QueueHost {
     @Override
     public void recount() {
         host.home().loop.execute(() -> host.recount().start(false, () -> {}));
+    }
+
+    @Override
+    public boolean deferRemoval(Queue queue, boolean expired) {
+        return ifShared(queue, (shared, proxy) -> shared.deleteWhenUnused(proxy, expired));
+    }
+
+    @Override
+    public void onFirstConsumer(Queue queue) {
+        ifShared(queue, SharedTopology::onFirstConsumer);
+    }
+
+    private boolean ifShared(Queue queue, BiConsumer<SharedTopology, QueueProxy> task) {
+        if (host.sharedTopology() instanceof SharedTopology shared
+                && host.table().queue(queue.name()) instanceof QueueProxy proxy
+                && proxy.queue() == queue && proxy.isShared()) {
+            // The queue is in the middle of an operation.
+            context.loop.atIterationEnd(() -> host.change(context.loop, _ -> task.accept(shared, proxy)));
+            return true;
+        }
+        return false;
     }
 
     @Override

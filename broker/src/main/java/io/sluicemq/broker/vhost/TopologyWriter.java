@@ -8,6 +8,7 @@ import io.sluicemq.api.Callback;
 import io.sluicemq.api.Completion;
 import io.sluicemq.api.admin.Counter;
 import io.sluicemq.api.auth.UserPrincipal;
+import io.sluicemq.api.topology.AddressSpec;
 import io.sluicemq.api.topology.Ownership;
 import io.sluicemq.api.topology.RoutingType;
 import io.sluicemq.api.topology.TopologyOperations.BindingSpec;
@@ -15,6 +16,7 @@ import io.sluicemq.api.topology.TopologyOperations.ExchangeSpec;
 import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
 import io.sluicemq.api.topology.TopologyOperations.QueueStatus;
 import io.sluicemq.base.LoopOwned;
+import io.sluicemq.base.Quota;
 import io.sluicemq.base.SnapshotRef;
 import io.sluicemq.broker.capacity.CapacityAccount;
 import io.sluicemq.broker.eventloop.CrossLoopCallback;
@@ -48,7 +50,7 @@ import org.jspecify.annotations.Nullable;
  * publishes a new routing table before responding, so a client that has the response sees the change.
  */
 @LoopOwned
-public final class TopologyWriter {
+public final class TopologyWriter implements TopologyChanges {
 
     public static final String ALTERNATE = "alternate-exchange";
 
@@ -101,8 +103,37 @@ public final class TopologyWriter {
         return false;
     }
 
+    @Override
+    public void declareAddress(QueueOwner session, AddressSpec spec, CrossLoopCallback<@Nullable Void> response) {
+        addresses.declare(session, spec, response);
+    }
+
+    @Override
+    public void deleteAddress(String name, CrossLoopCallback<@Nullable Void> response) {
+        addresses.delete(name, response);
+    }
+
     // ---- exchanges and bindings
 
+    /** Among shards, an auto-delete exchange may still have bindings elsewhere. */
+    private boolean autoDeletes() {
+        return host.shards() == null;
+    }
+
+    public boolean wouldChange(ExchangeSpec spec) {
+        return TopologyErrors.check(spec, host.name()) == null
+                && published.get().declareExchange(routingSpec(spec)) instanceof RoutingTableUpdateResult.Applied;
+    }
+
+    /** Returns whether adding or removing a binding would change the table, once both of its ends exist. */
+    public boolean wouldChange(BindingSpec spec, boolean add) {
+        QueueProxy queue = spec.toExchange() ? null : published.get().queue(spec.destination());
+        Binding binding = BindingFactory.of(queue == null ? spec : BindingFactory.inheritNoLocal(spec, queue.queue()));
+        return (add ? published.get().bind(binding) : published.get().unbind(binding))
+                instanceof RoutingTableUpdateResult.Applied;
+    }
+
+    @Override
     public void declareExchange(QueueOwner session, ExchangeSpec spec, CrossLoopCallback<@Nullable Void> response) {
         declareExchange(session, spec, Ownership.ORDINARY, response);
     }
@@ -121,7 +152,7 @@ public final class TopologyWriter {
     public void deleteTemporaryTopic(QueueOwner session, String name, CrossLoopCallback<@Nullable Void> response) {
         if (published.get().exchange(name) instanceof Exchange<QueueProxy> found
                 && found.spec().ownership().connection() == session) {
-            publishRemoval(published.get().deleteExchange(name, false));
+            publishRemoval(published.get().deleteExchange(name, false, autoDeletes()));
         }
         response.done(home.loop, null);
     }
@@ -159,6 +190,9 @@ public final class TopologyWriter {
                     List.of(), List.of());
         }
         apply(outcome, spec.durable() ? declared(spec) : null, false, Kind.EXCHANGE, spec.name(), response);
+        if (outcome instanceof RoutingTableUpdateResult.Applied) {
+            host.topologyListeners().forEach(listener -> listener.onExchangeDeclared(spec.name()));
+        }
     }
 
     private TopologyRecord declared(ExchangeSpec spec) {
@@ -174,11 +208,13 @@ public final class TopologyWriter {
                 Objects.toString(spec.arguments().get(ALTERNATE), null), RoutingArguments.of(spec.arguments()));
     }
 
+    @Override
     public void deleteExchange(String name, boolean ifUnused, CrossLoopCallback<@Nullable Void> response) {
         // publish() journals the deletion and everything it cascades to.
-        apply(published.get().deleteExchange(name, ifUnused), null, true, Kind.EXCHANGE, name, response);
+        apply(published.get().deleteExchange(name, ifUnused, autoDeletes()), null, true, Kind.EXCHANGE, name, response);
     }
 
+    @Override
     public void bind(QueueOwner session, BindingSpec spec, CrossLoopCallback<@Nullable Void> response) {
         BindingSpec effective = effectiveBinding(session, spec, response);
         if (effective == null) {
@@ -264,11 +300,13 @@ public final class TopologyWriter {
                 && !binding.arguments().asMap().containsKey(TRANSIENT_BINDING);
     }
 
+    @Override
     public void unbind(QueueOwner session, BindingSpec spec, CrossLoopCallback<@Nullable Void> response) {
         if (effectiveBinding(session, spec, response) instanceof BindingSpec effective) {
             Kind kind = spec.toExchange() ? Kind.EXCHANGE : Kind.QUEUE;
             // publish() journals the removal.
-            apply(published.get().unbind(BindingFactory.of(effective)), null, true, kind, spec.destination(), response);
+            apply(published.get().unbind(BindingFactory.of(effective), autoDeletes()), null, true, kind,
+                    spec.destination(), response);
         }
     }
 
@@ -353,7 +391,12 @@ public final class TopologyWriter {
     /** A binding created atomically with its queue. */
     public record InitialBinding(String exchange, String routingKey) {
 
-        BindingSpec binding(String queue) {
+        /** A binding would make an anycast queue of another address a multicast queue too. */
+        public boolean appliesTo(QueueSpec queue) {
+            return queue.routingType() != RoutingType.ANYCAST || queue.address().equals(queue.name());
+        }
+
+        public BindingSpec binding(String queue) {
             return new BindingSpec(exchange, queue, false, routingKey, Map.of());
         }
     }
@@ -366,15 +409,11 @@ public final class TopologyWriter {
         declareQueue(session, spec, ofAddress ? Ownership.ADDRESS_QUEUE : Ownership.ORDINARY, options, bound, response);
     }
 
-    /**
-     * @param ownership applies only if the queue is new
-     * @param bound a binding to create in the same change, or null
-     */
+    @Override
     public void declareQueue(
             QueueOwner session, QueueSpec spec, Ownership ownership, QueueOptions options,
             @Nullable InitialBinding bound, CrossLoopCallback<QueueStatus> response) {
-        if (bound != null && spec.routingType() == RoutingType.ANYCAST && !spec.address().equals(spec.name())) {
-            // A binding would make it a multicast queue too.
+        if (bound != null && !bound.appliesTo(spec)) {
             declareQueue(session, spec, ownership, options, null, response);
             return;
         }
@@ -392,7 +431,10 @@ public final class TopologyWriter {
         if (existing == null) {
             QueueSpec named = new QueueSpec(
                     name, spec.durable(), spec.exclusive(), spec.autoDelete(), spec.arguments());
-            if (published.get().clashOf(named) instanceof String clash) {
+            if (session.copiesDefinitions()) {
+                create(session, named, ownership, options, bound, response);
+                return;
+            } else if (published.get().clashOf(named) instanceof String clash) {
                 response.failed(home.loop, TopologyErrors.clash(Kind.QUEUE, name, host.name(), clash));
                 return;
             }
@@ -440,7 +482,9 @@ public final class TopologyWriter {
     private void create(
             QueueOwner session, QueueSpec spec, Ownership ownership, QueueOptions options,
             @Nullable InitialBinding bound, CrossLoopCallback<QueueStatus> response) {
-        if (!host.usage().queues().tryAcquire()) {
+        if (session.copiesDefinitions()) {
+            host.usage().queues().acquire();
+        } else if (!host.usage().queues().tryAcquire()) {
             long limit = host.usage().queues().limit();
             home.metrics.limitExceeded(
                     "queue '" + spec.name() + "' in vhost '" + host.name() + "' over the limit of " + limit
@@ -449,7 +493,7 @@ public final class TopologyWriter {
             return;
         }
         UserPrincipal user = session.principal();
-        long userLimit = user.usage().queues().limit();
+        long userLimit = session.copiesDefinitions() ? Quota.UNLIMITED : user.usage().queues().limit();
         if (!host.queuesByUser().tryAcquire(user.id(), userLimit)) {
             host.usage().queues().release(1);
             home.metrics.limitExceeded("queue '" + spec.name() + "' in vhost '" + host.name() + "' over the limit of "
@@ -554,6 +598,7 @@ public final class TopologyWriter {
         home.loop.assertCurrent();
         RoutingTable<QueueProxy> table = published.get();
         List<TopologyRecord> records = new ArrayList<>(addresses.durableRecords());
+        records.addAll(host.deletionLog().durableRecords());
         RoutingTable<QueueProxy> defaults = RoutingTable.withDefaults();
         for (Exchange<QueueProxy> exchange : table.exchanges()) {
             if (exchange.spec().durable() && defaults.exchange(exchange.name()) == null) {
@@ -581,9 +626,7 @@ public final class TopologyWriter {
         int exchanges = 0;
         int bindings = 0;
         for (TopologyRecord.ExchangeDeclared each : recovered.exchanges()) {
-            var spec = routingSpec(
-                    new ExchangeSpec(each.name(), each.type(), true, each.autoDelete(), each.internal(),
-                            each.arguments()));
+            var spec = routingSpec(each.toSpec());
             if (table.declareExchange(spec) instanceof RoutingTableUpdateResult.Applied<QueueProxy> applied) {
                 table = applied.table();
                 exchanges++;
@@ -592,6 +635,7 @@ public final class TopologyWriter {
             }
         }
         table = addresses.restore(host.withPolicies(table), recovered);
+        host.deletionLog().restore(recovered);
         List<QueueProxy> restored = new ArrayList<>();
         for (RecoveredQueue each : recovered.queues()) {
             QueueProxy proxy = recreate(each);
@@ -661,10 +705,7 @@ public final class TopologyWriter {
             host.slowConsumerSettings().removed(listed);
             budget.release(TopologyBudget.bytesOf(queue.spec(), queue.options()));
             releaseQuotas(listed.declaredBy());
-            if (published.get()
-                    .removeQueue(queue.name()) instanceof RoutingTableUpdateResult.Applied<QueueProxy> applied) {
-                publish(applied, null);
-            }
+            publishRemoval(published.get().removeQueue(queue.name(), autoDeletes()));
             host.topologyListeners().forEach(listener -> listener.onQueueRemoved(listed));
             if (queue.owner() instanceof QueueOwner owner) {
                 home.loop.send(owner.context().loop, () -> owner.removeOwnedQueue(listed));

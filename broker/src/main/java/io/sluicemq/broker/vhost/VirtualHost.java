@@ -65,6 +65,8 @@ public final class VirtualHost implements RoutingView {
     private final TopologyWriter topology;
     private final ResourceQuotas usage = new ResourceQuotas();
     private final PerNameCounter queuesByUser;
+    private final SnapshotRef<@Nullable SharedTopology> sharedTopology = new SnapshotRef<>(null);
+    private final DeletionLog deletionLog = new DeletionLog(this);
     private final ClientIdRegistry clientIds = new ClientIdRegistry();
     private final StreamMarkRegistry streamMarks = new StreamMarkRegistry(this);
     private final ClientSessionRegistry clientSessions = new ClientSessionRegistry(this);
@@ -186,6 +188,19 @@ public final class VirtualHost implements RoutingView {
         return shards.get();
     }
 
+    /** Returns null if the broker is not a shard. */
+    public @Nullable SharedTopology sharedTopology() {
+        return sharedTopology.get();
+    }
+
+    public void share(SharedTopology shared) {
+        sharedTopology.publish(shared);
+    }
+
+    public DeletionLog deletionLog() {
+        return deletionLog;
+    }
+
     public void joinShards(ShardNetwork network) {
         shards.publish(network);
     }
@@ -216,10 +231,27 @@ public final class VirtualHost implements RoutingView {
     /** May fail with {@link BrokerError.IdentityInUse}. */
     public void acquireClientId(Loop here, String clientId, boolean exclusive,
             CrossLoopCallback<@Nullable Void> response) {
-        here.send(home.loop, () -> response.complete(
-                home.loop,
-                clientIds.acquire(clientId, exclusive) ? null : new BrokerError.IdentityInUse(clientId, name),
-                null));
+        here.send(home.loop, () -> {
+            boolean acquired = clientIds.acquire(clientId, exclusive);
+            Consumer<Boolean> respond = inUse ->
+                    response.complete(home.loop, inUse ? new BrokerError.IdentityInUse(clientId, name) : null, null);
+            // The ID is held during the query, so two shards cannot both grant it.
+            if (acquired && exclusive && sharedTopology() instanceof SharedTopology shared) {
+                shared.isHeldElsewhere(clientId, inUse -> {
+                    if (inUse) {
+                        clientIds.release(clientId);
+                    }
+                    respond.accept(inUse);
+                });
+            } else {
+                respond.accept(!acquired);
+            }
+        });
+    }
+
+    /** Call on the home loop. */
+    public boolean isClientIdInUse(String clientId) {
+        return clientIds.isHeld(clientId);
     }
 
     public void releaseClientId(Loop here, String clientId, CrossLoopCallback<@Nullable Void> response) {
@@ -594,6 +626,11 @@ public final class VirtualHost implements RoutingView {
                 postponed.addLast(() -> task.accept(topology));
             }
         });
+    }
+
+    /** Like {@link #change}, for a client's change, which must reach all shards unless its resource is local. */
+    public void define(Loop here, Consumer<TopologyChanges> task) {
+        change(here, writer -> task.accept(sharedTopology() instanceof SharedTopology shared ? shared : writer));
     }
 
     /** Postpones this and all later changes until the journal has capacity. Call on the topology's loop. */

@@ -432,6 +432,11 @@ public final class QueueConsumer {
         return linkRule == null && !browses();
     }
 
+    /** Whether it stands for a client of this broker, and not for a link. */
+    public boolean isClient() {
+        return linkRule == null;
+    }
+
     /** Returns how many messages it could take now. The window limits a consumer that has unlimited credit. */
     public long freeCredit(int bytesEach) {
         if (!hasDemand() || !isWindowOpen()) {

@@ -159,6 +159,9 @@ public abstract class QueueState implements QueueEntryOwner, TopicRing.Member {
     /** Deletes the queue, dropping its messages and cancelling its consumers, once its dead letters are safe. */
     public abstract void remove();
 
+    /** Leaves the deletion of an unused queue to the shards, if they share it, and returns whether it did. */
+    public abstract boolean deferRemoval(boolean expired);
+
     /** Called when the ready messages or the consumers' capacity may have changed. */
     public abstract void onDemandChanged();
 
