@@ -270,6 +270,18 @@ groups:
           summary: "Link {{ $labels.link }} holds {{ $value }} in-doubt messages"
           runbook: >-
             Restore the connection. If the other broker is permanently lost, run 'sluicemq link release'.
+  - name: sluicemq-shards
+    rules:
+      - alert: SluiceMQShardDisconnected
+        expr: sluicemq_shard_connected == 0
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.instance }} is not connected to shard {{ $labels.shard }}"
+          runbook: >-
+            Run 'sluicemq get shards' for the reason. The messages of that shard wait until it returns.
+
   - name: sluicemq-cluster
     rules:
       - alert: SluiceMQClusterNoQuorum

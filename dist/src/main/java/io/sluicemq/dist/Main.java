@@ -20,6 +20,7 @@ import io.sluicemq.cli.admin.ReceiveCommand;
 import io.sluicemq.cli.admin.ReloadCommand;
 import io.sluicemq.cli.admin.RequestCommand;
 import io.sluicemq.cli.admin.SendCommand;
+import io.sluicemq.cli.admin.ShardCommand;
 import io.sluicemq.cli.admin.ShellCompletionCommand;
 import io.sluicemq.cli.admin.StatusCommand;
 import io.sluicemq.cli.admin.SubscribeCommand;
@@ -66,7 +67,7 @@ public final class Main implements Runnable {
             "status", "get", "describe", "top", "why", "declare", "delete", "send",
             "receive", "subscribe", "request",
             "browse", "purge", "move", "copy", "retry", "deliver", "export-messages", "import-messages",
-            "pause", "resume", "close", "limit", "link", "xa", "cluster",
+            "pause", "resume", "close", "limit", "link", "xa", "cluster", "shard",
             "reload",
             "context", "bench", "config", "import", "backup", "journal", "aot-cache", "completion", "help", "version");
 
@@ -141,6 +142,7 @@ public final class Main implements Runnable {
             case "limit" -> new AddressLimitCommand();
             case "link" -> new BridgeCommand();
             case "xa" -> new XaCommand();
+            case "shard" -> new CommandLine(new ShardCommand());
             case "cluster" -> new CommandLine(new ClusterCommand()).addSubcommand(new ForceRecoverCommand());
             case "auth" -> new AuthCommand();
             case "reload" -> new ReloadCommand();

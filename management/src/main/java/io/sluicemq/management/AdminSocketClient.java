@@ -1,5 +1,6 @@
 package io.sluicemq.management;
 
+import io.sluicemq.management.http.route.ShardRequests;
 import java.io.IOException;
 import java.net.ConnectException;
 import java.net.StandardProtocolFamily;
@@ -11,6 +12,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.Objects;
+import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
@@ -29,12 +31,16 @@ public final class AdminSocketClient {
     private static final Duration TIMEOUT = Duration.ofSeconds(40);
 
     private static final Pattern HEAD = Pattern.compile("HTTP/1\\.[01] (\\d{3}) .*?\r\n\r\n", Pattern.DOTALL);
+    private static final Pattern PARTIAL = Pattern.compile("\r\n" + ShardRequests.PARTIAL_HEADER + ": (.*)");
     private static final JsonMapper JSON = JsonMapper.builder().build();
 
     private AdminSocketClient() {}
 
-    /** @param json the body; an empty object if there is none */
-    public record Response(int status, JsonNode json) {
+    /**
+     * @param json the body; an empty object if there is none
+     * @param partial the shards that the result lacks, each with the reason
+     */
+    public record Response(int status, JsonNode json, Optional<String> partial) {
 
         public boolean isSuccess() {
             return status < 300;
@@ -71,7 +77,8 @@ public final class AdminSocketClient {
         int status = Integer.parseInt(head.group(1));
         try {
             boolean empty = status != 200 && head.end() == response.length();
-            return new Response(status, JSON.readValue(empty ? "{}" : response.substring(head.end()), JsonNode.class));
+            return new Response(status, JSON.readValue(empty ? "{}" : response.substring(head.end()), JsonNode.class),
+                    PARTIAL.matcher(head.group()).results().map(header -> header.group(1)).findFirst());
         } catch (JacksonException e) {
             throw new AdminSocketUnreachableException(incomplete, e);
         }

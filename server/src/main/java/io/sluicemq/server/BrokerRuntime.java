@@ -11,6 +11,7 @@ import io.sluicemq.base.LogEvent;
 import io.sluicemq.base.TaskFailureHandler;
 import io.sluicemq.base.option.HostPort;
 import io.sluicemq.broker.recovery.RecoveredBrokerState;
+import io.sluicemq.management.http.ShardTunnel;
 import io.sluicemq.protocol.artemis.CoreClusterView;
 import io.sluicemq.server.config.ClusterConfig;
 import io.sluicemq.server.config.LimitsConfig;
@@ -244,6 +245,10 @@ final class BrokerRuntime {
             String hint = Objects.requireNonNull(e.getMessage()).endsWith("in use") ? " (change " + key + ")" : "";
             throw new StartupException(e.getMessage() + hint, e);
         }
+    }
+
+    ShardTunnel shardTunnel() {
+        return management.shardTunnel();
     }
 
     void replaceHttpTls(TlsServerContext tls) {

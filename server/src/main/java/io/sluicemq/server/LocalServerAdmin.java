@@ -21,6 +21,9 @@ import io.sluicemq.api.auth.Authenticator.Peer;
 import io.sluicemq.api.auth.SaslStep;
 import io.sluicemq.api.blocking.BlockingHistory;
 import io.sluicemq.api.bridge.BridgeAdmin;
+import io.sluicemq.api.shard.ShardList;
+import io.sluicemq.api.shard.ShardMembership;
+import io.sluicemq.api.shard.ShardNetwork;
 import io.sluicemq.api.users.IdentityProviderStatus;
 import io.sluicemq.api.users.PermissionPatterns;
 import io.sluicemq.api.users.UserDirectory;
@@ -39,6 +42,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /** Admin operations on the server process in this JVM. Immutable; must not be called on an event loop. */
@@ -108,13 +112,28 @@ final class LocalServerAdmin implements ServerAdmin {
     }
 
     @Override
+    public Optional<ShardNetwork> shards() {
+        return broker.shards().map(ShardRuntime::network);
+    }
+
+    @Override
+    public Optional<ShardMembership> shardMembership() {
+        return broker.shards().map(ShardRuntime::membership);
+    }
+
+    @Override
     public CompletableFuture<BlockingHistory> clusterBlockingHistory() {
         return broker.clusterBlockingHistory();
     }
 
     @Override
     public List<NotReadyReason> notReadyReasons() {
-        return broker.isStopped() ? List.of(NotReadyReason.STOPPING) : metrics.notReadyReasons();
+        if (broker.isStopped()) {
+            return List.of(NotReadyReason.STOPPING);
+        }
+        Optional<ShardList> draining = shards().map(ShardNetwork::list).filter(list -> list.isDraining(list.self()));
+        return Stream.concat(metrics.notReadyReasons().stream(), draining.map(_ -> NotReadyReason.DRAINING).stream())
+                .toList();
     }
 
     @Override

@@ -10,6 +10,7 @@ import io.sluicemq.management.http.HttpApi;
 import io.sluicemq.management.http.HttpOptions;
 import io.sluicemq.management.http.HttpServer;
 import io.sluicemq.management.http.LeaderForwarder;
+import io.sluicemq.management.http.ShardTunnel;
 import io.sluicemq.management.http.route.HttpRoute;
 import io.sluicemq.management.metrics.HealthHttpRoutes;
 import io.sluicemq.management.metrics.MetricsHttpRoutes;
@@ -36,6 +37,7 @@ final class ManagementEndpoints {
     private static final Duration LIVENESS_TIMEOUT = Duration.ofSeconds(5);
 
     private final BrokerRuntime runtime;
+    private final ShardTunnel shardTunnel = new ShardTunnel();
     private final ReloadableConfig.LoadedConfig started;
     /** Null without a data directory. */
     private @Nullable AdminSocket admin;
@@ -53,6 +55,10 @@ final class ManagementEndpoints {
         this.started = started;
     }
 
+    ShardTunnel shardTunnel() {
+        return shardTunnel;
+    }
+
     void forwardWith(LeaderForwarder clusterForwarder) {
         forwarder = clusterForwarder;
     }
@@ -65,7 +71,7 @@ final class ManagementEndpoints {
             routes.addAll(new RabbitMqHealthHttpRoutes(operations, server, probes).routes());
             routes.addAll(ConsoleHttpRoutes.routes(server::identityProviders));
             api = new HttpApi(operations, server, routes, new InternalHttpRoutes(runtime).routes(),
-                    defaultOptions().responseTimeout(), forwarder);
+                    defaultOptions().responseTimeout(), forwarder, started.shards() != null);
         }
         return api;
     }
@@ -105,6 +111,7 @@ final class ManagementEndpoints {
 
     /** A failure is not fatal: the broker works without the socket. */
     void openAdminSocket(BrokerAdmin operations, LocalServerAdmin server) {
+        shardTunnel.start(() -> api(operations, server));
         Path data = started.config().data();
         if (data == null) {
             return;

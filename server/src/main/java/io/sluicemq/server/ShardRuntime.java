@@ -26,6 +26,7 @@ final class ShardRuntime {
 
     /** Registers the services and listeners, and then connects. The engine has no clients yet. */
     void start() {
+        runtime.shardTunnel().register(network);
         engine.engine().joinShards(network);
         applyDataConnections();
         replicator.start(network);

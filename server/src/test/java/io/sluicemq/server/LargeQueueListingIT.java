@@ -75,7 +75,7 @@ class LargeQueueListingIT {
                     "", "q077777", false, null, null, null, Map.of(), Map.of(), new byte[10]))
                     .get(10, TimeUnit.SECONDS);
         }
-        api = new HttpApi(counted(operations), server(), List.of(), List.of(), Duration.ofSeconds(30), null);
+        api = new HttpApi(counted(operations), server(), List.of(), List.of(), Duration.ofSeconds(30), null, false);
     }
 
     @AfterAll

@@ -11,6 +11,7 @@ public enum NotReadyReason {
     NO_QUORUM("this node cannot reach a majority of the cluster"),
     CATCHING_UP("this node is copying or recovering the cluster's data"),
     NOT_LEADER("this node does not serve as the cluster's leader"),
+    DRAINING("this shard is draining"),
     LOOPS_STUCK("an event loop did not respond in time");
 
     private final String description;

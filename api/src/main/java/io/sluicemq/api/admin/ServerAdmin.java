@@ -3,6 +3,8 @@ package io.sluicemq.api.admin;
 import io.sluicemq.api.auth.Authenticator.Peer;
 import io.sluicemq.api.blocking.BlockingHistory;
 import io.sluicemq.api.bridge.BridgeAdmin;
+import io.sluicemq.api.shard.ShardMembership;
+import io.sluicemq.api.shard.ShardNetwork;
 import io.sluicemq.api.users.IdentityProviderStatus;
 import io.sluicemq.api.users.UserDirectory;
 import java.time.Instant;
@@ -52,6 +54,12 @@ public interface ServerAdmin {
 
     /** Empty for a single broker. */
     Optional<ClusterAdmin> cluster();
+
+    /** Empty without shards, and on a cluster node that does not lead. */
+    Optional<ShardNetwork> shards();
+
+    /** Present whenever {@link #shards} is. */
+    Optional<ShardMembership> shardMembership();
 
     /** Returns when this node knew no leader or waited for replication. A single broker has no such episodes. */
     CompletableFuture<BlockingHistory> clusterBlockingHistory();

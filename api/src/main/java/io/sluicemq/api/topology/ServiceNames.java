@@ -11,6 +11,8 @@ public final class ServiceNames {
     public static final String EVENT_EXCHANGE = "amq.rabbitmq.event";
     /** The exchange whose keys are the event topics. It keeps events apart from the topics that clients write to. */
     public static final String EVENT_TOPIC_EXCHANGE = "amq.event.topic";
+    /** The internal queue of MQTT's retained messages. */
+    public static final String RETAINED_QUEUE = "amq.retained";
 
     private ServiceNames() {}
 

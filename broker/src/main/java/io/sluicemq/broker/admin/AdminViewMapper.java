@@ -48,7 +48,7 @@ final class AdminViewMapper {
         return new QueueDescriptor(
                 virtualHost, queue.spec(), queue.owner() == null ? "" : queue.owner().toString(),
                 proxy.ownership().kind(), proxy.ownership().user(),
-                queue.owner() instanceof ServerSession session ? session.clientId() : "");
+                queue.owner() instanceof ServerSession session ? session.clientId() : "", proxy.isShared());
     }
 
     static QueueView view(QueueDescriptor info, Queue queue) {

@@ -85,7 +85,7 @@ public final class QueueConsumerOperations {
 
     /** Counts a consumer that was added (1) or removed (-1), and emits its event. */
     void count(QueueConsumer consumer, int delta) {
-        queue.services.counters().add(Counter.CONSUMERS, delta);
+        queue.services.counters().add(Counter.CONSUMERS, consumer.client().isShard() ? 0 : delta);
         QueueSpec spec = queue.facade.spec();
         if (consumer.isAdmin()) {
             return;

@@ -103,7 +103,7 @@ public final class QueueGauges {
         long oldest = OldestMessageAge.oldestKnownMillis(queue.ready);
         return new QueueStatistics(
                 queue.ready.size(), queue.ready.sizeBytes(), unsettled(), unsettledBytes(), delayed(), delayedBytes(),
-                pendingDeadLetters(), residentMessages(), residentBytes(), queue.consumers.size(),
+                pendingDeadLetters(), residentMessages(), residentBytes(), queue.consumers.sizeWithoutShards(),
                 oldest == Long.MAX_VALUE ? -1 : Math.max(0, queue.loop().currentTimeMillis() - oldest),
                 queue.consumerOperations.isPausedByOperator(),
                 queue.rates.sample(queue.loop().nanoTime()), queue.rates.enqueued(), queue.dequeue.removals());

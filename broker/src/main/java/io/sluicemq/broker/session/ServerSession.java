@@ -21,6 +21,7 @@ import io.sluicemq.api.session.ResumableSession;
 import io.sluicemq.api.session.RetainedMessages;
 import io.sluicemq.api.session.SessionListener;
 import io.sluicemq.api.session.XaSession;
+import io.sluicemq.api.shard.ShardNetwork;
 import io.sluicemq.api.topology.AddressOperations;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
@@ -457,6 +458,11 @@ public final class ServerSession implements BridgeSession, UnsentMessageBudget.R
                 : new ConnectionView(
                         spec.name(), host.name(), user(), spec.protocol(), spec.product(), clientId,
                         connectedMillis, consumers.count(), details, SessionWaits.of(this, details.waits()));
+    }
+
+    @Override
+    public boolean isShard() {
+        return spec.user().name().equals(ShardNetwork.USER);
     }
 
     @Override

@@ -3,6 +3,7 @@ package io.sluicemq.broker.settings;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import io.sluicemq.api.topology.PublishDestination;
+import io.sluicemq.api.topology.ServiceNames;
 import io.sluicemq.api.topology.SubscriptionQueueName;
 import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
 import java.util.Map;
@@ -12,7 +13,7 @@ import java.util.UUID;
 public final class SessionQueues {
     /** A last-value queue whose key is the topic. Address settings and policies do not apply to it. */
     public static final QueueSpec RETAINED = new QueueSpec(
-            "amq.retained", true, false, false, Map.of("x-last-value-key", "AMQAddress"));
+            ServiceNames.RETAINED_QUEUE, true, false, false, Map.of("x-last-value-key", "AMQAddress"));
 
     private static final String PREFIX = "amq.mqtt.";
 

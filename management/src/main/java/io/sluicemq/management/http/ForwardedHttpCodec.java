@@ -10,7 +10,7 @@ import java.util.LinkedHashMap;
 import java.util.Map;
 import java.util.Objects;
 
-/** Encodes the HTTP requests and responses that a {@link LeaderForwarder} exchanges with another node. */
+/** Encodes the HTTP requests and responses that a {@link RequestTunnel} exchanges with another process. */
 final class ForwardedHttpCodec {
 
     private ForwardedHttpCodec() {}

@@ -13,7 +13,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The leader's side of a response that a follower fetches in parts. A response therefore has no size limit, which would
+ * The sender's side of a response that another process fetches in parts. A response therefore has no size limit, which would
  * discard the result of an operation that has already run, and each node buffers about one part. The last byte of a
  * part says whether another one follows. Thread-safe.
  */
@@ -24,7 +24,7 @@ final class ForwardedResponse {
     private static final Logger LOG = LoggerFactory.getLogger(ForwardedResponse.class);
     private static final byte MORE = 0;
     private static final byte LAST = 1;
-    /** The body is complete, and the follower's next call confirms that its client has it. */
+    /** The body is complete, and the receiver's next call confirms that its client has it. */
     private static final byte CONFIRM = 2;
 
     private static final byte[] FAILED = {};
@@ -33,15 +33,17 @@ final class ForwardedResponse {
     private static final long TIMEOUT_SECONDS = 90;
 
     private final SynchronousQueue<byte[]> parts = new SynchronousQueue<>();
+    private final String role;
     private final Thread writer;
 
     /** @param onEnd runs after the last part has been fetched, or the response has been abandoned */
-    ForwardedResponse(ApiResponse response, Runnable onEnd) {
+    ForwardedResponse(String role, ApiResponse response, Runnable onEnd) {
+        this.role = role;
         writer = Thread.ofVirtual().name("sluicemq-forward").unstarted(() -> {
             try {
                 write(response);
             } catch (IOException e) {
-                LOG.debug("A follower abandoned a response", e);
+                LOG.debug("The receiver abandoned a response", e);
             } finally {
                 onEnd.run();
             }
@@ -64,12 +66,12 @@ final class ForwardedResponse {
         try {
             byte[] part = parts.poll(TIMEOUT_SECONDS, TimeUnit.SECONDS);
             if (part == null || part.length == 0) {
-                throw new IOException("the leader failed to write the response");
+                throw new IOException(role + " failed to write the response");
             }
             return part;
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
-            throw new InterruptedIOException("the leader is stopping");
+            throw new InterruptedIOException(role + " is stopping");
         }
     }
 
@@ -95,10 +97,10 @@ final class ForwardedResponse {
                 return;
             }
         } catch (InterruptedException e) {
-            LOG.debug("A follower cancelled a response", e);
+            LOG.debug("The receiver cancelled a response", e);
         }
         Thread.currentThread().interrupt();
-        throw new InterruptedIOException("the follower stopped reading");
+        throw new InterruptedIOException("the receiver stopped reading");
     }
 
     private final class PartStream extends OutputStream {
@@ -110,7 +112,7 @@ final class ForwardedResponse {
             this.confirmed = confirmed;
         }
 
-        /** The follower fetches the empty part only after it has flushed the one before. */
+        /** The receiver fetches the empty part only after it has flushed the one before. */
         @Override
         public void flush() throws IOException {
             if (confirmed) {

@@ -8,6 +8,7 @@ import io.sluicemq.api.admin.ServerAdmin;
 import io.sluicemq.api.auth.Authenticator.Peer;
 import io.sluicemq.api.auth.UserAccess;
 import io.sluicemq.api.auth.UserPrincipal;
+import io.sluicemq.api.shard.ShardNetwork;
 import io.sluicemq.api.users.AdminRole;
 import io.sluicemq.base.LogEvent;
 import io.sluicemq.base.LogRateLimiter;
@@ -38,6 +39,10 @@ import io.sluicemq.management.http.route.ApiResponse;
 import io.sluicemq.management.http.route.HttpRoute;
 import io.sluicemq.management.http.route.HttpRouter;
 import io.sluicemq.management.http.route.OpenApiGenerator;
+import io.sluicemq.management.http.route.ShardPart;
+import io.sluicemq.management.http.route.ShardRequests;
+import io.sluicemq.management.http.shard.ShardHttpRoutes;
+import io.sluicemq.management.http.shard.ShardRules;
 import io.sluicemq.management.http.snapshot.BrokerSnapshotCache;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -68,6 +73,10 @@ public final class HttpApi {
     /** Null for a single broker. */
     private final @Nullable LeaderForwarder forwarder;
 
+    /** Null without shards. */
+    private final @Nullable ShardRules shardRules;
+
+    private final ServerAdmin server;
     private final HttpRouter router;
     private final HttpRouter adminSocketRouter;
     private final HttpAuthenticator authenticator;
@@ -79,6 +88,7 @@ public final class HttpApi {
      * @param internalRoutes served only on the admin socket, and not documented
      * @param timeout the response timeout
      * @param forwarder null for a single broker
+     * @param sharded whether the configuration has shards
      */
     public HttpApi(
             BrokerAdmin broker,
@@ -86,8 +96,11 @@ public final class HttpApi {
             List<HttpRoute> extraRoutes,
             List<HttpRoute> internalRoutes,
             Duration timeout,
-            @Nullable LeaderForwarder forwarder) {
+            @Nullable LeaderForwarder forwarder,
+            boolean sharded) {
         this.forwarder = forwarder;
+        this.server = server;
+        this.shardRules = sharded ? new ShardRules() : null;
         this.timeout = timeout;
         this.virtualHosts = () -> broker.virtualHosts();
         this.authenticator = new HttpAuthenticator(server, LOGIN_CACHE_TTL, timeout);
@@ -117,6 +130,10 @@ public final class HttpApi {
         routes.addAll(new FlowMapHttpRoutes(broker, snapshots, links).routes());
         routes.addAll(new HistoryHttpRoutes(broker, server).routes());
         routes.addAll(new ClusterHttpRoutes(server).routes());
+        routes.addAll(new ShardHttpRoutes(broker, snapshots, server).routes());
+        if (sharded) {
+            routes.replaceAll(ShardRules::withParameter);
+        }
         routes.addAll(extraRoutes);
         routes.add(OpenApiGenerator.route(server.version(), () -> router().routes()));
         this.router = new HttpRouter(routes);
@@ -171,17 +188,22 @@ public final class HttpApi {
 
     /** Handles a request, converting exceptions to error responses. */
     public ApiResponse respond(Request request) {
-        return handle(request, forwarder != null && forwarder.forwards(request.rawPath()) ? forwarder : null);
+        return handle(request, forwarder != null && forwarder.forwards(request.rawPath()) ? forwarder : null, null);
     }
 
-    /** Like {@link #respond(Request)}, but never forwards the request. */
+    /** Like {@link #respond(Request)}, but never forwards the request to the leader. */
     public ApiResponse respondLocally(Request request) {
-        return handle(request, null);
+        return handle(request, null, null);
     }
 
-    private ApiResponse handle(Request request, @Nullable LeaderForwarder leader) {
+    /** Responds for this shard alone. */
+    ApiResponse respondAsPart(Request request, ShardPart part) {
+        return handle(request, null, part);
+    }
+
+    private ApiResponse handle(Request request, @Nullable LeaderForwarder leader, @Nullable ShardPart part) {
         try {
-            return leader == null ? dispatch(request) : forward(request, leader);
+            return leader == null ? dispatch(request, part) : forward(request, leader);
         } catch (ClusterUnavailableException e) {
             return ApiResponse.error(503, "cluster_unavailable", e.getMessage()).withHeader("Retry-After", "1");
         } catch (HttpRouter.MethodNotAllowedException e) {
@@ -212,7 +234,7 @@ public final class HttpApi {
         return leader.forward(request);
     }
 
-    private ApiResponse dispatch(Request request) {
+    private ApiResponse dispatch(Request request, @Nullable ShardPart part) {
         HttpRouter.Match match;
         try {
             HttpRouter table = request.isFromAdminSocket() ? adminSocketRouter : router;
@@ -244,7 +266,18 @@ public final class HttpApi {
                 match.path(), request.query(), request.headers(), body.read(), login,
                 request.peer().address(), virtualHosts, timeout);
         RequestValidator.check(route, request.query().keySet(), call);
-        return route.handler().handle(call);
+        if (shardRules == null || part != null || !ShardRules.covers(route, call)) {
+            call.setShards(null, part);
+            return route.handler().handle(call);
+        }
+        ShardNetwork network = server.shards().orElse(null);
+        if (network == null) { // a cluster node without a leader, whose handlers report that
+            return route.handler().handle(call);
+        }
+        ShardRequests shards = new ShardRequests(network, ShardTunnel.transport(this, network, request),
+                new ShardRequests.Outgoing(request.method(), request.rawPath(), request.query(), call.body()));
+        call.setShards(shards, null);
+        return shardRules.respond(route, call, shards);
     }
 
     private AdminLogin login(Request request) {

@@ -5,12 +5,13 @@ import static io.sluicemq.management.metrics.MetricDefinition.gauge;
 
 import io.sluicemq.api.bridge.BridgeState;
 import io.sluicemq.api.bridge.BridgeStatus;
+import io.sluicemq.api.shard.ShardNetwork;
 import java.util.List;
 import java.util.Map;
 import java.util.function.ToLongFunction;
 import java.util.stream.Collectors;
 
-/** Defines the metrics of bridges and federations. Series are per entry, so queues do not add to their number. */
+/** Defines the metrics of bridges, federations and shards. Series are per entry, so queues do not add to their number. */
 final class BridgeMetrics {
 
     static final List<MetricDefinition> ALL = List.of(
@@ -25,7 +26,14 @@ final class BridgeMetrics {
             gauge("sluicemq_link_in_doubt_messages",
                     "Messages held until the other broker reports whether it has them.",
                     sum(entry -> entry.links().stream().mapToLong(BridgeStatus.Destination::inDoubt).sum()))
-                    .by("vhost", "link"));
+                    .by("vhost", "link"),
+            gauge("sluicemq_shard_connected", "1 if this shard is connected to the other shard, otherwise 0.",
+                    (data, points) -> data.shards().ifPresent(network -> network.list().peers().forEach(
+                            peer -> points.add(network.unavailable(peer.name()) == null ? 1 : 0, peer.name()))))
+                    .by("shard"),
+            gauge("sluicemq_shard_draining", "1 if this shard is draining or drained, otherwise 0.",
+                    (data, points) -> data.shards().map(ShardNetwork::list)
+                            .ifPresent(list -> points.add(list.isDraining(list.self()) ? 1 : 0))));
 
     private BridgeMetrics() {}
 

@@ -44,7 +44,8 @@ final class MetricsScrapeCache {
 
     private MetricsScrapeData data(ServerMetricsSnapshot process, MetricsScrapeData.@Nullable Engine engine) {
         return new MetricsScrapeData(
-                server.version(), server.startedMillis(), process, server.cluster().map(ClusterAdmin::status), engine);
+                server.version(), server.startedMillis(), process, server.cluster().map(ClusterAdmin::status),
+                server.shards(), engine);
     }
 
     synchronized CompletableFuture<MetricsScrapeData> get() {

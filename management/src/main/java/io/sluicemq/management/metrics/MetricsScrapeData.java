@@ -7,6 +7,7 @@ import io.sluicemq.api.admin.MetricsSnapshot.AddressMetrics;
 import io.sluicemq.api.admin.QueueView;
 import io.sluicemq.api.admin.ServerMetricsSnapshot;
 import io.sluicemq.api.message.RemovalReason;
+import io.sluicemq.api.shard.ShardNetwork;
 import java.util.Objects;
 import java.util.Optional;
 import org.jspecify.annotations.Nullable;
@@ -21,7 +22,7 @@ record MetricsScrapeData(
         long startedMillis,
         ServerMetricsSnapshot server,
         Optional<ClusterStatus> cluster,
-        @Nullable Engine engine) {
+        Optional<ShardNetwork> shards, @Nullable Engine engine) {
 
     /**
      * @param queueSums the counters of the aggregated queues; see {@link MetricsScrapeCache} for their order

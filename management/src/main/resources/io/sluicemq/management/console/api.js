@@ -61,6 +61,11 @@ export function query(parameters) {
     return pairs.length === 0 ? '' : '?' + new URLSearchParams(pairs);
 }
 
+const partial = new WeakMap();
+
+/** Returns the shards that the responses for a signal lack, each with the reason; undefined if they are complete. */
+export const missingShards = signal => partial.get(signal);
+
 async function request(method, url, {body, headers, signal, asBlob} = {}) {
     if (loginChange) {
         await loginChange;
@@ -89,6 +94,9 @@ async function request(method, url, {body, headers, signal, asBlob} = {}) {
             cache: 'no-store',
             signal: asBlob ? undefined : signal ? AbortSignal.any([signal, AbortSignal.timeout(40_000)]) : AbortSignal.timeout(40_000),
         });
+        if (signal && response.headers.has('SluiceMQ-Partial')) {
+            partial.set(signal, response.headers.get('SluiceMQ-Partial'));
+        }
         if (asBlob && response.ok) {
             return await response.blob();
         }

@@ -17,6 +17,7 @@ import {links} from './pages/links.js';
 import {exchange, exchanges} from './pages/exchanges.js';
 import {connection, connections} from './pages/connections.js';
 import {cluster} from './pages/cluster.js';
+import {shards} from './pages/shards.js';
 import {events} from './pages/events.js';
 import {episodes} from './pages/episodes.js';
 import {settings} from './pages/settings.js';
@@ -41,6 +42,7 @@ const PAGES = {
     exchanges: {0: exchanges, 2: exchange},
     connections: {0: connections, 1: connection},
     cluster: {0: cluster},
+    shards: {0: shards},
     events: {0: events},
     why: {0: episodes},
     vhosts: {0: vhosts, 1: vhost},
@@ -54,7 +56,8 @@ const PAGES = {
 const MENU = [
     ['', 'Overview'], ['flow', 'Flow map'], ['why', 'Why blocked'], ['queues', 'Queues'], ['topics', 'Topics'],
     ['subscriptions', 'Subscriptions'], ['addresses', 'Addresses'], ['exchanges', 'Exchanges'], ['connections', 'Connections'],
-    ['links', 'Bridges'], ['events', 'Events'], ['cluster', 'Cluster'], ['vhosts', 'Virtual hosts'],
+    ['links', 'Bridges'], ['events', 'Events'], ['cluster', 'Cluster'], ['shards', 'Shards'],
+    ['vhosts', 'Virtual hosts'],
     ['users', 'Users', 'administrator'], ['groups', 'Groups', 'administrator'],
     ['permissions', 'Permissions', 'administrator'], ['settings', 'Settings', 'administrator'],
 ];
@@ -66,6 +69,7 @@ const model = {
     route: null,
     data: null,
     failure: null, // a 4xx response to the page's request
+    partial: undefined, // the shards that the page's data lacks
     notice: null, // the result of the last action
     menuOpen: false,
     loginError: '',
@@ -126,6 +130,7 @@ function onNavigate() {
     closeDialog();
     if (pageChanged) {
         model.data = null;
+        model.partial = undefined;
         model.notice = model.notice?.survivesNavigation ? {...model.notice, survivesNavigation: false} : null;
         model.menuOpen = false;
         model.internalErrors.clear();
@@ -224,6 +229,7 @@ const pagePoll = poll(POLL_INTERVAL_MS, catchingBugs('load', async signal => {
         const data = await route.page.load(context(), signal);
         if (model.route === route) {
             model.data = data;
+            model.partial = api.missingShards(signal);
             model.failure = null;
             model.internalErrors.delete('load');
             render();
@@ -232,6 +238,7 @@ const pagePoll = poll(POLL_INTERVAL_MS, catchingBugs('load', async signal => {
         if (e instanceof api.ApiError && e.status >= 400 && e.status < 500 && e.status !== 401) {
             if (model.route === route) {
                 model.failure = e;
+                model.partial = api.missingShards(signal);
                 render();
             }
             return;
@@ -406,7 +413,7 @@ function setTheme(name) {
 
 function shell() {
     const {page} = model.route;
-    const menu = MENU.filter(([, , role]) => !role || role === model.me.role);
+    const menu = MENU.filter(([first, , role]) => (!role || role === model.me.role) && (first !== 'shards' || model.overview?.partial));
     return [
         h('a', {
             class: 'skip', href: '#main', key: 'skip', onclick: event => {
@@ -441,7 +448,7 @@ function shell() {
                 }, Object.entries(THEMES).map(([name, text]) => h('option', {value: name, key: name}, text)))),
                 h('p', null, 'Logged in as ', h('b', null, model.me.name), h('br'), h('span', {class: 'muted'}, model.me.role)),
                 h('button', {type: 'button', onclick: logOut}, 'Log out'))),
-        h('main', {id: 'main', tabindex: '-1', key: model.route.path}, unreachable(), notice(), ...content(page)),
+        h('main', {id: 'main', tabindex: '-1', key: model.route.path}, unreachable(), partial(), notice(), ...content(page)),
     ];
 }
 
@@ -455,6 +462,9 @@ function health() {
     }
     if (last.resource_alarm) {
         return chip('bad', 'resource alarm');
+    }
+    if (last.partial?.length > 0) {
+        return chip('bad', 'shard unavailable');
     }
     if (isBlocking(last)) {
         return chip('warn', 'producers blocked');
@@ -474,6 +484,12 @@ function unreachable() {
     return h('p', {class: 'banner bad', key: 'trouble'},
         status === 0 ? 'Not reachable since ' + f.clock(since) : 'HTTP ' + status + ' since ' + f.clock(since),
         ': ' + reason + '. The data shown is stale. Retrying in ' + f.duration(wait) + '.');
+}
+
+function partial() {
+    const missing = model.partial ?? model.overview?.partial?.map(each => 'shard ' + each.shard + ': ' + each.reason).join('; ');
+    return missing ? h('p', {class: 'banner warn', key: 'partial'}, 'Partial result, without ' + missing
+        + '. The messages of an unavailable shard wait until it returns.') : null;
 }
 
 function notice() {

@@ -57,8 +57,9 @@ export const POLICIES = {
 export function usageOf(each) {
     const {limits} = each;
     const shares = [];
-    const of = (used, limit, unit) => {
-        if (limit !== null && limit !== undefined) {
+    const of = (used, perShard, unit) => {
+        if (perShard !== null && perShard !== undefined) {
+            const limit = perShard * (each.partitions ?? 1);
             shares.push({share: limit === 0 ? 1 : used / limit, used, limit, unit});
         }
     };
@@ -162,15 +163,16 @@ export const argumentsOf = (args, none = 'none') => Object.keys(args).length ===
  *
  * @param order {by, reverse, change(by)} if rows can be sorted
  */
-export function table({caption, columns, rows, key, order, empty}) {
+export function table({caption, columns: own, rows, key, order, empty}) {
     if (rows.length === 0) {
         return h('p', {class: 'muted'}, empty || 'None.');
     }
+    const columns = rows[0].shard ? [{name: 'Shard', slim: true, cell: each => each.shard}, ...own] : own;
     return h('div', {class: 'scroll', tabindex: '0', role: 'region', 'aria-label': 'Table: ' + caption},
         h('table', null,
             h('caption', {class: 'sr-only'}, caption),
             h('thead', null, h('tr', null, columns.map(column => head(column, order)))),
-            h('tbody', null, rows.map((row, i) => h('tr', {key: key ? key(row) : String(i)},
+            h('tbody', null, rows.map((row, i) => h('tr', {key: key ? (row.shard ?? '') + key(row) : String(i)},
                 columns.map((column, at) => h(at === 0 ? 'th' : 'td', {
                     scope: at === 0 ? 'row' : null,
                     class: classes(column),

@@ -56,7 +56,7 @@ class HealthHttpRoutesTest {
                 "identityProviders", List.of(), "users", users, "provisioning", of(ProvisioningAdmin.class, Map.of())));
         HttpApi api = new HttpApi(
                 asked, server, new HealthHttpRoutes(asked, server, Duration.ofMillis(50)).routes(),
-                List.of(), Duration.ofSeconds(1), null);
+                List.of(), Duration.ofSeconds(1), null, false);
         return api.respond(new HttpApi.Request(
                 "GET", path, Map.of(), Map.of(), HttpApi.Body.NONE, new Peer("192.0.2.1:1", false)));
     }

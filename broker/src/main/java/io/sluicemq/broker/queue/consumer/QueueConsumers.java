@@ -34,6 +34,7 @@ public final class QueueConsumers {
     private int filtering;
     private int browsing;
     private int local;
+    private int ofShards;
     private int sharing;
     private int noLocal;
 
@@ -43,6 +44,11 @@ public final class QueueConsumers {
 
     public int size() {
         return all.size();
+    }
+
+    /** Returns the number of consumers without those of other shards. */
+    public int sizeWithoutShards() {
+        return all.size() - ofShards;
     }
 
     public boolean isEmpty() {
@@ -115,6 +121,7 @@ public final class QueueConsumers {
     public void add(QueueConsumer consumer) {
         all.add(consumer);
         local += consumer.isLocal() ? 1 : 0;
+        ofShards += consumer.client().isShard() ? 1 : 0;
         if (consumer.filters()) {
             filtering++;
         }
@@ -140,6 +147,7 @@ public final class QueueConsumers {
         }
         all.remove(index);
         local -= consumer.isLocal() ? 1 : 0;
+        ofShards -= consumer.client().isShard() ? 1 : 0;
         if (index < roundRobinStart) {
             roundRobinStart--;
         }

@@ -3,6 +3,7 @@ package io.sluicemq.management.http.administration;
 import io.sluicemq.api.admin.BrokerAdmin;
 import io.sluicemq.api.admin.BrokerOverview;
 import io.sluicemq.api.admin.Counter;
+import io.sluicemq.api.admin.QueueDescriptor;
 import io.sluicemq.api.admin.ServerAdmin;
 import io.sluicemq.api.admin.VirtualHostMetadata;
 import io.sluicemq.api.admin.VirtualHostView;
@@ -17,6 +18,7 @@ import io.sluicemq.management.http.route.HttpRoute;
 import io.sluicemq.management.http.route.RecordJson;
 import io.sluicemq.management.http.snapshot.BrokerSnapshotCache;
 import io.sluicemq.management.http.snapshot.QueueHealth;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -59,7 +61,8 @@ public record BrokerHttpRoutes(BrokerAdmin broker, BrokerSnapshotCache snapshots
                 .put("node", server.nodeName())
                 .put("started", server.startedMillis())
                 .put("uptime", System.currentTimeMillis() - server.startedMillis());
-        Map<Counter, Long> counters = overview.counters();
+        Map<Counter, Long> counters = new HashMap<>(overview.counters());
+        counters.merge(Counter.QUEUES, -countedElsewhere(call, call.visibleVirtualHosts()), Long::sum);
         json.putObject("object_totals")
                 .put("connections", counters.get(Counter.CONNECTIONS))
                 .put("channels", counters.get(Counter.CHANNELS))
@@ -95,6 +98,13 @@ public record BrokerHttpRoutes(BrokerAdmin broker, BrokerSnapshotCache snapshots
         return ApiResponse.of(json);
     }
 
+    /** Returns the number of queues that another shard's part of the response counts. */
+    private long countedElsewhere(ApiRequest call, List<String> hosts) {
+        return call.countsSharedQueues()
+                ? 0
+                : snapshots.queues(call, hosts).stream().filter(QueueDescriptor::shared).count();
+    }
+
     /** Includes predeclared exchanges, as RabbitMQ does. */
     private int exchanges(ApiRequest call) {
         return call.visibleVirtualHosts().stream().mapToInt(broker::exchangeCount).sum();
@@ -111,12 +121,12 @@ public record BrokerHttpRoutes(BrokerAdmin broker, BrokerSnapshotCache snapshots
     private ApiResponse virtualHosts(ApiRequest call) {
         List<CompletableFuture<Optional<VirtualHostView>>> views =
                 call.administeredVirtualHosts().stream().map(broker::virtualHost).toList();
-        return ApiResponse.ofEach(views.stream().flatMap(view -> call.await(view).stream()).toList(), this::json);
+        return ApiResponse.ofEach(views.stream().flatMap(view -> call.await(view).stream()).toList(), view -> json(call, view));
     }
 
     private ApiResponse virtualHost(ApiRequest call) {
         String name = call.administeredVirtualHost();
-        return ApiResponse.of(json(call.await(broker.virtualHost(name))
+        return ApiResponse.of(json(call, call.await(broker.virtualHost(name))
                 .orElseThrow(() -> ApiException.notFound("no vhost '" + name + "'"))));
     }
 
@@ -168,10 +178,10 @@ public record BrokerHttpRoutes(BrokerAdmin broker, BrokerSnapshotCache snapshots
         return ApiResponse.of(204);
     }
 
-    private ObjectNode json(VirtualHostView view) {
+    private ObjectNode json(ApiRequest call, VirtualHostView view) {
         ObjectNode json = ApiJson.object()
                 .put("name", view.name())
-                .put("queues", view.queues())
+                .put("queues", view.queues() - countedElsewhere(call, List.of(view.name())))
                 .put("exchanges", view.exchanges())
                 .put("consumers", view.consumers())
                 .put("messages", view.readyMessages() + view.unsettledMessages() + view.delayedMessages())

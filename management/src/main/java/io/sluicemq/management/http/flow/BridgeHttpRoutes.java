@@ -30,7 +30,12 @@ public record BridgeHttpRoutes(BrokerAdmin broker, ServerAdmin server) {
 
     private static final int MAX_EXPLAINED = 50;
 
-    private static final ListPaginator<BridgeRow> LISTING = new ListPaginator<>(BridgeRow::name, BridgeRow.BY_NAME)
+    private static final ListPaginator<BridgeRow> LISTING = new ListPaginator<BridgeRow>(BridgeRow::name)
+            .id(BridgeRow::virtualHost)
+            .id(BridgeRow::name)
+            .id(row -> row.entry().peer())
+            .id(BridgeRow::queue)
+            .id(row -> row.link().outgoing())
             .key("name", BridgeRow::name)
             .key("vhost", BridgeRow::virtualHost)
             .key("queue", BridgeRow::queue)

@@ -38,11 +38,10 @@ import tools.jackson.databind.node.ObjectNode;
 public record FlowControlHttpRoutes(
         BrokerAdmin broker, BrokerSnapshotCache snapshots, ServerAdmin server, BridgeHttpRoutes links) {
 
-    private static final ListPaginator<AddressView> LISTING = new ListPaginator<>(
-            AddressView::address,
-            Comparator.comparing(AddressView::virtualHost)
-                    .thenComparing(AddressView::address)
-                    .thenComparing(AddressView::kind))
+    private static final ListPaginator<AddressView> LISTING = new ListPaginator<AddressView>(AddressView::address)
+            .id(AddressView::virtualHost)
+            .id(AddressView::address)
+            .id(AddressView::kind)
             .key("vhost", AddressView::virtualHost)
             .key("address", AddressView::address)
             .key("kind", AddressView::kind)

@@ -16,7 +16,6 @@ import java.security.MessageDigest;
 import java.security.NoSuchAlgorithmException;
 import java.util.ArrayList;
 import java.util.Base64;
-import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
@@ -34,12 +33,12 @@ public record BindingHttpRoutes(BrokerAdmin broker) {
     private record VhostBinding(String virtualHost, BindingSpec binding) {}
 
     private static final ListPaginator<VhostBinding> LISTING = new ListPaginator<VhostBinding>(
-            entry -> entry.binding().destination(),
-            Comparator.comparing(VhostBinding::virtualHost)
-                    .thenComparing(entry -> entry.binding().source())
-                    .thenComparing(entry -> entry.binding().destination())
-                    .thenComparing(entry -> entry.binding().toExchange())
-                    .thenComparing(entry -> propertiesKey(entry.binding())))
+            entry -> entry.binding().destination())
+            .id(VhostBinding::virtualHost)
+            .id(entry -> entry.binding().source())
+            .id(entry -> entry.binding().destination())
+            .id(entry -> entry.binding().toExchange())
+            .id(entry -> propertiesKey(entry.binding()))
             .key("vhost", VhostBinding::virtualHost)
             .key("source", entry -> entry.binding().source())
             .key("destination", entry -> entry.binding().destination())

@@ -13,7 +13,6 @@ import io.sluicemq.management.http.route.CommonJsonFields;
 import io.sluicemq.management.http.route.HttpRoute;
 import io.sluicemq.management.http.route.ListPaginator;
 import io.sluicemq.management.http.snapshot.BrokerSnapshotCache;
-import java.util.Comparator;
 import java.util.List;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
@@ -35,11 +34,11 @@ public record ConnectionHttpRoutes(BrokerAdmin broker, BrokerSnapshotCache snaps
         }
     }
 
-    private static final ListPaginator<ConnectionView> CONNECTIONS = new ListPaginator<>(
-            ConnectionView::label,
-            Comparator.comparing(ConnectionView::virtualHost)
-                    .thenComparing(ConnectionView::name)
-                    .thenComparing(ConnectionView::connectedMillis))
+    private static final ListPaginator<ConnectionView> CONNECTIONS = new ListPaginator<ConnectionView>(
+            ConnectionView::label)
+            .id(ConnectionView::virtualHost)
+            .id(ConnectionView::name)
+            .id(ConnectionView::connectedMillis)
             .key("name", ConnectionView::name)
             .key("vhost", ConnectionView::virtualHost)
             .key("user", ConnectionView::user)
@@ -53,8 +52,8 @@ public record ConnectionHttpRoutes(BrokerAdmin broker, BrokerSnapshotCache snaps
             .key("send_oct", connection -> connection.details().sentBytes())
             .key("connected_at", ConnectionView::connectedMillis);
 
-    private static final ListPaginator<Channel> CHANNELS = new ListPaginator<Channel>(
-            Channel::name, Comparator.comparing(Channel::name))
+    private static final ListPaginator<Channel> CHANNELS = new ListPaginator<Channel>(Channel::name)
+            .id(Channel::name)
             .key("name", Channel::name)
             .key("vhost", each -> each.connection().virtualHost())
             .key("user", each -> each.connection().user())
@@ -63,12 +62,11 @@ public record ConnectionHttpRoutes(BrokerAdmin broker, BrokerSnapshotCache snaps
             .key("messages_unacknowledged", each -> each.channel().unsettled())
             .key("messages_unconfirmed", each -> each.channel().parkedMessages());
 
-    private static final ListPaginator<ConsumerView> CONSUMERS = new ListPaginator<>(
-            ConsumerView::queue,
-            Comparator.comparing(ConsumerView::virtualHost)
-                    .thenComparing(ConsumerView::queue)
-                    .thenComparing(ConsumerView::connection)
-                    .thenComparing(ConsumerView::tag))
+    private static final ListPaginator<ConsumerView> CONSUMERS = new ListPaginator<ConsumerView>(ConsumerView::queue)
+            .id(ConsumerView::virtualHost)
+            .id(ConsumerView::queue)
+            .id(ConsumerView::connection)
+            .id(ConsumerView::tag)
             .key("vhost", ConsumerView::virtualHost)
             .key("queue", ConsumerView::queue)
             .key("consumer_tag", ConsumerView::tag)

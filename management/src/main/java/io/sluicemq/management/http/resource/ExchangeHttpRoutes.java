@@ -12,7 +12,6 @@ import io.sluicemq.management.http.route.ApiRequest;
 import io.sluicemq.management.http.route.ApiResponse;
 import io.sluicemq.management.http.route.HttpRoute;
 import io.sluicemq.management.http.route.ListPaginator;
-import java.util.Comparator;
 import java.util.List;
 import tools.jackson.databind.node.ObjectNode;
 
@@ -23,8 +22,9 @@ public record ExchangeHttpRoutes(BrokerAdmin broker, ProvisioningAdmin provision
     private static final String DEFAULT = "amq.default";
 
     private static final ListPaginator<ExchangeView> LISTING = new ListPaginator<ExchangeView>(
-            exchange -> exchange.spec().name(),
-            Comparator.comparing(ExchangeView::virtualHost).thenComparing(exchange -> exchange.spec().name()))
+            exchange -> exchange.spec().name())
+            .id(ExchangeView::virtualHost)
+            .id(exchange -> exchange.spec().name())
             .key("name", exchange -> exchange.spec().name())
             .key("vhost", ExchangeView::virtualHost)
             .key("type", exchange -> exchange.spec().type())

@@ -17,6 +17,7 @@ import io.sluicemq.management.http.route.ApiJson;
 import io.sluicemq.management.http.route.ApiRequest;
 import io.sluicemq.management.http.route.ApiResponse;
 import io.sluicemq.management.http.route.HttpRoute;
+import io.sluicemq.management.http.route.ShardPart;
 import java.io.ByteArrayInputStream;
 import java.io.IOException;
 import java.io.InputStream;
@@ -148,7 +149,7 @@ public final class MessageHttpRoutes {
                 after == null ? Duration.ofDays(1) : PAGE_DURATION);
         return messages(call, () -> browse(call, request), Page::messages, after == null
                 ? null
-                : page -> ApiJson.object().put("next", page.next()).put("examined", page.examined())
+                : page -> ApiJson.object().put("next", call.cursor(page.next())).put("examined", page.examined())
                         .put("unreadable", page.unreadable()));
     }
 
@@ -188,7 +189,10 @@ public final class MessageHttpRoutes {
                 out.write(head, 0, head.length - 1); // omits the closing brace
                 out.write(",\"items\":".getBytes(StandardCharsets.UTF_8));
             }
-            ApiJson.writeArray(out, items.apply(result), each -> MessageJsonCodec.json(each, base64, truncate(call)));
+            ApiJson.writeArray(out, items.apply(result), each -> {
+                ObjectNode json = MessageJsonCodec.json(each, base64, truncate(call));
+                return call.part() instanceof ShardPart part ? json.put("shard", part.shard()) : json;
+            });
             if (envelope != null) {
                 out.write('}');
             }
@@ -306,7 +310,7 @@ public final class MessageHttpRoutes {
                 next = export(call, call.await(read.apply(next)), mustEnd, out);
             }
             if (after != null) {
-                writeLine(ApiJson.object().put("next", next), out);
+                writeLine(ApiJson.object().put("next", call.cursor(next)), out);
             }
         });
     }

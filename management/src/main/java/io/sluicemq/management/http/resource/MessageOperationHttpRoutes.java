@@ -15,6 +15,7 @@ import io.sluicemq.management.http.route.ApiJson;
 import io.sluicemq.management.http.route.ApiRequest;
 import io.sluicemq.management.http.route.ApiResponse;
 import io.sluicemq.management.http.route.HttpRoute;
+import io.sluicemq.management.http.route.ShardRequests;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
@@ -22,6 +23,7 @@ import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Consumer;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import tools.jackson.databind.node.ObjectNode;
@@ -45,6 +47,10 @@ public final class MessageOperationHttpRoutes {
         private final String queue;
         private final String selector;
         private final MessageAction action;
+
+        /** Whether it belongs to an operation over all shards, which alone is listed and counts toward the limits. */
+        private final boolean part;
+
         private final CompletableFuture<Boolean> cancellation = new CompletableFuture<>();
         private final CompletableFuture<Boolean> ended = new CompletableFuture<>();
         private volatile MessageOperationStatus status = new MessageOperationStatus(State.RUNNING, 0, 0, 0, 0, 0, null);
@@ -57,6 +63,7 @@ public final class MessageOperationHttpRoutes {
             this.queue = call.path("name");
             this.selector = LogSanitizer.sanitize(selector, MAX_SELECTOR_CHARACTERS);
             this.action = action;
+            this.part = call.part() != null;
         }
 
         ObjectNode json() {
@@ -94,7 +101,8 @@ public final class MessageOperationHttpRoutes {
                 route(Kind.DELETE, "Deletes messages, including scheduled ones"),
                 route(Kind.DELIVER, "Makes scheduled messages ready now"),
                 HttpRoute.get(OPERATIONS, AdminRole.OPERATOR, "Recent operations on messages, newest first",
-                        call -> ApiResponse.ofEach(visible(call), Operation::json)),
+                        call -> ApiResponse.ofEach(
+                                visible(call).stream().filter(each -> !each.part).toList(), Operation::json)),
                 HttpRoute.get(OPERATIONS + "/{id}", AdminRole.OPERATOR, "An operation on messages",
                         call -> respond(call, find(call), call.number("wait", 0, MAX_WAIT_SECONDS, 0)))
                         .with("wait", "integer", "seconds to wait for its end, up to 20 (default 0)"),
@@ -134,15 +142,20 @@ public final class MessageOperationHttpRoutes {
                 MessageHttpRoutes.selection(call).first(call.bodyNumber("count", 1, Long.MAX_VALUE, Long.MAX_VALUE));
         long wait = call.bodyNumber("wait", 0, MAX_WAIT_SECONDS, MAX_WAIT_SECONDS);
         Operation operation = new Operation(call, selection.selector(), action(call, kind));
+        PartitionedOperation partitioned =
+                call.shards() instanceof ShardRequests shards ? new PartitionedOperation(call, shards, selection) : null;
+        Consumer<MessageOperationStatus> progress = status -> operation.status = status;
         CompletableFuture<MessageOperationStatus> result;
         synchronized (operations) {
-            List<Operation> running = operations.stream().filter(each -> !each.ended.isDone()).toList();
+            List<Operation> running = operations.stream().filter(each -> !each.ended.isDone() && !each.part).toList();
             long own = running.stream().filter(each -> each.userId.equals(operation.userId)).count();
-            if (running.size() >= MAX_RUNNING || own >= MAX_RUNNING_PER_USER) {
+            if (!operation.part && (running.size() >= MAX_RUNNING || own >= MAX_RUNNING_PER_USER)) {
                 throw ApiException.busy("too many operations on messages are running");
             }
-            result = broker.apply(call.actor(), operation.virtualHost, operation.queue, selection, operation.action,
-                    status -> operation.status = status, operation.cancellation);
+            result = partitioned != null
+                    ? partitioned.start(progress, operation.cancellation)
+                    : broker.apply(call.actor(), operation.virtualHost, operation.queue, selection, operation.action,
+                            progress, operation.cancellation);
             if (operations.size() >= MAX_KEPT) {
                 operations.stream().filter(each -> each.ended.isDone()).findFirst().ifPresent(operations::remove);
             }

@@ -13,7 +13,6 @@ import io.sluicemq.management.http.route.ApiException;
 import io.sluicemq.management.http.route.ApiJson;
 import io.sluicemq.management.http.route.ApiRequest;
 import io.sluicemq.management.http.route.ApiResponse;
-import io.sluicemq.management.http.route.ColumnSelection;
 import io.sluicemq.management.http.route.CommonJsonFields;
 import io.sluicemq.management.http.route.HttpRoute;
 import io.sluicemq.management.http.route.ListPaginator;
@@ -23,7 +22,6 @@ import io.sluicemq.management.http.snapshot.BrokerSnapshotCache.SortEntry;
 import io.sluicemq.management.http.snapshot.QueueHealth;
 import io.sluicemq.management.http.snapshot.Subscription;
 import java.util.ArrayList;
-import java.util.Comparator;
 import java.util.List;
 import java.util.function.Function;
 import tools.jackson.databind.node.ArrayNode;
@@ -40,18 +38,19 @@ public final class QueueHttpRoutes {
     private final ServerAdmin server;
 
     /** Sort keys that are available without querying the queue's event loop. */
-    private final ListPaginator<QueueDescriptor> byDefinition = new ListPaginator<>(
-            QueueDescriptor::name,
-            Comparator.comparing(QueueDescriptor::virtualHost).thenComparing(QueueDescriptor::name))
+    private final ListPaginator<QueueDescriptor> byDefinition = new ListPaginator<QueueDescriptor>(
+            QueueDescriptor::name)
+            .id(QueueDescriptor::virtualHost)
+            .id(QueueDescriptor::name)
             .key("name", QueueDescriptor::name)
             .key("vhost", QueueDescriptor::virtualHost)
             .key("durable", queue -> queue.spec().durable())
             .key("auto_delete", queue -> queue.spec().autoDelete())
             .key("exclusive", queue -> queue.spec().exclusive());
 
-    private final ListPaginator<QueueView> byAll = new ListPaginator<>(
-            QueueView::name,
-            Comparator.comparing((QueueView queue) -> queue.descriptor().virtualHost()).thenComparing(QueueView::name))
+    private final ListPaginator<QueueView> byAll = new ListPaginator<QueueView>(QueueView::name)
+            .id(queue -> queue.descriptor().virtualHost())
+            .id(QueueView::name)
             .key("name", QueueView::name)
             .key("vhost", queue -> queue.descriptor().virtualHost())
             .key("durable", queue -> queue.descriptor().spec().durable())
@@ -117,29 +116,24 @@ public final class QueueHttpRoutes {
 
     /** Keeps only the sort key of each queue, then fetches full statistics for the requested page. */
     private ApiResponse list(ApiRequest call, List<String> hosts) {
-        ColumnSelection columns = ColumnSelection.of(call);
         QueueHealth health = QueueHealth.of(call, server);
         Function<QueueView, ObjectNode> row = queue -> json(call, queue, health);
         boolean internal = call.flag("internal");
         String sort = call.query("sort");
         if (sort == null || byDefinition.hasKey(sort)) {
-            var page = byDefinition.page(call,
-                    snapshots.queues(call, hosts).stream().filter(each -> internal || !each.isInternal()).toList());
-            return page.of(call.await(broker.describeQueues(page.items()))).toResponse(row, columns);
+            return byDefinition.respond(call,
+                    snapshots.queues(call, hosts).stream().filter(each -> internal || !each.isInternal()).toList(),
+                    page -> call.await(broker.describeQueues(page)), byAll, row);
         }
-        if (!byAll.hasKey(sort)) {
-            byAll.page(call, List.of()); // throws an error that lists the valid sort keys
-        }
-        var page = new ListPaginator<SortEntry>(
-                each -> each.info().name(),
-                Comparator.comparing((SortEntry each) -> each.info().virtualHost())
-                        .thenComparing(each -> each.info().name()))
+        List<SortEntry> all = snapshots.sortEntries(call, hosts, sort, byAll.sortKey(call)).stream()
+                .filter(each -> internal || !each.info().isInternal()).toList();
+        return new ListPaginator<SortEntry>(each -> each.info().name())
+                .id(each -> each.info().virtualHost())
+                .id(each -> each.info().name())
                 .key(sort, SortEntry::key)
-                .page(call, snapshots.sortEntries(call, hosts, sort, byAll.key(sort)).stream()
-                        .filter(each -> internal || !each.info().isInternal()).toList());
-        List<QueueView> views = call.await(broker.describeQueues(page.items().stream().map(SortEntry::info).toList()));
-        // Sort again: the values may have changed since the page was selected.
-        return page.of(views.stream().sorted(byAll.order(call)).toList()).toResponse(row, columns);
+                .respond(call, all,
+                        page -> call.await(broker.describeQueues(page.stream().map(SortEntry::info).toList())), byAll,
+                        row);
     }
 
     private QueueDescriptor find(ApiRequest call) {

@@ -52,13 +52,13 @@ public record TopicHttpRoutes(BrokerAdmin broker, BrokerSnapshotCache snapshots,
     private static final String BY_CLIENT = "selects among the subscriptions with this name";
     private static final int MAX_DETAILS = 100;
 
-    private static final ListPaginator<Topic> TOPICS = new ListPaginator<Topic>(
-            topic -> topic.name,
-            Comparator.comparing((Topic topic) -> topic.virtualHost).thenComparing(topic -> topic.name))
+    private static final ListPaginator<Topic> TOPICS = new ListPaginator<Topic>(topic -> topic.name)
+            .id(topic -> topic.virtualHost)
+            .id(topic -> topic.name)
             .key("name", topic -> topic.name)
             .key("vhost", topic -> topic.virtualHost)
             .key("producers", topic -> topic.producers.size())
-            .key("subscriptions", topic -> topic.subscriptions().size())
+            .key("subscriptions", Topic::countSubscriptions)
             .key("messages", topic -> topic.sum(QueueView::messages))
             .key("message_bytes", topic -> topic.sum(QueueView::bytes))
             .key("oldest_message_age_ms", Topic::oldestMillis)
@@ -68,10 +68,10 @@ public record TopicHttpRoutes(BrokerAdmin broker, BrokerSnapshotCache snapshots,
 
     private static final ListPaginator<Subscription> SUBSCRIPTIONS = new ListPaginator<Subscription>(
             each -> Stream.of(each.descriptor().name(), each.descriptor().clientId(), each.descriptor().user(),
-                    String.join(" ", each.topics())).filter(Objects::nonNull).collect(Collectors.joining(" ")),
-            Comparator.comparing((Subscription each) -> each.descriptor().virtualHost())
-                    .thenComparing(each -> each.topics().toString())
-                    .thenComparing(each -> each.descriptor().name()))
+                    String.join(" ", each.topics())).filter(Objects::nonNull).collect(Collectors.joining(" ")))
+            .id(each -> each.descriptor().virtualHost())
+            .id(each -> each.topics().toString())
+            .id(each -> each.descriptor().name())
             .key("name", each -> Objects.toString(each.descriptor().subscriptionName(), ""))
             .key("vhost", each -> each.descriptor().virtualHost())
             .key("topics", each -> each.topics().toString())
@@ -86,6 +86,7 @@ public record TopicHttpRoutes(BrokerAdmin broker, BrokerSnapshotCache snapshots,
 
     /** Belongs to one request. Matches the wildcard subscriptions only if the request needs the topic's totals. */
     private static final class Topic {
+        final ApiRequest call;
         final String virtualHost;
         final String name;
         final List<Subscription> exact = new ArrayList<>();
@@ -95,7 +96,8 @@ public record TopicHttpRoutes(BrokerAdmin broker, BrokerSnapshotCache snapshots,
         int blockedAtAccount;
         private @Nullable List<Subscription> all;
 
-        Topic(String virtualHost, String name, List<Subscription> wildcards) {
+        Topic(ApiRequest call, String virtualHost, String name, List<Subscription> wildcards) {
+            this.call = call;
             this.virtualHost = virtualHost;
             this.name = name;
             this.wildcards = wildcards;
@@ -107,6 +109,10 @@ public record TopicHttpRoutes(BrokerAdmin broker, BrokerSnapshotCache snapshots,
                         .filter(each -> !each.topics().contains(name) && each.receives(name))).toList();
             }
             return all;
+        }
+
+        long countSubscriptions() {
+            return sum(queue -> call.countsSharedQueues() || !queue.descriptor().shared() ? 1 : 0);
         }
 
         long sum(ToLongFunction<QueueView> value) {
@@ -161,7 +167,7 @@ public record TopicHttpRoutes(BrokerAdmin broker, BrokerSnapshotCache snapshots,
         Map<String, List<Subscription>> wildcards = new HashMap<>();
         Map<List<String>, Topic> topics = new HashMap<>();
         BiFunction<String, String, Topic> named = (host, name) -> topics.computeIfAbsent(List.of(host, name),
-                _ -> new Topic(host, name, wildcards.computeIfAbsent(host, _ -> new ArrayList<>())));
+                _ -> new Topic(call, host, name, wildcards.computeIfAbsent(host, _ -> new ArrayList<>())));
         for (Subscription each : snapshots.subscriptions(call, hosts)) {
             String host = each.descriptor().virtualHost();
             each.topics().forEach(name -> named.apply(host, name).exact.add(each));
@@ -227,7 +233,7 @@ public record TopicHttpRoutes(BrokerAdmin broker, BrokerSnapshotCache snapshots,
                 .put("state", topic.blockedProducers() > 0 ? "flow" : "running")
                 .put("declared", topic.declared)
                 .put("producers", topic.producers.size())
-                .put("subscriptions", topic.subscriptions().size())
+                .put("subscriptions", topic.countSubscriptions())
                 .put("offline_subscriptions", topic.sum(queue -> queue.consumers() == 0 ? 1 : 0))
                 .put("messages", topic.sum(QueueView::messages))
                 .put("message_bytes", topic.sum(QueueView::bytes))
@@ -235,6 +241,10 @@ public record TopicHttpRoutes(BrokerAdmin broker, BrokerSnapshotCache snapshots,
                 .put("waiting_producers", topic.blockedProducers());
         topic.subscriptions().stream().flatMap(each -> health.problemsOf(each.queue()).stream()).distinct()
                 .forEach(json.putArray("problems")::add);
+        if (topic.call.part() != null) { // a subscription is offline only if no shard has a consumer
+            topic.subscriptions().stream().filter(each -> each.queue().consumers() > 0)
+                    .map(each -> each.descriptor().name()).forEach(json.putArray("online_subscriptions")::add);
+        }
         return json.set("message_stats", CommonJsonFields.stats(topic.rates()));
     }
 

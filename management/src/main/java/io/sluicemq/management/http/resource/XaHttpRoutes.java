@@ -17,7 +17,6 @@ import io.sluicemq.management.http.route.HttpRoute;
 import io.sluicemq.management.http.route.ListPaginator;
 import io.sluicemq.management.http.route.RecordJson;
 import java.util.ArrayList;
-import java.util.Comparator;
 import java.util.List;
 import java.util.Locale;
 
@@ -25,7 +24,10 @@ import java.util.Locale;
 public record XaHttpRoutes(BrokerAdmin broker) {
 
     private static final ListPaginator<XaBranchView> LISTING = new ListPaginator<XaBranchView>(
-            branch -> branch.xid().toString(), Comparator.comparingLong(XaBranchView::ageMillis).reversed())
+            branch -> branch.xid().toString())
+            .orderBy(branch -> -branch.ageMillis())
+            .id(XaBranchView::virtualHost)
+            .id(branch -> branch.xid().toString())
             .key("vhost", XaBranchView::virtualHost)
             .key("user", XaBranchView::user)
             .key("state", XaBranchView::state)

@@ -11,6 +11,7 @@ import java.util.Collection;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 import tools.jackson.core.JacksonException;
@@ -60,13 +61,13 @@ public final class ApiJson {
         return MAPPER.writeValueAsBytes(json);
     }
 
-    /** Writes an array, converting one element at a time. Leaves the stream open. */
-    public static <T> void writeArray(OutputStream out, List<T> items, Function<T, JsonNode> toJson)
+    /** Writes an array, converting one element at a time and omitting nulls. Leaves the stream open. */
+    public static <T> void writeArray(OutputStream out, List<T> items, Function<T, @Nullable JsonNode> toJson)
             throws IOException {
         ObjectWriter writer = MAPPER.writer()
                 .withoutFeatures(StreamWriteFeature.AUTO_CLOSE_TARGET, StreamWriteFeature.FLUSH_PASSED_TO_STREAM);
         try (SequenceWriter array = writer.writeValuesAsArray(out)) {
-            items.forEach(each -> array.write(toJson.apply(each)));
+            items.stream().map(toJson).filter(Objects::nonNull).forEach(array::write);
         } catch (JacksonIOException e) {
             throw e.getCause();
         }
@@ -79,6 +80,11 @@ public final class ApiJson {
     /** Parses an object; empty input yields an empty object. */
     public static ObjectNode read(byte[] bytes) {
         return read(MAPPER, bytes);
+    }
+
+    /** Parses any JSON value that a broker has written. */
+    public static JsonNode readAny(byte[] bytes) {
+        return MAPPER.readTree(bytes);
     }
 
     /** Like {@link #read(byte[])}, for untrusted input. */

@@ -39,6 +39,8 @@ public final class ApiRequest {
     private final Duration timeout;
     private long deadlineNanos;
     private @Nullable ObjectNode json;
+    private @Nullable ShardPart part;
+    private @Nullable ShardRequests shards;
 
     /**
      * @param query the first value of each parameter
@@ -58,15 +60,41 @@ public final class ApiRequest {
         restartTimeout();
     }
 
+    /** Makes this a request that covers several shards, or a part of such a request. */
+    public void setShards(@Nullable ShardRequests all, @Nullable ShardPart own) {
+        shards = all;
+        part = own;
+    }
+
+    /** Returns null without shards, and for a {@link #part}. */
+    public @Nullable ShardRequests shards() {
+        return shards;
+    }
+
+    /** Returns null unless another shard, or this one, merges the response with those of other shards. */
+    public @Nullable ShardPart part() {
+        return part;
+    }
+
+    /** Returns whether the response counts the shared queues, which only one part of a merged response may do. */
+    public boolean countsSharedQueues() {
+        return part == null || part.first();
+    }
+
+    /** Returns the cursor to give to the client, for the cursor of this broker's queue. Both are null at their end. */
+    public @Nullable String cursor(@Nullable String own) {
+        return part == null ? own : part.cursor(own);
+    }
+
     /** Gives the next part of a streamed response as much time as a request. */
     public void restartTimeout() {
         deadlineNanos = System.nanoTime() + timeout.toNanos();
     }
 
     /** Returns a request whose body is a part of this one's, for reading its fields. */
-    public ApiRequest withBody(ObjectNode part) {
+    public ApiRequest withBody(ObjectNode fields) {
         ApiRequest other = new ApiRequest(path, query, headers, body, login, peer, virtualHosts, Duration.ZERO);
-        other.json = part;
+        other.json = fields;
         return other;
     }
 

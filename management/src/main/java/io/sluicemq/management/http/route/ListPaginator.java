@@ -3,13 +3,16 @@ package io.sluicemq.management.http.route;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.nio.charset.StandardCharsets;
+import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.Objects;
+import java.util.Set;
 import java.util.function.Function;
 import java.util.function.Predicate;
+import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.node.ObjectNode;
 
@@ -24,25 +27,30 @@ public final class ListPaginator<T> {
 
     private final Function<T, String> name;
     private final Map<String, Function<T, Comparable<?>>> keys = new LinkedHashMap<>();
-    private final Comparator<T> natural;
+    private final List<Function<T, Comparable<?>>> identity = new ArrayList<>();
+    private Function<T, Comparable<?>> defaultKey = _ -> 0;
 
-    /**
-     * @param name extracts the value to filter on
-     * @param natural the default order; must be total
-     */
-    public ListPaginator(Function<T, String> name, Comparator<T> natural) {
+    /** @param name extracts the value to filter on */
+    public ListPaginator(Function<T, String> name) {
         this.name = name;
-        this.natural = natural;
+    }
+
+    /** Adds a value to those that identify an item on every shard. They also give the default order. */
+    public ListPaginator<T> id(Function<T, Comparable<?>> value) {
+        identity.add(value);
+        return this;
+    }
+
+    /** Sets a value that precedes the identity in the default order. */
+    public ListPaginator<T> orderBy(Function<T, Comparable<?>> value) {
+        defaultKey = value;
+        return this;
     }
 
     /** Registers a sortable column. Nulls sort first. */
     public ListPaginator<T> key(String column, Function<T, Comparable<?>> value) {
         keys.put(column, value);
         return this;
-    }
-
-    public Function<T, Comparable<?>> key(String column) {
-        return Objects.requireNonNull(keys.get(column));
     }
 
     public boolean hasKey(String column) {
@@ -55,16 +63,21 @@ public final class ListPaginator<T> {
             return size == 0;
         }
 
-        public <R> Page<R> of(List<R> others) {
+        <R> Page<R> of(List<R> others) {
             return new Page<>(others, total, filtered, number, size);
         }
 
-        /** Writes an array, wrapped in page metadata if paginated. Serializes row by row to limit memory use. */
-        public ApiResponse toResponse(Function<T, ObjectNode> row, ColumnSelection columns) {
-            return ApiResponse.streamedJson(out -> write(out, each -> columns.project(row.apply(each))));
+        /**
+         * Writes an array, wrapped in page metadata if paginated. Serializes row by row to limit memory use.
+         *
+         * @param row returns null for an item that no longer exists
+         */
+        public ApiResponse toResponse(Function<T, @Nullable ObjectNode> row, ColumnSelection columns) {
+            return ApiResponse.streamedJson(
+                    out -> write(out, each -> row.apply(each) instanceof ObjectNode json ? columns.project(json) : null));
         }
 
-        private void write(OutputStream out, Function<T, JsonNode> row) throws IOException {
+        private void write(OutputStream out, Function<T, @Nullable JsonNode> row) throws IOException {
             if (!isUnpaged()) {
                 byte[] head = ApiJson.bytes(ApiJson.object()
                         .put("page", number)
@@ -85,7 +98,39 @@ public final class ListPaginator<T> {
 
     /** Responds with the requested page and columns. */
     public ApiResponse respond(ApiRequest call, List<T> all, Function<T, ObjectNode> row) {
-        return page(call, all).toResponse(row, ColumnSelection.of(call));
+        return respond(call, all, items -> items, this, row);
+    }
+
+    /**
+     * Like {@link #respond(ApiRequest, List, Function)}, but loads the details only for the items of the page. A shard's
+     * {@linkplain ShardPart#list part of a merged list} is {@code [id, name, sort key]} for every item or, if the body
+     * has {@code ids}, {@code [id, row]} for those items.
+     *
+     * @param details has the same identity and sort keys for the loaded items
+     */
+    public <R> ApiResponse respond(
+            ApiRequest call, List<T> all, Function<List<T>, List<R>> load, ListPaginator<R> details,
+            Function<R, ObjectNode> row) {
+        if (!(call.part() instanceof ShardPart part && part.list())) {
+            ColumnSelection columns = ColumnSelection.of(call);
+            Page<T> page = page(call, all);
+            // Sort again: the values may have changed since the page was selected.
+            return page.of(load.apply(page.items()).stream().sorted(details.order(call)).toList())
+                    .toResponse(row::apply, columns);
+        }
+        Set<String> ids = Set.copyOf(call.texts("ids"));
+        if (ids.isEmpty()) {
+            Function<T, Comparable<?>> key = sortKey(call);
+            return ApiResponse.streamedJson(out -> ApiJson.writeArray(out, all,
+                    each -> ApiJson.array().add(idOf(each)).add(name.apply(each)).add(ApiJson.value(key.apply(each)))));
+        }
+        return ApiResponse.ofEach(load.apply(all.stream().filter(each -> ids.contains(idOf(each))).toList()),
+                each -> ApiJson.array().add(details.idOf(each)).add(row.apply(each)));
+    }
+
+    /** IDs sort as the values of which they consist. */
+    private String idOf(T item) {
+        return identity.stream().map(value -> String.valueOf(value.apply(item))).collect(Collectors.joining("\0"));
     }
 
     public Page<T> page(ApiRequest call, List<T> all) {
@@ -110,18 +155,29 @@ public final class ListPaginator<T> {
                 size);
     }
 
-    public Comparator<T> order(ApiRequest call) {
+    /** Returns the key of the column that the request sorts by. */
+    public Function<T, Comparable<?>> sortKey(ApiRequest call) {
         String column = call.query("sort");
-        if (column == null) {
-            return natural;
-        }
-        Function<T, Comparable<?>> key = keys.get(column);
+        Function<T, Comparable<?>> key = column == null ? defaultKey : keys.get(column);
         if (key == null) {
             throw ApiException.badRequest(
                     "sort is '" + column + "': expected one of " + String.join(", ", keys.keySet()));
         }
-        Comparator<T> by = (a, b) -> compare(key.apply(a), key.apply(b));
-        return (call.flag("sort_reverse") ? by.reversed() : by).thenComparing(natural);
+        return key;
+    }
+
+    private Comparator<T> order(ApiRequest call) {
+        Comparator<T> order = by(sortKey(call));
+        order = (call.query("sort") != null && call.flag("sort_reverse") ? order.reversed() : order)
+                .thenComparing(by(defaultKey));
+        for (Function<T, Comparable<?>> value : identity) {
+            order = order.thenComparing(by(value));
+        }
+        return order;
+    }
+
+    private Comparator<T> by(Function<T, Comparable<?>> key) {
+        return (a, b) -> compare(key.apply(a), key.apply(b));
     }
 
     @SuppressWarnings("unchecked") // a column's values are of one type

@@ -7,7 +7,7 @@ import {showDialog, chip, clientLink, clientName, detailList, filters, listOrder
 import {explainBlocking} from './why.js';
 
 const ORDER = {sort: 'name', reverse: false};
-const COLUMNS = 'name,client,vhost,user,protocol,product,state,blocked_by,channels,consumers,recv_oct,send_oct,connected_at';
+const COLUMNS = 'shard,name,client,vhost,user,protocol,product,state,blocked_by,channels,consumers,recv_oct,send_oct,connected_at';
 
 export const connections = {
     title: () => 'Connections',
@@ -58,6 +58,7 @@ export const connection = {
             info.blocked_by && blocking.length === 0 && h('p', {class: 'banner warn'}, 'Blocked, waiting for ' + info.blocked_by + '.'),
             blocking.length > 0 && panel('Blocked by', blocking.map(explainBlocking)),
             panel('Details', detailList([
+                info.shard && ['Shard', info.shard],
                 ['Name', info.name],
                 info.client_id && ['Client ID', info.client_id],
                 ['User', info.user],

@@ -48,8 +48,8 @@ const gaps = past => [
     past.cluster && 'Only this node’s cluster episodes are available: ' + past.cluster + '.',
 ].filter(Boolean);
 
-const subject = ({kind, name, queue, peer}) =>
-    [kind === 'alarm' ? name + ' alarm' : kind + ' ' + name, queue && 'for ' + queue, peer].filter(Boolean).join(' ');
+const subject = ({kind, name, queue, peer, shard}) =>
+    [kind === 'alarm' ? name + ' alarm' : kind + ' ' + name, queue && 'for ' + queue, peer, shard && 'on shard ' + shard].filter(Boolean).join(' ');
 
 const time = ms => h('time', {datetime: new Date(ms).toISOString()}, f.dateTime(ms));
 

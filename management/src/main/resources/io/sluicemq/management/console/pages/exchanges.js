@@ -56,10 +56,11 @@ export const exchange = {
                 throw e;
             }),
         ]);
-        return {info, bindings, address: addresses.find(each => each.kind === 'exchange')};
+        return {info, bindings, addresses: addresses.filter(each => each.kind === 'exchange')};
     },
 
-    view({info, bindings, address}, {canOperate, done}) {
+    view({info, bindings, addresses}, {canOperate, done}) {
+        const [address] = addresses;
         const {name, vhost} = info;
         return [
             title(['Exchange ', h('span', {class: 'name'}, exchangeName(name))], h('div', {class: 'actions'},
@@ -68,7 +69,7 @@ export const exchange = {
                     heading: 'Publish a test message', button: 'Publish', fields: publishFields(''),
                     action: values => publish(vhost, name, values), done,
                 })}, 'Publish…'))),
-            address && address.waiting.length > 0 && explainBlocking(address),
+            addresses.filter(each => each.waiting.length > 0).map(explainBlocking),
             panel('Details', detailList([
                 ['Virtual host', vhost],
                 ['Type', info.type],
@@ -77,7 +78,7 @@ export const exchange = {
                 info.internal && ['Internal', 'only other exchanges publish to it'],
                 ['Arguments', argumentsOf(info.arguments)],
                 address && ['Limits', describeLimits(address.limits)],
-                address && ['Usage', usageMeter(address)],
+                ...addresses.map(each => ['Usage' + f.onShard(each), usageMeter(each)]),
             ])),
             panel('Bindings', name === ''
                 ? h('p', null, 'Routes to the queue whose name is the routing key.')

@@ -12,6 +12,7 @@ import {limitsButton, settingsPanel} from './effective.js';
 import {historyCharts, loadHistory} from './history.js';
 import {linksPanel} from './links.js';
 import {messageDetails} from './message.js';
+import {partitionsPanel} from './shards.js';
 import {deleteSubscriptionButton, subscriptionOf} from './topics.js';
 import {explainBlocking, problemAdvice} from './why.js';
 
@@ -29,13 +30,16 @@ export const queue = {
         ]);
         return {
             info, bindings, history, settings,
-            address: why.addresses.find(each => each.kind === 'queue' && each.vhost === vhost && each.address === name),
+            addresses: why.addresses.filter(each => each.kind === 'queue' && each.vhost === vhost && each.address === name),
             links: why.links.filter(each => each.vhost === vhost && each.queue === name),
             subscription: await subscriptionOf(info, signal),
         };
     },
 
-    view({info, bindings, history, address, settings, links, subscription}, context) {
+    view({info, bindings, history, addresses, settings, links, subscription}, context) {
+        const [address] = addresses;
+        const blocking = addresses.filter(each => each.waiting.length > 0);
+        const sum = field => addresses.reduce((total, each) => total + each[field], 0);
         const rates = info.message_stats;
         return [
             title(info.subscription ? h('span', {class: 'name'}, capitalized(info.subscription))
@@ -43,7 +47,7 @@ export const queue = {
             actions(info, subscription, context),
             problemAdvice(info),
             linksPanel({links}),
-            address && address.waiting.length > 0 && panel('Blocked producers', explainBlocking(address)),
+            blocking.length > 0 && panel('Blocked producers', blocking.map(explainBlocking)),
             h('ul', {class: 'tiles'},
                 tile('Ready', f.short(info.messages_ready), f.bytes(info.message_bytes_ready)),
                 tile('Unacknowledged', f.short(info.messages_unacknowledged), f.bytes(info.message_bytes_unacknowledged)),
@@ -52,15 +56,16 @@ export const queue = {
                 tile('Acknowledged', f.rate(rates.ack_details.rate), f.short(rates.ack) + ' total'),
                 tile('Oldest', f.duration(info.oldest_message_age_ms), info.messages_ready === 0 ? 'no ready message'
                     : info.oldest_message_age_ms === null ? 'paged out, age unknown' : 'ready message')),
+            partitionsPanel(info),
             historyCharts(history, {stats: rates, totals: info}, context),
             h('div', {class: 'two'},
                 panel('Limits', detailList([
                     ['Usage', usageMeter(info)],
-                    ['Limits', describeLimits(info.limits)],
+                    [info.shards ? 'Limits per shard' : 'Limits', describeLimits(info.limits)],
                     declaredLimits(info.arguments) && ['Declared limits', declaredLimits(info.arguments)],
                     ['Used', f.bytes(info.used_bytes) + ', ' + f.plural(info.used_messages, 'message')],
-                    address && ['Reserved as credit', f.bytes(address.credit_bytes) + ', ' + f.plural(address.credit_messages, 'message')],
-                    address && isLimited(info.limits) && ['Peak usage', f.bytes(address.peak_bytes)],
+                    address && ['Reserved as credit', f.bytes(sum('credit_bytes')) + ', ' + f.plural(sum('credit_messages'), 'message')],
+                    address && isLimited(info.limits) && ['Peak usage', f.bytes(sum('peak_bytes'))],
                     ['Dropped', f.count(info.dropped_messages)],
                     ['Rejected', f.count(info.refused_messages)],
                     ['Blocked producers', f.count(info.waiting_producers)],

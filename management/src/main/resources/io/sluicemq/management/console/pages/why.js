@@ -80,9 +80,9 @@ const addressName = each => each.kind === 'virtual host' ? 'virtual host ' + eac
 /** Describes one address that is full or has blocked producers. */
 export function explainBlocking(address) {
     const {waiting} = address;
-    return h('article', {class: 'reason', key: address.kind + ' ' + address.vhost + ' ' + address.address},
+    return h('article', {class: 'reason', key: address.kind + ' ' + address.vhost + ' ' + address.address + f.onShard(address)},
         h('h3', null, waiting.length > 0 ? chip('bad', f.blockedProducers(waiting.length)) : chip('warn', 'full'), ' ',
-            h('a', {href: flowLink(address)}, addressName(address)),
+            h('a', {href: flowLink(address)}, addressName(address)), f.onShard(address),
             address.vhost !== '/' && address.kind !== 'virtual host' && h('span', {class: 'muted'}, ' in ' + address.vhost)),
         h('p', null, 'Usage: ' + usageText(usageOf(address)) + ' (' + f.bytes(address.used_bytes) + ', '
             + f.plural(address.used_messages, 'message') + '). When full, '
@@ -101,9 +101,9 @@ export function explainBlocking(address) {
 }
 
 /** Describes the connections that wait for one reason and holder. */
-const explainWait = wait => h('p', {key: wait.vhost + ' ' + wait.reason + ' ' + wait.holder},
+const explainWait = wait => h('p', {key: wait.vhost + ' ' + wait.reason + ' ' + wait.holder + f.onShard(wait)},
     chip('warn', f.plural(wait.count, 'connection')), ' waiting for ' + wait.waits_for
-        + (wait.vhost === '/' ? '' : ' in ' + wait.vhost) + ', such as ',
+        + (wait.vhost === '/' ? '' : ' in ' + wait.vhost) + f.onShard(wait) + ', such as ',
     clientLink(wait.connections[0], wait.clients[0]), '. Held by ' + wait.holder + '.');
 
 /** Returns null if there is no full address, no resource alarm and no waiting connection. */
@@ -119,7 +119,7 @@ export function blockedPanel(why, overview) {
     }
     return panel('Blocked producers',
         why.cluster && h('p', null, h('a', {href: link('cluster')}, 'Cluster'), ': ' + why.cluster + '.'),
-        alarm && h('p', null, chip('bad', alarm.blocked + ' blocked'), ' ' + alarm.reason
+        alarm && h('p', null, chip('bad', alarm.blocked + ' blocked'), f.onShard(alarm) + ' ' + alarm.reason
             + (why.resource_alarm ? ', for ' + f.duration(why.resource_alarm.since_ms) : '') + '.'),
         why.resource_alarm?.holders.length > 0 && h('ul', null, why.resource_alarm.holders.map((each, index) =>
             h('li', {key: 'holder ' + index}, 'Held by ' + each.description + '.'))),

@@ -14,12 +14,12 @@ import org.openqa.selenium.chrome.ChromeDriverService;
 import org.openqa.selenium.chrome.ChromeOptions;
 
 /** The installed Chromium, for logins to the console. */
-final class ConsoleBrowser implements AutoCloseable {
+public final class ConsoleBrowser implements AutoCloseable {
 
     final ChromeDriver driver;
 
     /** Skips the calling test if the browser or its driver is not installed. */
-    ConsoleBrowser() {
+    public ConsoleBrowser() {
         ChromeOptions options = new ChromeOptions().setBinary(require("chromium", "chromium")).addArguments(
                 "--headless=new", "--no-sandbox", "--disable-gpu", "--disable-dev-shm-usage",
                 "--disable-component-update", "--window-size=1280,1000");
@@ -40,12 +40,16 @@ final class ConsoleBrowser implements AutoCloseable {
     }
 
     /** Fills in the login form of the console or of the provider. */
-    void submit(String nameField, String name, String password) {
+    public void submit(String nameField, String name, String password) {
         driver.findElement(By.name(nameField)).sendKeys(name);
         driver.findElement(By.name("password")).sendKeys(password + "\n");
     }
 
-    void awaitText(String text) {
+    public void open(String url) {
+        driver.get(url);
+    }
+
+    public void awaitText(String text) {
         eventually(() -> assertThat(text()).contains(text));
     }
 

@@ -62,7 +62,8 @@ final class BlockingHistoryReport {
         return (kind.equals("alarm") ? name + " alarm" : kind + " " + name)
                 + (queue.isEmpty() ? "" : " for " + queue)
                 + (peer.isEmpty() ? "" : " " + peer)
-                + (host.isEmpty() || kind.equals("virtual host") ? "" : " in virtual host " + host);
+                + (host.isEmpty() || kind.equals("virtual host") ? "" : " in virtual host " + host)
+                + (episode.has("shard") ? " on shard " + episode.path("shard").asString() : "");
     }
 
     private void summary(JsonNode history, ZoneId zone) {

@@ -34,6 +34,9 @@ public final class BrowseCommand extends BrokerCommand {
     private static final int MAX_BODY_CHARS = 60;
 
     @Mixin
+    private ShardOption shard;
+
+    @Mixin
     private MessageSelectionOptions selection;
 
     @Option(names = "--after", paramLabel = "CURSOR", defaultValue = "", description = "Show the next page.")
@@ -62,14 +65,14 @@ public final class BrowseCommand extends BrokerCommand {
             throw usageError("--body-size is " + bodySize + ": expected 0 to 1048576");
         }
         if (bodyFile == null) {
-            return broker.run(this::browse);
+            return broker.run(api -> browse(shard.restrict(api)));
         }
         if (selection.ids.size() != 1) {
             throw usageError("--save-body needs one --id");
         }
         Path file = bodyFile;
         return broker.report(api -> {
-            api.read(api.pathInHost("queues", selection.queue, "messages", selection.ids.getFirst(), "body"), null,
+            shard.restrict(api).read(api.pathInHost("queues", selection.queue, "messages", selection.ids.getFirst(), "body"), null,
                     in -> Files.copy(in, file, StandardCopyOption.REPLACE_EXISTING));
             return "saved " + file;
         });

@@ -21,9 +21,13 @@ final class ConfirmationPrompt {
      * @throws RequestFailedException unless the user agrees
      */
     void require(HttpApiClient api, String action) {
+        require(action + " (" + api.config().url() + ", virtual host " + api.virtualHost() + ")");
+    }
+
+    /** Like {@link #require(HttpApiClient, String)}, for an action on the whole broker. */
+    void require(String question) {
         if (asks() && System.console() instanceof Console console) {
-            String answer = console.readLine("%s (%s, virtual host %s)? [y/N] ",
-                    TerminalEscaper.escape(action), api.config().url(), TerminalEscaper.escape(api.virtualHost()));
+            String answer = console.readLine("%s? [y/N] ", TerminalEscaper.escape(question));
             if (answer == null || !answer.strip().matches("(?i)y|yes")) {
                 throw new RequestFailedException(400, "cancelled; nothing was changed");
             }

@@ -71,6 +71,9 @@ public final class DescribeCommand extends BrokerCommand {
     private @Nullable String clientId;
 
     @Mixin
+    private ShardOption shard;
+
+    @Mixin
     private OutputFormatOption output;
 
     @Mixin
@@ -82,6 +85,7 @@ public final class DescribeCommand extends BrokerCommand {
             throw usageError("--client-id applies only to a subscription");
         }
         return broker.run(watch.repeat(api -> {
+            shard.restrict(api);
             ResourceDescription description = switch (kind) {
                 case QUEUES -> ResourceDescription.queue(api, name);
                 case TOPICS -> ResourceDescription.topic(api, name);
@@ -89,7 +93,7 @@ public final class DescribeCommand extends BrokerCommand {
                 case EXCHANGES -> ResourceDescription.exchange(api, name);
                 case CONNECTIONS -> ResourceDescription.connection(api, name);
                 case ADDRESSES -> ResourceDescription.address(api, name);
-                case BINDINGS, CHANNELS, CONSUMERS, LINKS, VHOSTS, USERS, EVENTS ->
+                case BINDINGS, CHANNELS, CONSUMERS, LINKS, VHOSTS, SHARDS, USERS, EVENTS ->
                     throw new IllegalStateException("unsupported resource kind: " + kind.plural());
             };
             output.print(description.json(), description::lines);

@@ -2,6 +2,7 @@ package io.sluicemq.cli.admin;
 
 import io.sluicemq.cli.text.TextTable;
 import io.sluicemq.cli.text.TextTable.Column;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.function.Function;
 import tools.jackson.databind.JsonNode;
@@ -25,9 +26,12 @@ record JsonColumn(Column heading, boolean wide, Function<JsonNode, String> value
         return new JsonColumn(heading, true, value);
     }
 
-    /** Returns a table with one row for each item. */
+    /** Returns a table with one row for each item, which starts with its shard if it has one. */
     static TextTable table(Iterable<? extends JsonNode> items, boolean wide, List<JsonColumn> columns) {
-        List<JsonColumn> shown = columns.stream().filter(column -> wide || !column.wide).toList();
+        List<JsonColumn> shown = new ArrayList<>(columns.stream().filter(column -> wide || !column.wide).toList());
+        if (items.iterator().hasNext() && items.iterator().next().has("shard")) {
+            shown.addFirst(text("SHARD", CellFormat.text("shard")));
+        }
         TextTable table = new TextTable(shown.stream().map(JsonColumn::heading).toList());
         items.forEach(item -> table.add(shown.stream().map(column -> column.value.apply(item)).toList()));
         return table;

@@ -97,6 +97,9 @@ public final class ListResourcesCommand extends BrokerCommand {
     private boolean internal;
 
     @Mixin
+    private ShardOption shard;
+
+    @Mixin
     private OutputFormatOption output;
 
     @Mixin
@@ -120,14 +123,16 @@ public final class ListResourcesCommand extends BrokerCommand {
         if (!socket.isSelected(broker)) {
             return broker.run(watch.repeat(this::get));
         }
-        if ((kind != ResourceKind.ADDRESSES && kind != ResourceKind.LINKS) || name != null) {
-            throw usageError("--data is supported only for listing addresses and links");
+        if ((kind != ResourceKind.ADDRESSES && kind != ResourceKind.LINKS && kind != ResourceKind.SHARDS)
+                || name != null) {
+            throw usageError("--data is supported only for listing addresses, links and shards");
         }
         allHosts = true;
         return socket.run(watch.repeat(this::get));
     }
 
     private int get(HttpApiClient api) {
+        shard.restrict(api);
         if (name != null) {
             List<JsonNode> found = named(api, name);
             // Structured output is an object if the name identifies one resource, otherwise an array.
@@ -249,6 +254,9 @@ public final class ListResourcesCommand extends BrokerCommand {
         if (allHosts && kind.isPaged()) {
             String host = kind == ResourceKind.CONSUMERS ? "queue.vhost" : "vhost";
             columns.addFirst(JsonColumn.text("VHOST", CellFormat.text(host)));
+        }
+        if (kind == ResourceKind.ADDRESSES && items.stream().anyMatch(each -> each.has("partitions"))) {
+            columns.add(JsonColumn.number("PARTITIONS", CellFormat.text("partitions"))); // each has the limits
         }
         return JsonColumn.table(items, output.isWide(), columns);
     }

@@ -20,6 +20,9 @@ public abstract class MessageOperationCommand extends BrokerCommand {
     private final String verb;
 
     @Mixin
+    private ShardOption shard;
+
+    @Mixin
     MessageSelectionOptions selection;
 
     @Option(names = "--count", paramLabel = "N", description = "Maximum number of messages (default: all).")
@@ -44,7 +47,7 @@ public abstract class MessageOperationCommand extends BrokerCommand {
         requirePositive("--count", count);
         return broker.run(api -> {
             ObjectNode request = selection.json().put("count", count).put("preview", dryRun).put("wait", 1);
-            prepare(api, request);
+            prepare(shard.restrict(api), request);
             JsonNode result = run(api, request);
             output.print(result, List::of);
             long skipped = result.path("skipped").asLong();
@@ -58,8 +61,9 @@ public abstract class MessageOperationCommand extends BrokerCommand {
     }
 
     final JsonNode run(HttpApiClient api, ObjectNode request) {
-        JsonNode status = api.post(selection.path(api, action), request);
+        JsonNode status = shard.restrict(api).post(selection.path(api, action), request);
         String path = api.pathInHost("operations", status.path("id").asString());
+        api.restrictTo(null); // the operation runs on the shard that was asked
         Thread cancel = new Thread(() -> BrokerConnectionOptions.run(spec, new HttpApiClient(api.config()), own -> {
             err().println("cancelled; processed " + own.delete(path, Map.of(), Map.of()).path("processed"));
             return 0;

@@ -23,12 +23,16 @@ final class ProgressReporter {
     }
 
     void update(long done, long total, String label) {
+        update(done + " of " + total + " " + label);
+    }
+
+    void update(String progress) {
         long now = System.nanoTime();
         if (now - last < intervalNanos) {
             return;
         }
         last = now;
-        String text = TerminalEscaper.escape(done + " of " + total + " " + label);
+        String text = TerminalEscaper.escape(progress);
         if (terminal) {
             shown = true;
             err.print("\r" + text + "\u001b[K");

@@ -47,6 +47,7 @@ final class ResourceDescription {
         out.field("Backlog", CellFormat.text("messages"), topic);
         out.field("Oldest", CellFormat.millis("oldest_message_age_ms"), topic);
         out.rates(topic);
+        out.partitions(topic);
         out.table("Subscriptions", ResourceKind.SUBSCRIPTIONS.columns(), topic.path("subscription_details"));
         out.table("Producers", List.of(JsonColumn.text("CLIENT", CellFormat.text("client"))),
                 topic.path("producer_details"));
@@ -103,6 +104,7 @@ final class ResourceDescription {
         out.field("Dropped", CellFormat.text("dropped_messages"), queue);
         out.field("Rejected", CellFormat.text("refused_messages"), queue);
         out.rates(queue);
+        out.partitions(queue);
         out.table("Consumers", ResourceKind.CONSUMERS.columns(), queue.path("consumer_details"));
         out.table("Incoming bindings", ResourceKind.BINDINGS.columns(), bindings);
         out.settings(api.get(api.pathInHost("queues", name, "settings")));
@@ -137,6 +139,9 @@ final class ResourceDescription {
         out.field("Connection", CellFormat.text("name"), connection);
         out.field("Virtual host", CellFormat.text("vhost"), connection);
         out.field("User", CellFormat.text("user"), connection);
+        if (connection.has("shard")) {
+            out.field("Shard", CellFormat.text("shard"), connection);
+        }
         out.field("Protocol", CellFormat.text("protocol"), connection);
         out.field("Product", CellFormat.text("product"), connection);
         out.field("Client ID", CellFormat.text("container_id"), connection);
@@ -172,7 +177,7 @@ final class ResourceDescription {
         ResourceDescription out = new ResourceDescription();
         JsonNode found = out.include("addresses", api.get(api.pathInHost("addresses", name)));
         if (!found.isEmpty()) {
-            out.lines.addAll(BlockedProducerReport.lines(AddressReport.fromJson(found.valueStream().toList()), name));
+            out.lines.addAll(flowControl(found.valueStream().toList(), name));
         }
         ifFound(api, api.pathInHost("addresses", name, "routing")).ifPresent(routing -> {
             out.section("Routing");
@@ -261,7 +266,23 @@ final class ResourceDescription {
         found.forEach(json.putArray("address")::add);
         if (!found.isEmpty()) {
             section("Flow control");
-            indent(BlockedProducerReport.lines(AddressReport.fromJson(found), name));
+            indent(flowControl(found, name));
+        }
+    }
+
+    private static List<String> flowControl(List<JsonNode> addresses, String name) {
+        if (!addresses.getFirst().has("shard")) {
+            return BlockedProducerReport.lines(AddressReport.fromJson(addresses), name);
+        }
+        return addresses.stream().flatMap(each -> Stream.concat(
+                Stream.of(TerminalEscaper.escape("Shard " + each.path("shard").asString() + ":")),
+                BlockedProducerReport.lines(AddressReport.fromJson(List.of(each)), name).stream().map("  "::concat)))
+                .toList();
+    }
+
+    private void partitions(JsonNode resource) {
+        if (resource.has("shards")) {
+            table("Shards", columns("state", "messages", "message_bytes", "waiting_producers"), resource.path("shards"));
         }
     }
 }

@@ -4,6 +4,7 @@ import static io.sluicemq.cli.admin.JsonColumn.number;
 import static io.sluicemq.cli.admin.JsonColumn.text;
 
 import io.sluicemq.cli.http.HttpApiClient;
+import io.sluicemq.management.http.route.ShardRequests;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Locale;
@@ -172,6 +173,17 @@ enum ResourceKind {
             number("MAX MESSAGES", CellFormat.text("limits.max_messages")).onlyWide(),
             text("POLICY", CellFormat.text("limits.policy")).onlyWide()),
 
+    SHARDS("shard", "sh",
+            text("NAME", CellFormat.text("name")),
+            text("STATE", CellFormat.text("state")),
+            text("OWNER", CellFormat.flag("owner")),
+            number("MESSAGES", CellFormat.text("messages")),
+            number("CONNECTIONS", CellFormat.text("connections")),
+            number("SENT", CellFormat.text("sent")),
+            number("RECEIVED", CellFormat.text("received")),
+            text("URLS", CellFormat.text("urls")).onlyWide(),
+            text("REASON", CellFormat.text("reason"))),
+
     USERS("user", "u",
             text("NAME", CellFormat.text("name")),
             text("ROLE", CellFormat.text("tags")),
@@ -234,7 +246,7 @@ enum ResourceKind {
     /** Returns whether the API sorts, filters and paginates this kind. */
     boolean isPaged() {
         return switch (this) {
-            case VHOSTS, USERS, EVENTS -> false;
+            case VHOSTS, SHARDS, USERS, EVENTS -> false;
             default -> true;
         };
     }
@@ -260,6 +272,7 @@ enum ResourceKind {
             case CONSUMERS -> api.get(api.pathInHost("queues", name)).path("consumer_details");
             case CONNECTIONS -> ConnectionLookup.find(api, name);
             case CHANNELS, VHOSTS, USERS -> api.get(HttpApiClient.path(plural(), name));
+            case SHARDS -> api.get(listPath(), Map.of(ShardRequests.PARAMETER, name));
             case EVENTS -> api.get(listPath(), Map.of("kind", name, "count", "10000"));
         });
     }

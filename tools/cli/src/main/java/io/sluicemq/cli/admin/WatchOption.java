@@ -36,6 +36,7 @@ final class WatchOption {
             out.flush();
             try {
                 var _ = print.applyAsInt(api);
+                api.reportPartial(spec.commandLine().getErr());
             } catch (BrokerUnreachableException | RequestFailedException e) {
                 if (first && !Thread.currentThread().isInterrupted()) {
                     throw e;

@@ -18,6 +18,7 @@ import picocli.CommandLine.Option;
 import picocli.CommandLine.ParameterException;
 import picocli.CommandLine.Parameters;
 import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.node.ObjectNode;
 
 /**
  * {@code sluicemq why}: reports blocked producers, the limits that block them and the consumers involved.
@@ -49,6 +50,9 @@ public final class WhyBlockedCommand extends BrokerCommand {
     private @Nullable String since;
 
     @Mixin
+    private ShardOption shard;
+
+    @Mixin
     private AdminSocketOptions socket;
 
     @Mixin
@@ -67,7 +71,7 @@ public final class WhyBlockedCommand extends BrokerCommand {
             query.put("since", validDuration(since));
         }
         String path = since == null ? HttpApiClient.path("why") : HttpApiClient.path("why", "history");
-        return socket.runIfAvailable(broker, watch.repeat(api -> print(api.get(path, query))));
+        return socket.runIfAvailable(broker, watch.repeat(api -> print(shard.restrict(api).get(path, query))));
     }
 
     private String validDuration(String since) {
@@ -80,8 +84,31 @@ public final class WhyBlockedCommand extends BrokerCommand {
 
     private int print(JsonNode response) {
         output.print(response,
-                () -> since == null ? lines(response) : BlockingHistoryReport.lines(response, ZoneId.systemDefault()));
+                () -> since == null ? linesByShard(response) : BlockingHistoryReport.lines(response, ZoneId.systemDefault()));
         return 0;
+    }
+
+    /** Limits and alarms hold per shard, so each shard has a section of its own. */
+    private List<String> linesByShard(JsonNode response) {
+        if (!response.has("shards")) {
+            return lines(response);
+        }
+        List<String> lines = new ArrayList<>();
+        for (JsonNode missing : response.path("partial")) {
+            lines.add(TerminalEscaper.escape(
+                    "Shard " + missing.path("shard").asString() + " is unavailable: " + missing.path("reason").asString()));
+            lines.add("  Its messages wait until it returns, as do those for the queues whose home it is.");
+        }
+        for (JsonNode each : response.path("shards")) {
+            ObjectNode part = (ObjectNode) each.deepCopy();
+            for (String field : List.of("addresses", "waits", "links")) {
+                response.path(field).valueStream().filter(item -> item.path("shard").equals(each.path("shard")))
+                        .forEach(part.putArray(field)::add);
+            }
+            lines.add(TerminalEscaper.escape("Shard " + each.path("shard").asString() + ":"));
+            lines(part).forEach(line -> lines.add(line.isEmpty() ? line : "  " + line));
+        }
+        return lines;
     }
 
     private List<String> lines(JsonNode response) {

@@ -111,6 +111,7 @@ public final class BrokerConnectionOptions {
             return EXIT_UNREACHABLE;
         } finally {
             spec.commandLine().getOut().flush();
+            api.reportPartial(err);
             err.flush();
         }
     }

@@ -1,11 +1,14 @@
 package io.sluicemq.cli.http;
 
 import io.sluicemq.cli.text.JsonYamlCodec;
+import io.sluicemq.cli.text.TerminalEscaper;
 import io.sluicemq.management.AdminSocketClient;
 import io.sluicemq.management.AdminSocketClient.Response;
 import io.sluicemq.management.AdminSocketUnreachableException;
+import io.sluicemq.management.http.route.ShardRequests;
 import java.io.IOException;
 import java.io.InputStream;
+import java.io.PrintWriter;
 import java.net.ConnectException;
 import java.net.URI;
 import java.net.URLEncoder;
@@ -24,10 +27,12 @@ import java.security.cert.CertPathValidatorException;
 import java.security.cert.CertificateException;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
+import java.util.Set;
 import java.util.stream.Stream;
 import javax.net.ssl.SSLException;
 import org.jspecify.annotations.Nullable;
@@ -54,6 +59,9 @@ public final class HttpApiClient implements AutoCloseable {
     private final @Nullable HttpClientConfig config;
     private final @Nullable HttpClient client;
 
+    private final Set<String> partial = new LinkedHashSet<>();
+    private @Nullable String shard;
+
     /** Creates a client for the admin socket, which has no login and no default virtual host. */
     public HttpApiClient(Path data) {
         this.data = data;
@@ -69,6 +77,23 @@ public final class HttpApiClient implements AutoCloseable {
                 .followRedirects(HttpClient.Redirect.NEVER) // a redirect could leak the password
                 .connectTimeout(CONNECT_TIMEOUT);
         this.client = (config.trust() == null ? builder : builder.sslContext(config.trust())).build();
+    }
+
+    /** Warns once of the shards that the responses since the last call have lacked. */
+    public void reportPartial(PrintWriter err) {
+        partial.forEach(shards -> err.println(TerminalEscaper.escape("Partial result, without " + shards)));
+        partial.clear();
+    }
+
+    /** Restricts the following requests to one shard; null covers all. */
+    public void restrictTo(@Nullable String name) {
+        shard = name;
+    }
+
+    private String target(String path) {
+        return shard == null
+                ? path
+                : path + (path.contains("?") ? '&' : '?') + ShardRequests.PARAMETER + '=' + encoded(shard);
     }
 
     public HttpClientConfig config() {
@@ -210,20 +235,22 @@ public final class HttpApiClient implements AutoCloseable {
         });
     }
 
-    private static Response callAdminSocket(
+    private Response callAdminSocket(
             Path data, String method, String path, @Nullable JsonNode body, Map<String, String> headers) {
         if (!headers.isEmpty()) {
             throw new IllegalArgumentException("the admin socket's client sends no additional headers");
         }
         try {
-            return AdminSocketClient.request(data, method, path, body);
+            Response response = AdminSocketClient.request(data, method, target(path), body);
+            response.partial().filter(_ -> response.status() != 503).ifPresent(partial::add);
+            return response;
         } catch (AdminSocketUnreachableException e) {
             throw new RequestFailedException(503, String.valueOf(e.getMessage()));
         }
     }
 
     private HttpRequest request(String method, String path, @Nullable JsonNode body, Map<String, String> headers) {
-        HttpRequest.Builder request = HttpRequest.newBuilder(URI.create(config().url() + path))
+        HttpRequest.Builder request = HttpRequest.newBuilder(URI.create(config().url() + target(path)))
                 .timeout(RESPONSE_TIMEOUT)
                 .header("Authorization", config().authorization())
                 .header("Accept", "application/json");
@@ -246,6 +273,9 @@ public final class HttpApiClient implements AutoCloseable {
             HttpResponse<T> response = Objects.requireNonNull(client).send(request, handler);
             if (response.statusCode() == UPGRADE_REQUIRED) {
                 throw new IOException("the port is a messaging listener, which accepts only a WebSocket");
+            }
+            if (response.statusCode() != 503) { // whose reason names the shards
+                response.headers().firstValue(ShardRequests.PARTIAL_HEADER).ifPresent(partial::add);
             }
             return response;
         } catch (InterruptedException e) {
@@ -316,10 +346,10 @@ public final class HttpApiClient implements AutoCloseable {
 
     private Response parse(int status, byte[] body) {
         if (status == 204 || body.length == 0 && status < 300) {
-            return new Response(status, JsonYamlCodec.object());
+            return new Response(status, JsonYamlCodec.object(), Optional.empty());
         }
         try {
-            return new Response(status, JsonYamlCodec.read(body));
+            return new Response(status, JsonYamlCodec.read(body), Optional.empty());
         } catch (JacksonException e) {
             throw new RequestFailedException(status,
                     "the server at " + config().url() + " is not SluiceMQ: HTTP " + status

@@ -1,0 +1,109 @@
+package io.sluicemq.management.http.shard;
+
+import io.sluicemq.management.http.route.ApiException;
+import io.sluicemq.management.http.route.ApiJson;
+import io.sluicemq.management.http.route.ApiRequest;
+import io.sluicemq.management.http.route.ApiResponse;
+import io.sluicemq.management.http.route.ColumnSelection;
+import io.sluicemq.management.http.route.ListPaginator;
+import io.sluicemq.management.http.route.ShardRequests;
+import java.io.IOException;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.function.BiConsumer;
+import org.jspecify.annotations.Nullable;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.node.ObjectNode;
+
+/**
+ * Serves one request for a paged list over all shards. The order can depend on sums, so it first merges the sort keys of
+ * all items. It then fetches the rows of the requested page in batches, as the client reads them.
+ */
+final class ListMerger {
+
+    private static final int BATCH_SIZE = 500;
+
+    /**
+     * @param id the identity on its shards
+     * @param mergedId the identity in the merged list
+     */
+    private record Item(String id, String mergedId, String name, JsonNode key) {
+
+        Comparable<?> sortKey() {
+            return key.isNumber() ? (Comparable<?>) key.asDouble() : key.asString("");
+        }
+    }
+
+    private final ApiRequest call;
+    private final ShardRequests shards;
+    private final boolean summed;
+    private final Map<String, JsonNode> batch = new HashMap<>();
+    private List<Item> page = List.of();
+    private int written;
+
+    /** @param summed whether equal items of several shards are one row; otherwise each row names its shard */
+    ListMerger(ApiRequest call, ShardRequests shards, boolean summed) {
+        this.call = call;
+        this.shards = shards;
+        this.summed = summed;
+    }
+
+    ApiResponse respond() {
+        String sort = Objects.requireNonNullElse(call.query("sort"), "");
+        Map<String, Item> items = new HashMap<>();
+        gather(ApiJson.object(), (id, entry) -> items.merge(id,
+                new Item(entry.get(0).asString(), id, entry.get(1).asString(), entry.get(2)),
+                (known, next) -> new Item(known.id, id, known.name, JsonMerger.merge(sort, known.key, next.key))));
+        ListPaginator.Page<Item> selected = new ListPaginator<Item>(Item::name).orderBy(Item::sortKey)
+                .id(Item::mergedId).key(sort, Item::sortKey).page(call, new ArrayList<>(items.values()));
+        page = selected.items();
+        fetchBatch();
+        ApiResponse.BodyWriter body =
+                Objects.requireNonNull(selected.toResponse(this::nextRow, ColumnSelection.of(call)).stream());
+        return ApiResponse.streamedJson(out -> {
+            try {
+                body.writeTo(out);
+            } catch (ApiException e) {
+                throw new IOException(e.getMessage(), e);
+            }
+        });
+    }
+
+    /** Passes on each entry of each shard with its merged ID, and parses one shard's response at a time. */
+    private void gather(ObjectNode body, BiConsumer<String, JsonNode> visitor) {
+        shards.gather(shards.origin().withBody(body), true).forEach((shard, response) -> {
+            Map<String, Integer> seen = new HashMap<>(); // two consumers of a connection can have the same tag
+            for (JsonNode entry : ApiJson.readAny(response.body())) {
+                String id = entry.get(0).asString();
+                if (entry.get(1) instanceof ObjectNode row) {
+                    JsonMerger.label("", summed ? row : row.put("shard", shard), shard);
+                }
+                visitor.accept(summed ? id : id + '\0' + shard + '\0' + seen.merge(id, 1, Integer::sum), entry);
+            }
+        });
+    }
+
+    private void fetchBatch() {
+        batch.clear();
+        ObjectNode body = ApiJson.object();
+        page.stream().skip(written).limit(BATCH_SIZE).forEach(item -> body.withArrayProperty("ids").add(item.id));
+        if (!body.isEmpty()) {
+            gather(body, (id, entry) -> batch.merge(id, entry.get(1), (a, b) -> JsonMerger.merge("", a, b)));
+        }
+    }
+
+    private @Nullable ObjectNode nextRow(Item item) {
+        if (written > 0 && written % BATCH_SIZE == 0) {
+            int missing = shards.missing().size();
+            fetchBatch();
+            if (shards.missing().size() > missing) { // too late for the header that marks a partial result
+                throw shards.unavailable("the list is incomplete");
+            }
+        }
+        written++;
+        return batch.get(item.mergedId) instanceof JsonNode row ? (ObjectNode) JsonMerger.complete(row) : null;
+    }
+}

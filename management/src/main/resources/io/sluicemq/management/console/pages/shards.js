@@ -1,0 +1,45 @@
+// The state of each shard, and the parts of a queue or topic.
+
+import {h} from '../dom.js';
+import * as api from '../api.js';
+import * as f from '../format.js';
+import {chip, panel, table, title} from '../components.js';
+
+const SEVERITIES = {running: 'good', draining: 'warn', drained: 'neutral', unavailable: 'bad'};
+
+const count = (name, field) => ({name, number: true, cell: each => each[field] === undefined ? '' : f.count(each[field])});
+
+export const shards = {
+    title: () => 'Shards',
+
+    load: (context, signal) => api.get('/api/shards', signal),
+
+    view: rows => [
+        title('Shards'),
+        panel('All shards', table({
+            caption: 'Shards', rows, key: each => each.name,
+            columns: [
+                {name: 'Name', cell: each => each.name + (each.owner ? ' (owner)' : '')},
+                {name: 'State', cell: each => chip(SEVERITIES[each.state], each.state)},
+                count('Messages', 'messages'),
+                count('Connections', 'connections'),
+                count('Sent to shards', 'sent'),
+                count('Received from shards', 'received'),
+                {name: 'URLs', wide: true, cell: each => each.urls.join(', ')},
+                {name: 'Reason', cell: each => h('span', {class: 'text'}, each.reason)},
+            ],
+        })),
+    ],
+};
+
+/** Returns nothing without shards. */
+export const partitionsPanel = info => info.shards && panel('Shards', table({
+    caption: 'Messages by shard', rows: info.shards, key: each => each.shard,
+    columns: [
+        {name: 'State', cell: each => each.state},
+        count('Messages', 'messages'),
+        {name: 'Size', number: true, cell: each => f.bytes(each.message_bytes)},
+        'consumers' in info ? count('Consumers', 'consumers') : count('Producers', 'producers'),
+        count('Blocked producers', 'waiting_producers'),
+    ],
+}));
