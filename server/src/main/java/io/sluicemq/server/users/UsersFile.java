@@ -17,12 +17,16 @@ import java.io.IOException;
 import java.nio.channels.FileChannel;
 import java.nio.channels.FileLock;
 import java.nio.charset.StandardCharsets;
+import java.nio.file.FileSystemException;
 import java.nio.file.Files;
+import java.nio.file.LinkOption;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
 import java.nio.file.attribute.FileAttribute;
+import java.nio.file.attribute.FileOwnerAttributeView;
 import java.nio.file.attribute.PosixFilePermission;
 import java.nio.file.attribute.PosixFilePermissions;
+import java.nio.file.attribute.UserPrincipal;
 import java.util.ArrayList;
 import java.util.Base64;
 import java.util.List;
@@ -200,8 +204,10 @@ public final class UsersFile {
             Files.createDirectories(dir);
         }
         synchronized (UPDATE_LOCK) {
-            try (FileChannel lockFile = open(target.resolveSibling(target.getFileName() + LOCK));
-                    FileLock lock = lockFile.lock()) {
+            Path lockPath = target.resolveSibling(target.getFileName() + LOCK);
+            try (FileChannel lockFile = open(lockPath); FileLock lock = lockFile.lock()) {
+                UserPrincipal owner = Files.getOwner(exists() ? target : dir);
+                giveTo(owner, lockPath);
                 UsersFileContents before = exists() ? read() : UsersFileContents.empty();
                 UsersFileContents after = change.apply(before);
                 if (!lock.isValid()) {
@@ -209,8 +215,22 @@ public final class UsersFile {
                 }
                 if (!after.equals(before) || !exists()) {
                     replace(target, text(after));
+                    giveTo(owner, target);
                 }
                 return after;
+            }
+        }
+    }
+
+    /** Only a file's owner can read it, so a file that root has written would keep the broker's user out. */
+    private static void giveTo(UserPrincipal owner, Path file) throws IOException {
+        FileOwnerAttributeView view =
+                Files.getFileAttributeView(file, FileOwnerAttributeView.class, LinkOption.NOFOLLOW_LINKS);
+        if (view.getOwner().getName().equals("root") && !view.getOwner().equals(owner)) {
+            try {
+                view.setOwner(owner);
+            } catch (FileSystemException e) {
+                // Root in a container may lack this capability, and then runs the broker itself.
             }
         }
     }

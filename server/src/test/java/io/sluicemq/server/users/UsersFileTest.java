@@ -4,6 +4,7 @@ import static io.sluicemq.api.users.AccountKind.USER;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assertions.catchThrowableOfType;
+import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import io.sluicemq.api.users.AdminRole;
 import io.sluicemq.api.users.UserLimit;
@@ -95,6 +96,18 @@ class UsersFileTest {
         assertThat(file.isAccessibleToOthers()).isTrue();
         file.change(users -> users.with(USER, List.of(user("bob"))));
         assertThat(file.isAccessibleToOthers()).isFalse();
+    }
+
+    @Test
+    void shouldGiveTheFilesThatRootWritesToTheOwnerOfTheDirectory() throws Exception {
+        assumeTrue(System.getProperty("user.name").equals("root"), "Only root can change the owner of a file");
+        Path data = Files.createDirectory(dir.resolve("service"));
+        Files.setAttribute(data, "unix:uid", 990);
+
+        new UsersFile(data.resolve("users.yaml")).change(users -> users.with(USER, List.of(user("ann"))));
+
+        assertThat(Files.getAttribute(data.resolve("users.yaml"), "unix:uid")).isEqualTo(990);
+        assertThat(Files.getAttribute(data.resolve("users.yaml.lock"), "unix:uid")).isEqualTo(990);
     }
 
     @Test
