@@ -10,7 +10,7 @@
     <relativePath>../../pom.xml</relativePath>
   </parent>
   <artifactId>sluicemq-junit</artifactId>
-  <description>A JUnit 5 and 6 extension that starts an embedded broker.</description>
+  <description>A JUnit 5 and 6 extension that starts a broker, for Java 17 or newer.</description>
   <properties>
     <!-- Compiled and tested with JUnit 5, and tested with JUnit 6 by test/interop. -->
     <junit.version>5.13.4</junit.version>
@@ -32,6 +32,11 @@
       <scope>test</scope>
     </dependency>
     <dependency>
+      <groupId>org.awaitility</groupId>
+      <artifactId>awaitility</artifactId>
+      <scope>test</scope>
+    </dependency>
+    <dependency>
       <groupId>com.rabbitmq</groupId>
       <artifactId>amqp-client</artifactId>
       <scope>test</scope>
@@ -42,4 +47,21 @@
       <scope>test</scope>
     </dependency>
   </dependencies>
+  <build>
+    <plugins>
+      <plugin>
+        <groupId>org.apache.maven.plugins</groupId>
+        <artifactId>maven-compiler-plugin</artifactId>
+        <executions>
+          <execution>
+            <id>default-compile</id>
+            <configuration>
+              <!-- Applications on Java 17 load these classes. -->
+              <release>17</release>
+            </configuration>
+          </execution>
+        </executions>
+      </plugin>
+    </plugins>
+  </build>
 </project>

@@ -1,7 +1,5 @@
 package io.sluicemq.junit;
 
-import io.sluicemq.server.SluiceMQ;
-import io.sluicemq.server.SluiceMQBuilder;
 import java.net.URI;
 import java.util.HashSet;
 import java.util.Set;
@@ -37,8 +35,12 @@ import org.junit.jupiter.api.extension.ParameterResolver;
  * }
  * }</pre>
  *
- * <p>Resolves parameters of type {@link SluiceMQ} or annotated with {@link AmqpUri}. Prints the broker's counters to
- * standard error when a test fails. Thread-safe: the broker runs while any test context is active.
+ * <p>On Java 25, the broker is embedded. On Java 17 to 24, it is a child process, which needs an installed Java 25. The
+ * system property {@code sluicemq.home} selects a child process that uses the libraries of that installation.
+ *
+ * <p>Resolves parameters that have the type {@link TestBroker} or the annotation {@link AmqpUri}, and, for an embedded
+ * broker, the type {@link io.sluicemq.server.SluiceMQ}. Prints the broker's counters to standard error when a test fails.
+ * Thread-safe: the broker runs while any test context is active.
  */
 public final class SluiceMQExtension
         implements BeforeAllCallback,
@@ -48,30 +50,33 @@ public final class SluiceMQExtension
         AfterAllCallback,
         ParameterResolver {
 
-    private final Consumer<SluiceMQBuilder> options;
+    /** A name, because Java 17 cannot load the class. */
+    private static final String EMBEDDED_TYPE = "io.sluicemq.server.SluiceMQ";
+
+    private final Consumer<TestBrokerOptions> options;
     private final Set<String> activeContexts = new HashSet<>();
-    private @Nullable SluiceMQ broker;
+    private @Nullable TestBroker broker;
 
     /** Uses the default options; for {@code @ExtendWith}. */
     public SluiceMQExtension() {
-        this(builder -> {});
+        this(defaults -> {});
     }
 
-    private SluiceMQExtension(Consumer<SluiceMQBuilder> options) {
+    private SluiceMQExtension(Consumer<TestBrokerOptions> options) {
         this.options = options;
     }
 
     /**
      * Uses custom options; for {@code @RegisterExtension}.
      *
-     * @param options called before each start with a builder whose port is 0
+     * @param options called before each start
      */
-    public static SluiceMQExtension with(Consumer<SluiceMQBuilder> options) {
+    public static SluiceMQExtension with(Consumer<TestBrokerOptions> options) {
         return new SluiceMQExtension(options);
     }
 
     /** Returns the broker; throws {@link IllegalStateException} if it is not running. */
-    public synchronized SluiceMQ broker() {
+    public synchronized TestBroker broker() {
         if (broker == null) {
             throw new IllegalStateException(
                     "the broker runs only during the tests that its extension was registered for");
@@ -79,7 +84,7 @@ public final class SluiceMQExtension
         return broker;
     }
 
-    /** {@link SluiceMQ#amqpUri()} of the broker. */
+    /** {@link TestBroker#amqpUri()} of the broker. */
     public String amqpUri() {
         return broker().amqpUri();
     }
@@ -106,46 +111,47 @@ public final class SluiceMQExtension
 
     private synchronized void enter(ExtensionContext context) {
         if (broker == null) {
-            SluiceMQBuilder builder = SluiceMQ.builder().port(0);
-            options.accept(builder);
-            broker = builder.start();
+            broker = TestBroker.start(options);
         }
         activeContexts.add(context.getUniqueId());
     }
 
     private synchronized void leave(ExtensionContext context) {
         if (activeContexts.remove(context.getUniqueId()) && activeContexts.isEmpty()) {
-            SluiceMQ last = broker();
+            TestBroker last = broker();
             broker = null;
-            last.stop();
+            last.control.stop();
         }
     }
 
     @Override
     public void afterTestExecution(ExtensionContext context) {
         if (context.getExecutionException().isPresent()) {
-            System.err.println(
-                    context.getDisplayName() + " failed; " + broker().amqpUri() + " has " + broker().counters());
+            System.err.println(context.getDisplayName() + " failed; " + broker().amqpUri() + " has "
+                    + broker().control.call(BrokerControl.Request.DESCRIBE_COUNTERS));
         }
     }
 
     @Override
     public boolean supportsParameter(ParameterContext parameter, ExtensionContext context) {
         Class<?> type = parameter.getParameter().getType();
-        return type == SluiceMQ.class
+        return type == TestBroker.class || type.getName().equals(EMBEDDED_TYPE)
                 || parameter.isAnnotated(AmqpUri.class) && (type == String.class || type == URI.class);
     }
 
     @Override
     public Object resolveParameter(ParameterContext parameter, ExtensionContext context) {
-        SluiceMQ running;
+        TestBroker running;
         try {
             running = broker();
         } catch (IllegalStateException e) {
             throw new ParameterResolutionException(String.valueOf(e.getMessage()), e);
         }
         Class<?> type = parameter.getParameter().getType();
-        if (type == SluiceMQ.class) {
+        if (type.getName().equals(EMBEDDED_TYPE)) {
+            return TestBroker.requireEmbedded(running.control).broker();
+        }
+        if (type == TestBroker.class) {
             return running;
         }
         return type == URI.class ? URI.create(running.amqpUri()) : running.amqpUri();
