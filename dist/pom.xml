@@ -10,7 +10,7 @@
     <relativePath>../pom.xml</relativePath>
   </parent>
   <artifactId>sluicemq-dist</artifactId>
-  <description>The launcher, the archive and the Debian package.</description>
+  <description>The launcher, the archives and the Debian package.</description>
   <properties>
     <integration.forks>2</integration.forks>
     <test.module.flags>-Dtest.fork=${surefire.forkNumber}</test.module.flags>
@@ -87,80 +87,11 @@
             <configuration>
               <finalName>sluicemq-${project.version}</finalName>
               <appendAssemblyId>false</appendAssemblyId>
+              <attach>false</attach>
               <tarLongFileMode>posix</tarLongFileMode>
               <descriptors>
                 <descriptor>src/main/assembly/archive.xml</descriptor>
               </descriptors>
-            </configuration>
-          </execution>
-        </executions>
-      </plugin>
-      <plugin>
-        <groupId>org.vafer</groupId>
-        <artifactId>jdeb</artifactId>
-        <version>1.14</version>
-        <executions>
-          <execution>
-            <id>deb</id>
-            <phase>package</phase>
-            <goals>
-              <goal>jdeb</goal>
-            </goals>
-            <configuration>
-              <deb>${project.build.directory}/sluicemq_${project.version}_all.deb</deb>
-              <controlDir>${project.basedir}/src/deb/control</controlDir>
-              <attach>false</attach>
-              <verbose>false</verbose>
-              <snapshotExpand>false</snapshotExpand>
-              <dataSet>
-                <data>
-                  <src>${project.build.directory}/sluicemq-${project.version}.tar.gz</src>
-                  <type>archive</type>
-                  <excludes>sluicemq-*/conf/sluicemq.yaml,sluicemq-*/docs/**,sluicemq-*/extras/**,sluicemq-*/examples/**,sluicemq-*/*.md,sluicemq-*/LICENSE</excludes>
-                  <mapper>
-                    <type>perm</type>
-                    <strip>1</strip>
-                    <prefix>/usr/share/sluicemq</prefix>
-                  </mapper>
-                </data>
-                <data>
-                  <src>${project.build.directory}/sluicemq-${project.version}.tar.gz</src>
-                  <type>archive</type>
-                  <includes>sluicemq-*/docs/**,sluicemq-*/*.md,sluicemq-*/LICENSE</includes>
-                  <mapper>
-                    <type>perm</type>
-                    <strip>1</strip>
-                    <prefix>/usr/share/doc/sluicemq</prefix>
-                  </mapper>
-                </data>
-                <data>
-                  <src>${project.basedir}/src/main/conf/sluicemq.yaml</src>
-                  <type>file</type>
-                  <dst>/etc/sluicemq/sluicemq.yaml</dst>
-                </data>
-                <data>
-                  <src>${project.basedir}/src/deb/default</src>
-                  <type>file</type>
-                  <dst>/etc/default/sluicemq</dst>
-                </data>
-                <data>
-                  <src>${maven.multiModuleProjectDirectory}/dist/extras/systemd/sluicemq.service</src>
-                  <type>file</type>
-                  <dst>/lib/systemd/system/sluicemq.service</dst>
-                </data>
-                <data>
-                  <type>link</type>
-                  <linkName>/usr/bin/sluicemq</linkName>
-                  <linkTarget>/usr/share/sluicemq/bin/sluicemq</linkTarget>
-                  <symlink>true</symlink>
-                </data>
-                <data>
-                  <type>template</type>
-                  <paths>
-                    <path>/var/lib/sluicemq</path>
-                  </paths>
-                </data>
-              </dataSet>
             </configuration>
           </execution>
         </executions>
@@ -183,6 +114,103 @@
                 <goals>
                   <goal>makeBom</goal>
                 </goals>
+              </execution>
+            </executions>
+          </plugin>
+        </plugins>
+      </build>
+    </profile>
+    <profile>
+      <!-- dist/release creates target/runtime first, and sets deb.version and deb.architecture. -->
+      <id>release</id>
+      <build>
+        <plugins>
+          <plugin>
+            <groupId>org.apache.maven.plugins</groupId>
+            <artifactId>maven-assembly-plugin</artifactId>
+            <executions>
+              <execution>
+                <id>linux</id>
+                <phase>package</phase>
+                <goals>
+                  <goal>single</goal>
+                </goals>
+                <configuration>
+                  <finalName>sluicemq-${project.version}</finalName>
+                  <attach>false</attach>
+                  <tarLongFileMode>posix</tarLongFileMode>
+                  <descriptors>
+                    <descriptor>src/main/assembly/linux.xml</descriptor>
+                  </descriptors>
+                </configuration>
+              </execution>
+            </executions>
+          </plugin>
+          <plugin>
+            <groupId>org.vafer</groupId>
+            <artifactId>jdeb</artifactId>
+            <version>1.14</version>
+            <executions>
+              <execution>
+                <id>deb</id>
+                <phase>package</phase>
+                <goals>
+                  <goal>jdeb</goal>
+                </goals>
+                <configuration>
+                  <deb>${project.build.directory}/sluicemq.deb</deb>
+                  <controlDir>${project.basedir}/src/deb/control</controlDir>
+                  <attach>false</attach>
+                  <snapshotExpand>false</snapshotExpand>
+                  <dataSet>
+                    <data>
+                      <src>${project.build.directory}/sluicemq-${project.version}-linux.tar.gz</src>
+                      <type>archive</type>
+                      <excludes>sluicemq-*/docs/**,sluicemq-*/*.md,sluicemq-*/LICENSE</excludes>
+                      <mapper>
+                        <type>perm</type>
+                        <strip>1</strip>
+                        <prefix>/usr/share/sluicemq</prefix>
+                      </mapper>
+                    </data>
+                    <data>
+                      <src>${project.build.directory}/sluicemq-${project.version}-linux.tar.gz</src>
+                      <type>archive</type>
+                      <includes>sluicemq-*/docs/**,sluicemq-*/*.md,sluicemq-*/LICENSE</includes>
+                      <mapper>
+                        <type>perm</type>
+                        <strip>1</strip>
+                        <prefix>/usr/share/doc/sluicemq</prefix>
+                      </mapper>
+                    </data>
+                    <data>
+                      <src>${project.basedir}/src/main/conf/sluicemq.yaml</src>
+                      <type>file</type>
+                      <dst>/etc/sluicemq/sluicemq.yaml</dst>
+                    </data>
+                    <data>
+                      <src>${project.basedir}/src/deb/default</src>
+                      <type>file</type>
+                      <dst>/etc/default/sluicemq</dst>
+                    </data>
+                    <data>
+                      <src>${project.basedir}/extras/systemd/sluicemq.service</src>
+                      <type>file</type>
+                      <dst>/usr/lib/systemd/system/sluicemq.service</dst>
+                    </data>
+                    <data>
+                      <type>link</type>
+                      <linkName>/usr/bin/sluicemq</linkName>
+                      <linkTarget>/usr/share/sluicemq/bin/sluicemq</linkTarget>
+                      <symlink>true</symlink>
+                    </data>
+                    <data>
+                      <src>${project.basedir}/src/deb/copyright</src>
+                      <type>file</type>
+                      <dst>/usr/share/doc/sluicemq/copyright</dst>
+                    </data>
+                  </dataSet>
+                </configuration>
               </execution>
             </executions>
           </plugin>

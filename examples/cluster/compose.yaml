@@ -1,34 +1,38 @@
 # NOT RUN by the build, which has no container runtime. Build the image with extras/docker/Dockerfile, then:
 #
 #   sh certificates.sh a b c
-#   docker compose run --rm a user add app --all --data /var/lib/sluicemq
+#   openssl rand -hex 16 > tls/password
 #   docker compose up -d
-#   docker compose exec a /opt/sluicemq/bin/sluicemq cluster init --data /var/lib/sluicemq
+#   docker compose exec a sluicemq cluster init --data /var/lib/sluicemq
 #
-# Clients connect as app to ports 5672 to 5674.
+# Log in as admin with that password. Clients connect to ports 5672 to 5674; the consoles are on 15672 to 15674.
+x-user: &user
+  SLUICEMQ_USER: admin
+  SLUICEMQ_PASSWORD_FILE: /run/secrets/password
+
 x-node: &node
   image: sluicemq
   restart: unless-stopped
   stop_grace_period: 30s
   mem_limit: 1g
   configs: [{source: sluicemq, target: /etc/sluicemq/sluicemq.yaml}]
-  secrets: [ca.pem, node.pem, node.key]
+  secrets: [ca.pem, node.pem, node.key, password]
 
 services:
   a:
     <<: *node
-    environment: {SLUICEMQ__CLUSTER__NODE: a}
-    ports: ["127.0.0.1:5672:5672"]
+    environment: {<<: *user, SLUICEMQ__CLUSTER__NODE: a}
+    ports: ["127.0.0.1:5672:5672", "127.0.0.1:15672:15672"]
     volumes: ["a:/var/lib/sluicemq"]
   b:
     <<: *node
-    environment: {SLUICEMQ__CLUSTER__NODE: b}
-    ports: ["127.0.0.1:5673:5672"]
+    environment: {<<: *user, SLUICEMQ__CLUSTER__NODE: b}
+    ports: ["127.0.0.1:5673:5672", "127.0.0.1:15673:15672"]
     volumes: ["b:/var/lib/sluicemq"]
   c:
     <<: *node
-    environment: {SLUICEMQ__CLUSTER__NODE: c}
-    ports: ["127.0.0.1:5674:5672"]
+    environment: {<<: *user, SLUICEMQ__CLUSTER__NODE: c}
+    ports: ["127.0.0.1:5674:5672", "127.0.0.1:15674:15672"]
     volumes: ["c:/var/lib/sluicemq"]
 
 volumes: {a: {}, b: {}, c: {}}
@@ -37,6 +41,7 @@ secrets:
   ca.pem: {file: tls/ca.pem}
   node.pem: {file: tls/node.pem}
   node.key: {file: tls/node.key}
+  password: {file: tls/password}
 
 configs:
   sluicemq:

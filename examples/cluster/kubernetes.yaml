@@ -2,16 +2,16 @@
 #
 #   sh certificates.sh sluicemq-0.sluicemq-nodes sluicemq-1.sluicemq-nodes sluicemq-2.sluicemq-nodes
 #   kubectl create secret generic sluicemq-tls --from-file=tls/ca.pem --from-file=tls/node.pem --from-file=tls/node.key
+#   kubectl create secret generic sluicemq-admin --from-literal=user=admin --from-literal=password="$(openssl rand -hex 16)"
 #   kubectl apply -f kubernetes.yaml
-#   kubectl exec sluicemq-0 -- /opt/sluicemq/bin/sluicemq cluster init --data /var/lib/sluicemq   # once all pods run
+#   kubectl exec sluicemq-0 -- sluicemq cluster init --data /var/lib/sluicemq   # once all pods run
 #
-# Clients outside the pods need a user; see docs/guides/security.md.
+# The secret sluicemq-admin holds the first user. It applies only to empty volumes; see docs/guides/installation.md.
 apiVersion: v1
 kind: ConfigMap
 metadata: {name: sluicemq}
 data:
   sluicemq.yaml: |
-    http: {host: 0.0.0.0}
     cluster:
       host: 0.0.0.0
       nodes:
@@ -64,6 +64,8 @@ spec:
           image: sluicemq
           env:
             - {name: SLUICEMQ__CLUSTER__NODE, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
+            - {name: SLUICEMQ_USER_FILE, value: /admin/user}
+            - {name: SLUICEMQ_PASSWORD_FILE, value: /admin/password}
           resources: {limits: {memory: 1Gi}}
           # A node verifies all its files before it opens the HTTP port.
           startupProbe: {httpGet: {path: /health/live, port: 15672}, periodSeconds: 2, failureThreshold: 900}
@@ -73,9 +75,11 @@ spec:
             - {name: data, mountPath: /var/lib/sluicemq}
             - {name: config, mountPath: /etc/sluicemq}
             - {name: tls, mountPath: /tls}
+            - {name: admin, mountPath: /admin}
       volumes:
         - {name: config, configMap: {name: sluicemq}}
         - {name: tls, secret: {secretName: sluicemq-tls, defaultMode: 0440}}
+        - {name: admin, secret: {secretName: sluicemq-admin, defaultMode: 0440}}
   volumeClaimTemplates:
     - metadata: {name: data}
       spec: {accessModes: [ReadWriteOnce], resources: {requests: {storage: 20Gi}}}

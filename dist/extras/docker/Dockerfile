@@ -1,23 +1,26 @@
-# SluiceMQ container image. Run `mvn package` in a checkout, then:
+# The SluiceMQ container image; see docs/guides/installation.md. Build it in an unpacked archive:
 #
-#   docker build -f dist/extras/docker/Dockerfile -t sluicemq .
-#   docker run -p 5672:5672 -v sluicemq:/var/lib/sluicemq -v ./sluicemq.yaml:/etc/sluicemq/sluicemq.yaml:ro sluicemq
-#
-# Override configuration keys with -e SLUICEMQ__LIMITS__HEARTBEAT=30s. The heap uses half of the --memory limit.
+#   docker build -f extras/docker/Dockerfile -t sluicemq .
 FROM eclipse-temurin:25-jre
-ADD dist/target/sluicemq-*.tar.gz /opt/
-RUN mv /opt/sluicemq-* /opt/sluicemq \
-    && groupadd --system --gid 990 sluicemq \
+RUN apt-get update && apt-get install -y --no-install-recommends curl && rm -rf /var/lib/apt/lists/*
+COPY bin /opt/sluicemq/bin
+COPY lib /opt/sluicemq/lib
+COPY extras/docker/entrypoint /opt/sluicemq/extras/docker/
+COPY LICENSE THIRD-PARTY-NOTICES.md /opt/sluicemq/
+COPY conf/sluicemq.yaml /etc/sluicemq/
+# The image runs on other processors than the one that builds it, so its AOT cache must hold no machine code.
+RUN groupadd --system --gid 990 sluicemq \
     && useradd --system --uid 990 --gid 990 --home-dir /var/lib/sluicemq --shell /usr/sbin/nologin sluicemq \
-    && mkdir -p /etc/sluicemq /var/lib/sluicemq \
-    && cp /opt/sluicemq/conf/sluicemq.yaml /etc/sluicemq/ \
-    && chown sluicemq:sluicemq /var/lib/sluicemq \
-    && /opt/sluicemq/bin/sluicemq aot-cache
-USER sluicemq
+    && install -d -o sluicemq -g sluicemq /var/lib/sluicemq \
+    && ln -s /opt/sluicemq/bin/sluicemq /usr/local/bin/ \
+    && JAVA_OPTS='-XX:+UnlockDiagnosticVMOptions -XX:-AOTAdapterCaching' sluicemq aot-cache
+USER 990:990
 WORKDIR /var/lib/sluicemq
 VOLUME /var/lib/sluicemq
-EXPOSE 5672
-# The default user guest is restricted to loopback, so configure users for clients outside the container.
-ENV SLUICEMQ__LISTENERS__AMQP__HOST=0.0.0.0
-ENTRYPOINT ["/opt/sluicemq/bin/sluicemq"]
-CMD ["serve", "--config", "/etc/sluicemq/sluicemq.yaml", "--data", "/var/lib/sluicemq"]
+EXPOSE 5672 15672
+ENV SLUICEMQ__DATA=/var/lib/sluicemq SLUICEMQ__LISTENERS__AMQP__HOST=0.0.0.0 SLUICEMQ__HTTP__HOST=0.0.0.0
+# The admin socket works with any HTTP port or TLS setting. The start period allows for the recovery of a large journal.
+HEALTHCHECK --interval=10s --timeout=10s --start-period=30m \
+    CMD curl --fail --silent --show-error --unix-socket "$SLUICEMQ__DATA/admin.sock" http://localhost/health/live
+ENTRYPOINT ["/opt/sluicemq/extras/docker/entrypoint"]
+CMD ["serve", "--config", "/etc/sluicemq/sluicemq.yaml"]

@@ -1,4 +1,4 @@
-<!-- The contents of sluicemq-VERSION.tar.gz. -->
+<!-- sluicemq-VERSION.tar.gz, which needs an installed Java. -->
 <assembly xmlns="http://maven.apache.org/ASSEMBLY/2.2.0"
           xmlns:xsi="http://www.w3.org/2001/XMLSchema-instance"
           xsi:schemaLocation="http://maven.apache.org/ASSEMBLY/2.2.0 http://maven.apache.org/xsd/assembly-2.2.0.xsd">
@@ -7,78 +7,7 @@
     <format>tar.gz</format>
   </formats>
   <baseDirectory>sluicemq-${project.version}</baseDirectory>
-  <dependencySets>
-    <dependencySet>
-      <outputDirectory>lib</outputDirectory>
-      <outputFileNameMapping>${artifact.artifactId}-${artifact.baseVersion}${dashClassifier?}.${artifact.extension}</outputFileNameMapping>
-      <fileMode>0644</fileMode>
-    </dependencySet>
-    <!-- The tools that ToolLoader loads. -->
-    <dependencySet>
-      <scope>provided</scope>
-      <useProjectArtifact>false</useProjectArtifact>
-      <outputDirectory>lib</outputDirectory>
-      <outputFileNameMapping>${artifact.artifactId}-${artifact.baseVersion}${dashClassifier?}.${artifact.extension}</outputFileNameMapping>
-      <fileMode>0644</fileMode>
-    </dependencySet>
-  </dependencySets>
-  <fileSets>
-    <fileSet>
-      <directory>src/main/conf</directory>
-      <outputDirectory>conf</outputDirectory>
-      <fileMode>0644</fileMode>
-      <directoryMode>0755</directoryMode>
-    </fileSet>
-    <fileSet>
-      <directory>${maven.multiModuleProjectDirectory}/docs</directory>
-      <outputDirectory>docs</outputDirectory>
-      <fileMode>0644</fileMode>
-      <directoryMode>0755</directoryMode>
-    </fileSet>
-    <fileSet>
-      <directory>${maven.multiModuleProjectDirectory}/examples</directory>
-      <outputDirectory>examples</outputDirectory>
-      <excludes>
-        <exclude>*/run</exclude>
-        <exclude>*/target/**</exclude>
-      </excludes>
-      <fileMode>0644</fileMode>
-      <directoryMode>0755</directoryMode>
-    </fileSet>
-    <fileSet>
-      <directory>${maven.multiModuleProjectDirectory}/examples</directory>
-      <outputDirectory>examples</outputDirectory>
-      <includes>
-        <include>*/run</include>
-      </includes>
-      <fileMode>0755</fileMode>
-      <directoryMode>0755</directoryMode>
-    </fileSet>
-    <fileSet>
-      <directory>${maven.multiModuleProjectDirectory}/dist/extras</directory>
-      <outputDirectory>extras</outputDirectory>
-      <fileMode>0644</fileMode>
-      <directoryMode>0755</directoryMode>
-    </fileSet>
-    <fileSet>
-      <directory>${maven.multiModuleProjectDirectory}</directory>
-      <outputDirectory/>
-      <includes>
-        <include>README.md</include>
-        <include>CHANGELOG.md</include>
-        <include>CONTRIBUTING.md</include>
-        <include>SECURITY.md</include>
-        <include>THIRD-PARTY-NOTICES.md</include>
-        <include>LICENSE</include>
-      </includes>
-      <fileMode>0644</fileMode>
-    </fileSet>
-  </fileSets>
-  <files>
-    <file>
-      <source>${maven.multiModuleProjectDirectory}/bin/sluicemq</source>
-      <outputDirectory>bin</outputDirectory>
-      <fileMode>0755</fileMode>
-    </file>
-  </files>
+  <componentDescriptors>
+    <componentDescriptor>contents.xml</componentDescriptor>
+  </componentDescriptors>
 </assembly>

@@ -97,6 +97,17 @@ class ArchiveIT {
     }
 
     @Test
+    void shouldPreferItsOwnRuntimeToJavaHome() throws Exception {
+        Path other = Files.createDirectories(temp.resolve("with runtime/bin")).getParent();
+        Path copy = Files.copy(Path.of(script()), other.resolve("bin/sluicemq"), StandardCopyOption.COPY_ATTRIBUTES);
+        Files.createSymbolicLink(other.resolve("lib"), home.resolve("lib"));
+        Files.move(fakeJava("25.0.1"), other.resolve("runtime"));
+
+        assertThat(ScriptRunner.run(elsewhere, Map.of("JAVA_HOME", JAVA), copy.toString(), "--version").exitCode())
+                .isEqualTo(99);
+    }
+
+    @Test
     void shouldUseJavaFromPath() throws Exception {
         Map<String, String> environment = Map.of("PATH", JAVA + "/bin:/usr/bin:/bin");
         assertPrintsVersion(ScriptRunner.run(elsewhere, environment, script(), "--version"));
@@ -218,7 +229,7 @@ class ArchiveIT {
         assertThat(result.exitCode()).isZero();
     }
 
-    /** Creates a fake Java home of the given version, whose executable must not be run. */
+    /** Creates a fake Java home of the given version, whose executable exits with 99. */
     private static Path fakeJava(String version) throws IOException {
         Path dir = Files.createTempDirectory(temp, "java");
         Path program = Files.createDirectory(dir.resolve("bin")).resolve("java");

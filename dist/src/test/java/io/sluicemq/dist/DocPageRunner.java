@@ -264,7 +264,7 @@ final class DocPageRunner {
     }
 
     /** Returns three free ports below the ephemeral range, so that no client socket takes them meanwhile. */
-    private static int[] freePorts() {
+    static int[] freePorts() {
         Random random = new Random();
         return random.ints(20_000, 32_000).filter(DocPageRunner::isFree).filter(ALLOCATED_PORTS::add).limit(3)
                 .toArray();

@@ -1,0 +1,59 @@
+name: Release
+
+on:
+  push:
+    tags: ["v[0-9]*"]
+
+permissions:
+  contents: read
+
+jobs:
+  build:
+    strategy:
+      matrix:
+        runner: [ubuntu-24.04, ubuntu-24.04-arm]
+    runs-on: ${{ matrix.runner }}
+    timeout-minutes: 30
+    steps:
+      - uses: actions/checkout@v5
+      - uses: actions/setup-java@v5
+        with:
+          distribution: temurin
+          java-version: "25"
+      - name: Build the release
+        run: dist/release --version "${GITHUB_REF_NAME#v}"
+      - name: Check the files, and install the package in a container
+        run: >
+          docker run --rm --init -v "$PWD:/checkout:ro" -v "$JAVA_HOME:/opt/jdk:ro" buildpack-deps:bookworm
+          /checkout/test/run artifacts --no-build --install
+      - name: Build and check the container image
+        run: |
+          version=${GITHUB_REF_NAME#v}
+          tar -xzf "target/artifacts/sluicemq-$version.tar.gz" -C target
+          docker build -f "target/sluicemq-$version/extras/docker/Dockerfile" -t "sluicemq:$version" "target/sluicemq-$version"
+          docker run -d --name broker -p 127.0.0.1:15672:15672 -e SLUICEMQ_USER=ann -e SLUICEMQ_PASSWORD=secret "sluicemq:$version"
+          trap 'docker logs broker' EXIT
+          timeout 120 sh -c 'until docker inspect -f "{{.State.Health.Status}}" broker | grep -x healthy; do sleep 1; done'
+          curl --fail --user ann:secret http://127.0.0.1:15672/api/overview
+          docker save "sluicemq:$version" | gzip > "target/artifacts/sluicemq-$version-image-$(dpkg --print-architecture).tar.gz"
+      - uses: actions/upload-artifact@v4
+        with:
+          name: ${{ matrix.runner }}
+          path: target/artifacts
+
+  draft:
+    needs: build
+    runs-on: ubuntu-24.04
+    permissions:
+      contents: write
+    steps:
+      - uses: actions/download-artifact@v4
+      - name: Attach the files to a draft release
+        env:
+          GH_TOKEN: ${{ github.token }}
+          GH_REPO: ${{ github.repository }}
+        run: |
+          mv ubuntu-24.04-arm/*arm64* ubuntu-24.04
+          cd ubuntu-24.04
+          sha256sum sluicemq* > SHA256SUMS
+          gh release create "$GITHUB_REF_NAME" --draft --verify-tag --notes "See CHANGELOG.md." ./*
