@@ -13,11 +13,9 @@ import io.netty.channel.socket.ChannelInputShutdownEvent;
 import io.netty.channel.socket.DuplexChannel;
 import io.netty.handler.codec.DecoderException;
 import io.netty.handler.codec.haproxy.HAProxyMessage;
-import io.netty.handler.codec.haproxy.HAProxyProxiedProtocol;
 import io.netty.handler.ssl.SslCloseCompletionEvent;
 import io.netty.handler.ssl.SslHandler;
 import io.netty.handler.ssl.SslHandshakeCompletionEvent;
-import io.netty.util.NetUtil;
 import io.sluicemq.api.auth.Authenticator;
 import io.sluicemq.api.bridge.OutboundConnector;
 import io.sluicemq.api.transport.Protocol;
@@ -28,8 +26,6 @@ import io.sluicemq.base.LoopOwned;
 import io.sluicemq.base.TaskFailureHandler;
 import java.io.IOException;
 import java.io.UncheckedIOException;
-import java.net.InetAddress;
-import java.net.InetSocketAddress;
 import java.util.List;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
@@ -80,8 +76,8 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Tran
     private final TaskFailureHandler failures;
     private final Runnable flushTask = this::flush;
     private @Nullable ChannelHandlerContext context;
-    private String name = "";
-    private Authenticator.@Nullable Peer peer;
+    /** Null until the channel is active. */
+    private @Nullable ConnectionOrigin origin;
     private Loop.Timer timeout = () -> {};
     private @Nullable ProtocolEngine engine;
 
@@ -146,11 +142,7 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Tran
 
     @Override
     public void channelActive(ChannelHandlerContext active) {
-        name = SocketAddressFormatter.format(channel.remoteAddress()) + " -> "
-                + SocketAddressFormatter.format(channel.localAddress());
-        peer = new Authenticator.Peer(
-                SocketAddressFormatter.format(channel.remoteAddress()),
-                SocketAddressFormatter.isLoopback(channel.remoteAddress()), null, options.clients().login());
+        origin = ConnectionOrigin.accepted(channel, options.clients());
         timeout = loop.schedule(options.detectionTimeout().toNanos(), this::onDetectionTimeout);
         if (!connections.register(this)) {
             abort();
@@ -162,7 +154,9 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Tran
     @Override
     public void channelRead(ChannelHandlerContext reading, Object message) {
         if (message instanceof HAProxyMessage header) {
-            onProxyHeader(header);
+            proxied = true;
+            origin = origin().behindProxy(channel, header);
+            header.release();
             return;
         }
         ByteBuf in = (ByteBuf) message;
@@ -174,21 +168,6 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Tran
         }
         input = input == null ? in : InputCumulator.join(input, in);
         deliver();
-    }
-
-    /** A client is local only if its proxy is too. One whose address the proxy withholds is never local. */
-    private void onProxyHeader(HAProxyMessage header) {
-        String source = header.proxiedProtocol() == HAProxyProxiedProtocol.TCP4
-                || header.proxiedProtocol() == HAProxyProxiedProtocol.TCP6 ? header.sourceAddress() : null;
-        int port = header.sourcePort();
-        header.release();
-        proxied = true;
-        InetAddress host = source == null ? null : NetUtil.createInetAddressFromIpAddressString(source);
-        String address =
-                host == null ? peer().address() : SocketAddressFormatter.format(new InetSocketAddress(host, port));
-        name = address + " -> " + SocketAddressFormatter.format(channel.localAddress());
-        peer = new Authenticator.Peer(
-                address, host != null && host.isLoopbackAddress() && peer().loopback(), null, peer().policy());
     }
 
     @Override
@@ -324,9 +303,7 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Tran
             onPeerClosed();
             endInput();
         } else if (event instanceof SslHandshakeCompletionEvent handshake && handshake.isSuccess()) {
-            peer = new Authenticator.Peer(
-                    peer().address(), peer().loopback(), TlsServerContext.clientSubject(requireNonNull(tls)),
-                    peer().policy());
+            origin = origin().withCertificate(requireNonNull(tls));
         }
     }
 
@@ -368,7 +345,7 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Tran
             if (match == Protocol.Match.YES) {
                 timeout.cancel();
                 engine = protocol.open(this);
-                LOG.debug("{}: Detected protocol {}", name, protocol.name());
+                LOG.debug("{}: Detected protocol {}", name(), protocol.name());
                 return true;
             }
             undecided |= match == Protocol.Match.NEED_MORE;
@@ -388,13 +365,12 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Tran
             RelayHeader header = RelayHeader.read(in);
             if (header != null) {
                 relayHeaderExpected = false;
-                name = header.connection();
-                peer = header.client();
+                origin = new ConnectionOrigin(header.connection(), header.client());
                 relay = header.entryPoint();
                 out().writeByte(RelayHeader.ACCEPTED);
             }
         } catch (IOException e) {
-            LOG.debug("{}: Invalid relay header: {}", name, e.toString());
+            LOG.debug("{}: Invalid relay header: {}", name(), e.toString());
             connections.unknownProtocol();
             abort();
         }
@@ -404,7 +380,7 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Tran
     void startOutbound(OutboundConnector.ConnectHandler handler) {
         channelActive(requireNonNull(context));
         timeout.cancel();
-        name = SocketAddressFormatter.format(channel.localAddress()) + " -> " + peer().address();
+        origin = origin().outbound(channel);
         try {
             engine = handler.onConnected(this);
         } catch (RuntimeException | Error e) {
@@ -418,7 +394,7 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Tran
     }
 
     private void rejectProtocol() {
-        LOG.debug("{}: Unsupported protocol header; closing connection", name);
+        LOG.debug("{}: Unsupported protocol header; closing connection", name());
         connections.unknownProtocol();
         out().writeBytes(protocols.getFirst().protocolHeader());
         close();
@@ -426,7 +402,7 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Tran
 
     private void onDetectionTimeout() {
         if (engine == null) {
-            LOG.debug("{}: Timeout waiting for the protocol header after {}", name, options.detectionTimeout());
+            LOG.debug("{}: Timeout waiting for the protocol header after {}", name(), options.detectionTimeout());
             abort();
         }
     }
@@ -605,7 +581,7 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Tran
 
     private void onCloseTimeout() {
         if (!closed) {
-            LOG.debug("{}: Timeout waiting for the peer to close the socket after {}", name, options.closeTimeout());
+            LOG.debug("{}: Timeout waiting for the peer to close the socket after {}", name(), options.closeTimeout());
             closeSocket();
         }
     }
@@ -692,17 +668,17 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Tran
             abort();
         } else if (cause instanceof DecoderException && !proxied
                 && options.clients().isProxy(channel.remoteAddress())) {
-            connections.proxyHeaderFailed(name);
+            connections.proxyHeaderFailed(name());
             abort();
         } else if (cause instanceof DecoderException) { // TLS is the only other decoder in the pipeline
             if (!lastBytesSent) {
                 Throwable reason = cause.getCause() == null ? cause : cause.getCause();
-                connections.tlsFailed(name, reason);
+                connections.tlsFailed(name(), reason);
                 abort();
             } // otherwise the connection is closing and input no longer matters
         } else if (cause instanceof IOException || cause instanceof UncheckedIOException) {
             if (!lastBytesSent) {
-                LOG.debug("{}: Socket I/O failed: {}", name, cause.toString());
+                LOG.debug("{}: Socket I/O failed: {}", name(), cause.toString());
             }
             closeSocket();
         } else {
@@ -724,7 +700,7 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Tran
     /** Aborts after an internal error or OutOfMemoryError, which leaves the engine in an unknown state. */
     private void fail(Throwable e) {
         if (e instanceof OutOfMemoryError oom) {
-            connections.onOutOfMemory(name, oom);
+            connections.onOutOfMemory(name(), oom);
         } else {
             failures.record(e);
         }
@@ -740,12 +716,16 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Tran
 
     @Override
     public String name() {
-        return name;
+        return origin == null ? "" : origin.name();
     }
 
     @Override
     public Authenticator.Peer peer() {
-        return requireNonNull(peer);
+        return origin().peer();
+    }
+
+    private ConnectionOrigin origin() {
+        return requireNonNull(origin);
     }
 
     @Override
@@ -765,6 +745,6 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Tran
 
     @Override
     public String toString() {
-        return name;
+        return name();
     }
 }
