@@ -2,7 +2,6 @@ package io.sluicemq.protocol.amqp10;
 
 import static java.util.Objects.requireNonNull;
 
-import io.netty.buffer.Unpooled;
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.producer.Producer;
@@ -27,8 +26,6 @@ import io.sluicemq.protocol.amqp10.terminus.OutcomeNegotiator;
 import io.sluicemq.protocol.amqp10.terminus.ResolvedTarget;
 import io.sluicemq.protocol.amqp10.terminus.TerminusCallback;
 import io.sluicemq.protocol.common.connection.ConnectionReport;
-import io.sluicemq.protocol.common.connection.InboundFlowControl;
-import io.sluicemq.protocol.common.producer.BodyAssembler;
 import io.sluicemq.protocol.common.producer.StoredBody;
 import java.nio.ByteBuffer;
 import java.util.Map;
@@ -75,12 +72,8 @@ sealed class ProducerLink extends TerminusLink permits PeerProducerLink {
     private final IncomingResumeState resumeState = new IncomingResumeState(this);
     private @Nullable ResolvedTarget node;
     private @Nullable PartialDelivery partial;
-    /** The payload of {@link #partial}. */
-    private @Nullable TransferAssembler assembly;
     /** Null until the first multi-frame delivery. */
-    private @Nullable BodyAssembler body;
-    /** The memory that is charged for {@link #assembly}. */
-    private int headBytes;
+    private @Nullable MultiFramePayload partialPayload;
 
     private boolean echoDue;
     private long receivedMessages;
@@ -274,7 +267,10 @@ sealed class ProducerLink extends TerminusLink permits PeerProducerLink {
             }
             partial = new PartialDelivery(transfer, tag);
             partial.received = track(transfer, tag);
-            assembly = beginAssembly();
+            if (partialPayload == null) {
+                partialPayload = new MultiFramePayload(this);
+            }
+            partialPayload.begin();
         } else {
             partial.checkContinuation(transfer);
         }
@@ -296,18 +292,10 @@ sealed class ProducerLink extends TerminusLink permits PeerProducerLink {
         if (transfer.getState() != null) {
             partial.state = transfer.getState();
         }
-        addPayload(requireNonNull(assembly), bytes, at, length);
+        requireNonNull(partialPayload).add(bytes, at, length);
         if (!transfer.getMore()) {
-            requireNonNull(body).finish();
+            partialPayload.finish();
         }
-    }
-
-    private TransferAssembler beginAssembly() {
-        BodyAssembler target = body == null ? new BodyAssembler(connection(), new BodyListener()) : body;
-        body = target;
-        target.begin(BodyAssembler.UNKNOWN_LENGTH);
-        return new TransferAssembler(
-                (bytes, at, length) -> target.append(Unpooled.wrappedBuffer(bytes), at, length), this::unwrapsBody);
     }
 
     /** See {@link TransferAssembler#TransferAssembler}. */
@@ -315,47 +303,12 @@ sealed class ProducerLink extends TerminusLink permits PeerProducerLink {
         return false;
     }
 
-    private void addPayload(TransferAssembler payload, byte[] bytes, int at, int length) throws Amqp10Exception {
-        checkSize(payload.length() + length);
-        InboundFlowControl inbound = connection().inbound();
-        payload.add(bytes, at, length, connection().parser());
-        if (assembly == payload) { // otherwise the body has failed, which ended the link
-            inbound.addPartialBytes(payload.allocatedBytes() - headBytes);
-            headBytes = payload.allocatedBytes();
-        }
-        if (payload.headBytes() > TransferAssembler.MAX_HEAD_BYTES) {
-            throw Amqp10Exception.link(LinkError.MESSAGE_SIZE_EXCEEDED,
-                    "the sections before the message body exceed " + TransferAssembler.MAX_HEAD_BYTES + " bytes");
-        }
-        if (inbound.partialBytes() > inbound.maxPartialBytes()) {
-            throw Amqp10Exception.link(AmqpError.RESOURCE_LIMIT_EXCEEDED,
-                    "partially received messages exceed the limit of " + inbound.maxPartialBytes() + " bytes");
-        }
-    }
-
-    private void endAssembly() {
-        connection().inbound().addPartialBytes(-headBytes);
-        headBytes = 0;
+    /** Completes the partly received delivery. */
+    final void onPayloadReceived(@Nullable TransferAssembler payload, byte[] bytes, StoredBody stored) {
+        PartialDelivery assembled = requireNonNull(partial);
         partial = null;
-        assembly = null;
-    }
-
-    private final class BodyListener implements BodyAssembler.Listener {
-        @Override
-        public void onComplete(byte[] bytes, StoredBody stored) {
-            PartialDelivery assembled = requireNonNull(partial);
-            TransferAssembler payload = assembly;
-            endAssembly();
-            routingTag = assembled.tag;
-            complete(stillUnsettled(assembled), assembled.format, assembled.state, payload, bytes, 0, 0, stored);
-            connection().parser().clear();
-            stored.release();
-        }
-
-        @Override
-        public void onFailed(String reason) {
-            detach(Amqp10Exception.link(AmqpError.RESOURCE_LIMIT_EXCEEDED, reason));
-        }
+        routingTag = assembled.tag;
+        complete(stillUnsettled(assembled), assembled.format, assembled.state, payload, bytes, 0, 0, stored);
     }
 
     /** Returns the state of the partly received delivery, or null. */
@@ -405,11 +358,11 @@ sealed class ProducerLink extends TerminusLink permits PeerProducerLink {
     }
 
     final void dropPartial() {
-        if (body != null) {
-            body.abort();
+        if (partialPayload != null) {
+            partialPayload.abort();
         }
         IncomingDelivery unsettled = partial == null ? null : partial.received;
-        endAssembly();
+        partial = null;
         if (unsettled != null && !unsettled.isSettled()) {
             removeUnsettled(unsettled);
         }
