@@ -21,6 +21,15 @@ public final class FirstFailureRecorder {
         onFailure.run();
     }
 
+    /** Closes a connection, and reports a failure to do so. */
+    void close(AutoCloseable connection) {
+        try {
+            connection.close();
+        } catch (Exception e) {
+            report("a connection could not be closed: " + reason(e), e);
+        }
+    }
+
     void throwIfFailed() throws BenchmarkException {
         BenchmarkException failure = first.get();
         if (failure != null) {

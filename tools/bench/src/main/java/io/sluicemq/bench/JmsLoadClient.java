@@ -145,25 +145,9 @@ public final class JmsLoadClient implements LoadGeneratorClient {
     }
 
     @Override
-    public long blockedEvents() {
-        return 0;
-    }
-
-    @Override
-    public int blockedNow() {
-        return 0;
-    }
-
-    @Override
     public void close() {
         stopping = true;
-        for (Connection connection : connections.reversed()) {
-            try {
-                connection.close();
-            } catch (JMSException e) {
-                failure.report("a connection could not be closed: " + FirstFailureRecorder.reason(e), e);
-            }
-        }
+        connections.reversed().forEach(failure::close);
         connector.close();
         Thread.currentThread().setContextClassLoader(contextLoader);
     }

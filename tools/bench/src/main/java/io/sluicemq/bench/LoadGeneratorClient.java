@@ -62,10 +62,14 @@ public interface LoadGeneratorClient extends AutoCloseable {
     void beginShutdown();
 
     /** Returns the number of {@code connection.blocked} notifications received. */
-    long blockedEvents();
+    default long blockedEvents() {
+        return 0;
+    }
 
     /** Returns the number of currently blocked connections. */
-    int blockedNow();
+    default int blockedNow() {
+        return 0;
+    }
 
     @Override
     void close();

@@ -137,25 +137,9 @@ final class StompLoadClient implements LoadGeneratorClient {
     }
 
     @Override
-    public long blockedEvents() {
-        return 0;
-    }
-
-    @Override
-    public int blockedNow() {
-        return 0;
-    }
-
-    @Override
     public void close() {
         stopping = true;
-        for (Link link : links) {
-            try {
-                link.socket.close();
-            } catch (IOException e) {
-                failure.report("a connection could not be closed: " + FirstFailureRecorder.reason(e), e);
-            }
-        }
+        links.forEach(link -> failure.close(link.socket));
         connector.close();
     }
 
