@@ -75,8 +75,9 @@ final class TransferLedger {
         boolean unique = holders.put(copy, node.index) == null && !removed.contains(copy);
         InvariantViolationError.unless(
                 unique || !delivery.message().durable(), "duplicated: %s on broker %d", copy, node.index);
-        InvariantViolationError.unless(!layout.isSharded() || delivered.add(copy) || delivery.redelivered()
-                || crashed, "%s was delivered again without the flag", copy);
+        boolean keepsFlag = layout.isSharded() && delivery.message().durable() && !crashed;
+        InvariantViolationError.unless(
+                delivered.add(copy) || delivery.redelivered() || !keepsFlag, "%s lost its redelivery flag", copy);
         acknowledged.remove(copy);
         return copy;
     }
