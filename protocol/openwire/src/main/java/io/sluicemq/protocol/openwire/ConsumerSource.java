@@ -101,6 +101,15 @@ final class ConsumerSource extends CreditedConsumer {
         });
     }
 
+    /** Runs {@code done} once the queue has processed the settlements so far, which a lookup cannot overtake. */
+    void afterSettlements(Runnable done) {
+        if (connection.session().addresses().queueExists(source.queue())) {
+            connection.session().topology().findQueue(source.queue(), Callback.of(_ -> done.run(), _ -> done.run()));
+        } else {
+            done.run();
+        }
+    }
+
     ConnectionDetails.Link details() {
         return new ConnectionDetails.Link(consumer.name(), "consumer", source.queue(), messageCredit());
     }

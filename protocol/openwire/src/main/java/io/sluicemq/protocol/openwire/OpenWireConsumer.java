@@ -440,15 +440,24 @@ final class OpenWireConsumer {
         onClose.run();
         boolean known = lastDeliveredId == NONE_DELIVERED || connection.hasIssued(lastDeliveredId);
         connection.beginCleanup();
+        List<ConsumerSource> closing = sources();
         CommandSteps steps = new CommandSteps(_ -> connection.loop().execute(() -> {
+            boolean returnsMessages = unacked.size() > 0;
             unacked.removeUpTo(Long.MAX_VALUE, (deliveryId, sent, _) -> {
                 boolean seen = !known || sent.consumed || deliveryId <= lastDeliveredId;
                 sent.delivery.settle(seen ? Outcome.REQUEUED : Outcome.RELEASED);
             });
-            done.run();
-            connection.endCleanup();
+            // The next consumer must find the returned messages in their place.
+            CommandSteps returned = new CommandSteps(_ -> {
+                done.run();
+                connection.endCleanup();
+            });
+            if (returnsMessages) {
+                closing.forEach(source -> source.afterSettlements(returned.add()));
+            }
+            returned.finish();
         }));
-        sources().forEach(source -> source.close(steps.add()));
+        closing.forEach(source -> source.close(steps.add()));
         sources.clear();
         steps.finish();
     }

@@ -95,7 +95,7 @@ class OpenWireAcknowledgementTest extends OpenWireTestBase {
             receive(consumer, Integer.parseInt(batch), new ArrayList<>()).acknowledge();
         }
         connection.close();
-        assertQueued(name, left.isEmpty() ? new String[0] : left.split(" "));
+        assertThat(String.join(" ", lab.drain(name))).isEqualTo(left);
     }
 
     @Test
@@ -108,7 +108,7 @@ class OpenWireAcknowledgementTest extends OpenWireTestBase {
         expect(prefetch(session, "9159"), "a9", "d9", "c5");
         session.rollback();
         connection.close();
-        assertQueued(name, "b1");
+        assertThat(lab.drain(name)).containsExactly("b1");
         expect(session(connect("")).createConsumer(new ActiveMQQueue(dead)), "a9", "c5", "d9");
     }
 
@@ -122,7 +122,7 @@ class OpenWireAcknowledgementTest extends OpenWireTestBase {
         session.recover();
         expect(consumer, "b4", "c4", "d4").acknowledge();
         connection.close();
-        assertQueued(name, "a4", "e4");
+        assertThat(lab.drain(name)).containsExactly("a4", "e4");
     }
 
     @Test
@@ -138,7 +138,7 @@ class OpenWireAcknowledgementTest extends OpenWireTestBase {
         ack.setConsumerId(((ActiveMQMessageConsumer) consumer).getConsumerId());
         connection.syncSendPacket(ack);
         connection.close();
-        assertQueued(name, "c4");
+        assertThat(lab.drain(name)).containsExactly("c4");
         expect(session(connect("")).createConsumer(new ActiveMQQueue(dead)), "a4", "b4");
     }
 
@@ -172,7 +172,7 @@ class OpenWireAcknowledgementTest extends OpenWireTestBase {
 
         void assertLeft(String... texts) throws Exception {
             connection.close();
-            assertQueued(name, texts);
+            assertThat(lab.drain(name)).containsExactly(texts);
         }
     }
 

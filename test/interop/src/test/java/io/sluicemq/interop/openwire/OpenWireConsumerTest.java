@@ -46,7 +46,7 @@ class OpenWireConsumerTest extends OpenWireTestBase {
 
         expect(consumer, "1");
         assertThat(((TextMessage) consumer.receiveNoWait()).getText()).isEqualTo("2");
-        assertQueued(name, "3");
+        assertThat(lab.drain(name)).containsExactly("3");
     }
 
     @ParameterizedTest
@@ -144,7 +144,7 @@ class OpenWireConsumerTest extends OpenWireTestBase {
         send(session, queue, text, text);
 
         expect(session.createConsumer(queue), text);
-        assertQueued(name, text);
+        assertThat(lab.drain(name)).containsExactly(text);
     }
 
     @Test

@@ -82,12 +82,6 @@ abstract class OpenWireTestBase {
         return message;
     }
 
-    /** Asserts a queue's messages. Those of a closed consumer can return to it just after the close's response. */
-    void assertQueued(String queue, String... texts) throws Exception {
-        InteropFixture.until(texts.length + " ready messages", () -> lab.depth(queue) >= texts.length);
-        assertThat(lab.drain(queue)).containsExactly(texts);
-    }
-
     static <T> Future<T> inBackground(Callable<T> action) {
         FutureTask<T> task = new FutureTask<>(action);
         Thread.ofPlatform().daemon().start(task);
