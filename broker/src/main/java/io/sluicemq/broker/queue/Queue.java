@@ -244,7 +244,7 @@ public final class Queue {
 
     public QueueStatus status() {
         parts.loop().assertCurrent();
-        return new QueueStatus(parts.name(), parts.ready.size(), parts.consumers.size());
+        return new QueueStatus(parts.name(), parts.ready.size(), parts.consumers.sizeWithoutShards());
     }
 
     /** May be called on any loop. */
@@ -389,7 +389,7 @@ public final class Queue {
         if (parts.isRemoved()) {
             return new BrokerError.NotFound(Kind.QUEUE, parts.name(), parts.account().virtualHost());
         }
-        if (ifUnused && !parts.consumers.isEmpty()) {
+        if (ifUnused && parts.consumers.sizeWithoutShards() > 0) {
             return new BrokerError.InUse(Kind.QUEUE, parts.name(), parts.account().virtualHost());
         }
         if (ifEmpty && gauges.ready() + gauges.delayed() + gauges.pendingDeadLetters() > 0) {

@@ -85,7 +85,10 @@ public final class QueueConsumerOperations {
 
     /** Counts a consumer that was added (1) or removed (-1), and emits its event. */
     void count(QueueConsumer consumer, int delta) {
-        queue.services.counters().add(Counter.CONSUMERS, consumer.client().isShard() ? 0 : delta);
+        if (consumer.client().isShard()) {
+            return;
+        }
+        queue.services.counters().add(Counter.CONSUMERS, delta);
         QueueSpec spec = queue.facade.spec();
         if (consumer.isAdmin()) {
             return;
@@ -101,7 +104,7 @@ public final class QueueConsumerOperations {
 
     /** Returns the events that announced the current consumers. */
     public Stream<BrokerEvent> creationEvents() {
-        return queue.consumers.all().stream().filter(each -> !each.isAdmin())
+        return queue.consumers.all().stream().filter(each -> !each.isAdmin() && !each.client().isShard())
                 .map(each -> event(Kind.CONSUMER_CREATED, each));
     }
 
@@ -112,7 +115,7 @@ public final class QueueConsumerOperations {
         fields.put(Field.CONSUMER_TAG, consumer.spec().tag());
         fields.put(Field.CONSUMER_COUNT, spec.routingType() == RoutingType.MULTICAST
                 ? (int) queue.services.topicConsumers().get(spec.address())
-                : queue.consumers.size());
+                : queue.consumers.sizeWithoutShards());
         MessageFilter filter = consumer.spec().filter() == null ? queue.options().filter() : consumer.spec().filter();
         if (filter != null) {
             fields.put(Field.SELECTOR, filter.text());

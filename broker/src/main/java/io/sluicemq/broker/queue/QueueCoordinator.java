@@ -11,6 +11,7 @@ import io.sluicemq.api.message.ConnectionIdentity;
 import io.sluicemq.api.message.DeadLetterEvent;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.message.RemovalReason;
+import io.sluicemq.api.topology.SubscriptionInfo;
 import io.sluicemq.base.LogEvent;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
@@ -132,6 +133,12 @@ final class QueueCoordinator extends QueueState {
             }
         }
         services.events().emit(kind, account().virtualHost(), name(), "", fields);
+    }
+
+    @Override
+    public boolean collectsBacklog() {
+        return supply != null && slowConsumers.judgesBacklog()
+                && !SubscriptionInfo.of(facade.spec().arguments()).shared();
     }
 
     @Override

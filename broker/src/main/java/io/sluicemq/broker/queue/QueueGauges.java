@@ -113,7 +113,7 @@ public final class QueueGauges {
     public List<ConsumerSample> consumers() {
         queue.loop().assertCurrent();
         queue.slowConsumers.prepareSampling();
-        return queue.consumers.all().stream().map(this::sample).toList();
+        return queue.consumers.all().stream().filter(each -> !each.client().isShard()).map(this::sample).toList();
     }
 
     private ConsumerSample sample(QueueConsumer consumer) {

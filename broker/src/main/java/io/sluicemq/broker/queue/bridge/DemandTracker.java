@@ -204,6 +204,11 @@ public final class DemandTracker {
             // A selector matters only if it reaches further than the demand for all messages.
             sources.values().removeIf(each -> !each.takesAll() && each.via().size() >= all.via().size());
         }
+        if (queue.collectsBacklog()) {
+            // The policy can judge a subscriber only by a backlog that is on the subscriber's shard.
+            free = Integer.MAX_VALUE;
+            candidates = 0;
+        }
         return new QueueDemand(queue.durable, List.copyOf(sources.values()), free, watch.consumed, candidates,
                 upstreams);
     }

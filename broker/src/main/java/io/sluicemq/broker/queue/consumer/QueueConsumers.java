@@ -51,6 +51,10 @@ public final class QueueConsumers {
         return all.size() - ofShards;
     }
 
+    public boolean hasNonBrowsingWithoutShards() {
+        return sizeWithoutShards() > browsing;
+    }
+
     public boolean isEmpty() {
         return all.isEmpty();
     }

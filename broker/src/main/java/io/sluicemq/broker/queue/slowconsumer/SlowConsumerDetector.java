@@ -109,7 +109,7 @@ public final class SlowConsumerDetector {
         if (settings != null) {
             consumer.listener = new ConsumerProgress(settings, consumer, queue.ready);
             progress(consumer).idle = true;
-            if (!consumer.browses()) {
+            if (!consumer.browses() && !consumer.client().isShard()) {
                 offline.reset(settings, EndReason.CONSUMER_ATTACHED);
             }
         }
@@ -118,7 +118,8 @@ public final class SlowConsumerDetector {
     /** Called after a consumer was removed; returns whether the queue must be deleted. */
     public boolean onConsumerRemoved(QueueConsumer consumer) {
         boolean lastDisconnected =
-                consumer.listener != null && progress(consumer).disconnecting && !queue.consumers.hasNonBrowsing();
+                consumer.listener != null && progress(consumer).disconnecting
+                        && !queue.consumers.hasNonBrowsingWithoutShards();
         boolean delete = lastDisconnected && deletesQueue();
         if (lastDisconnected && !delete && kind == SubscriptionKind.DURABLE && progress(consumer).slow) {
             // The remaining backlog continues the same episode and is not reported again.
@@ -170,12 +171,17 @@ public final class SlowConsumerDetector {
 
     /** A subscription's only consumer has all its groups and, once it takes nothing, also what it has not filtered. */
     private boolean countsReady(QueueConsumer consumer) {
-        if (kind == SubscriptionKind.NONE || queue.consumers.size() > 1) {
+        if (kind == SubscriptionKind.NONE || queue.consumers.sizeWithoutShards() > 1) {
             return !consumer.filters() && !queue.groups.anyReady();
         }
         return !consumer.filters()
                 || (consumer.mayMatch && !consumer.canTake()
                         && consumer.delivered() == progress(consumer).deliveredBefore);
+    }
+
+    /** Returns whether the queue is a subscription whose backlog can make its consumer too slow. */
+    public boolean judgesBacklog() {
+        return settings != null && kind != SubscriptionKind.NONE;
     }
 
     /** Checks all consumers; called once per period. */
@@ -197,7 +203,7 @@ public final class SlowConsumerDetector {
                 check(consumer);
             }
         }
-        if (settings != null && !queue.consumers.hasNonBrowsing() && kind != SubscriptionKind.NONE) {
+        if (settings != null && !queue.consumers.hasNonBrowsingWithoutShards() && kind != SubscriptionKind.NONE) {
             if (offline.check(settings, periodNanos)) {
                 applyOfflinePolicy();
             }
@@ -411,7 +417,7 @@ public final class SlowConsumerDetector {
 
     private SlowConsumerEvent event(
             QueueConsumer consumer, LagMeasurement lag, List<String> exceeded, long sinceNanos) {
-        int others = queue.consumers.size() - (consumer.hasEnded() ? 0 : 1);
+        int others = queue.consumers.sizeWithoutShards() - (consumer.hasEnded() ? 0 : 1);
         return new SlowConsumerEvent(
                 queue.name(), queue.account().virtualHost(), consumer.client(), consumer.spec().tag(), activeSettings(),
                 lag,

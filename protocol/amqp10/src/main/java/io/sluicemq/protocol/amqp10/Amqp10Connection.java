@@ -121,6 +121,10 @@ final class Amqp10Connection extends ProtocolConnection {
         return handshake.user();
     }
 
+    boolean isOnShard() {
+        return handshake instanceof Amqp10Handshake incoming && incoming.isOnShard();
+    }
+
     /** Returns null unless the peer is another broker. */
     @Nullable
     PeerLinkInitiator initiator() {

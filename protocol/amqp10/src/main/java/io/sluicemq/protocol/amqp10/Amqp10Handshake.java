@@ -111,6 +111,10 @@ final class Amqp10Handshake implements ConnectionHandshake {
         this.options = connection.options();
     }
 
+    boolean isOnShard() {
+        return !shards.isEmpty();
+    }
+
     @Override
     public UserPrincipal user() {
         return login.user();

@@ -136,7 +136,9 @@ sealed class ConsumerLink extends TerminusLink implements ConsumerTarget, Output
 
     @Override
     long retentionSeconds() {
-        return remoteAttach().getSource() == null ? 0 : LinkRetention.seconds(remoteAttach().getSource());
+        long seconds = remoteAttach().getSource() == null ? 0 : LinkRetention.seconds(remoteAttach().getSource());
+        // The client may return to another shard, and would never receive the deliveries that are retained here.
+        return seconds == LinkRetention.FOREVER && connection().isOnShard() ? 0 : seconds;
     }
 
     @Override

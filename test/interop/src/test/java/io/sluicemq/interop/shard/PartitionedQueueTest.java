@@ -44,6 +44,12 @@ class PartitionedQueueTest {
 
     private static final int TIMEOUT_MILLIS = 60_000;
 
+    private static final String SETTINGS = """
+            topics:
+              - key: slow
+                slow-consumer: {message-count: 20, check-period: 100ms, policy: {name: delete}}
+            """;
+
     enum Client {
         QPID_JMS,
         ARTEMIS,
@@ -68,7 +74,7 @@ class PartitionedQueueTest {
 
     @BeforeAll
     void start(@TempDir Path directory) throws Exception {
-        shards = ShardedBrokers.start(directory, "", "a", "b", "c");
+        shards = ShardedBrokers.start(directory, SETTINGS, "a", "b", "c");
     }
 
     @AfterAll
@@ -236,6 +242,22 @@ class PartitionedQueueTest {
             assertThat(message.getJMSRedelivered()).isTrue();
             assertThat(message.getIntProperty("JMSXDeliveryCount")).isEqualTo(3);
         }
+    }
+
+    @Test
+    void shouldDisconnectASlowSubscriberWhoseProducerIsOnAnotherShard() throws Exception {
+        Channel a = shards.channel("a");
+        Channel b = shards.channel("b");
+        b.queueDeclare("slow", true, false, true, null);
+        b.queueBind("slow", "amq.topic", "slow");
+        b.basicQos(1);
+        b.basicConsume("slow", false, (_, _) -> {}, _ -> {});
+
+        for (int i = 0; i < 100; i++) {
+            a.basicPublish("amq.topic", "slow", MessageProperties.PERSISTENT_BASIC, new byte[10]);
+        }
+
+        eventually(() -> assertThat(b.getCloseReason()).isNotNull().hasMessageContaining("too slow"));
     }
 
     @Test
