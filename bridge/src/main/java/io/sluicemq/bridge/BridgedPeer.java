@@ -103,6 +103,8 @@ final class BridgedPeer implements PeerConnection.Handler, RunningEntry {
     private @Nullable PeerConnection connection;
     /** Null unless the peer is a shard. */
     private @Nullable PartitionRoutes partitions;
+    /** Null unless the peer is a shard. */
+    private @Nullable HomeTransport homeQueues;
     private PeerDialect dialect = PeerDialect.GENERIC;
     private String node = "";
     private long maxMessageBytes;
@@ -300,6 +302,7 @@ final class BridgedPeer implements PeerConnection.Handler, RunningEntry {
             if (entry.isShard()) {
                 partitions = new PartitionRoutes(this);
                 partitions.start();
+                homeQueues = new HomeTransport(this);
             } else {
                 watchQueues();
             }
@@ -453,6 +456,9 @@ final class BridgedPeer implements PeerConnection.Handler, RunningEntry {
         if (isForeign() || source == null || target == null || !isQueueName(source) || !isQueueName(target)) {
             throw Amqp10Exception.link(AmqpError.INVALID_FIELD, "a link between brokers must join two queues");
         }
+        if (homeQueues != null && !outgoing && target.equals(HomeTransport.ADDRESS)) {
+            return homeQueues.newReceiver();
+        }
         if (routes.size() >= MAX_ROUTES && !entry.isShard()) {
             throw Amqp10Exception.link(AmqpError.RESOURCE_LIMIT_EXCEEDED, "the connection has too many links");
         }
@@ -482,6 +488,9 @@ final class BridgedPeer implements PeerConnection.Handler, RunningEntry {
 
     @Override
     public void onProperties(Map<Symbol, Object> properties) {
+        if (running && homeQueues != null) {
+            homeQueues.onProperties(new LinkProperties(properties));
+        }
         if (running && partitions != null) {
             partitions.onProperties(new LinkProperties(properties));
             topics.onProperties(new LinkProperties(properties));
@@ -551,6 +560,9 @@ final class BridgedPeer implements PeerConnection.Handler, RunningEntry {
         running = false;
         afterRoutes = then;
         watches.forEach(BridgeOperations.Watch::close);
+        if (homeQueues != null) {
+            homeQueues.stop();
+        }
         if (partitions != null) {
             partitions.stop();
         }

@@ -121,7 +121,10 @@ final class PartitionRoutes {
     }
 
     void announce(String queue) {
-        Offer offer = shards.offerTo(shard(), peer.session().virtualHost(), queue);
+        String home = peer.operations().homeShard(queue);
+        Offer offer = home == null
+                ? shards.offerTo(shard(), peer.session().virtualHost(), queue)
+                : home.equals(shard()) ? Offer.DRAIN : Offer.NONE;
         if (offered.replace(queue, offer) instanceof Offer before && before != offer) {
             send(queue, offer);
         }

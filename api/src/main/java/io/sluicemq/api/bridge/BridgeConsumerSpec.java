@@ -27,6 +27,17 @@ public record BridgeConsumerSpec(
     /** Followed by the peer's name, it identifies the link to another shard. No other link may use it. */
     public static final String SHARD_PREFIX = "amq.shard.";
 
+    /** Follows the link to a shard in the name under which a home queue lends messages to that shard's consumers. */
+    public static final String LOAN_SUFFIX = "/home";
+
+    public static String loanLink(String shard) {
+        return SHARD_PREFIX + shard + LOAN_SUFFIX;
+    }
+
+    public static boolean isLoanLink(String link) {
+        return link.startsWith(SHARD_PREFIX) && link.endsWith(LOAN_SUFFIX);
+    }
+
     public boolean isBetweenShards() {
         return link.startsWith(SHARD_PREFIX);
     }

@@ -34,6 +34,17 @@ public interface BridgeOperations {
     /** Reports the shared queues that offer messages to other shards, initially and after each change. */
     Watch watchSupply(SupplyListener listener);
 
+    /** Returns the name of a queue's home shard; null if the queue is partitioned or does not exist. */
+    @Nullable
+    String homeShard(String queue);
+
+    /**
+     * Serves the consumers of home queues between this shard and another, replacing any earlier channel to it.
+     *
+     * @param maxMessageBytes the other shard's limit on a message's header plus body
+     */
+    HomeChannel openHomeChannel(String shard, long maxMessageBytes, HomeChannel.Transport transport);
+
     /** Adds a link consumer. It replaces the queue's previous consumer for the same link, which is cancelled. */
     void subscribe(BridgeConsumerSpec spec, BridgeConsumerTarget target, Callback<BridgeConsumerHandle> callback);
 

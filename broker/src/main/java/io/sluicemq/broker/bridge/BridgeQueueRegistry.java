@@ -3,6 +3,7 @@ package io.sluicemq.broker.bridge;
 import io.sluicemq.api.bridge.BridgeInterest;
 import io.sluicemq.api.bridge.BridgeQueueSpec;
 import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
+import io.sluicemq.base.ConcurrentCounter;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.eventloop.CrossLoopCallback;
 import io.sluicemq.broker.eventloop.QueueProxy;
@@ -19,6 +20,9 @@ import org.jspecify.annotations.Nullable;
 public final class BridgeQueueRegistry {
 
     final BindingAnnouncer announcer;
+
+    /** Counts the opened channels, on any loop. */
+    final ConcurrentCounter homeChannels = new ConcurrentCounter();
 
     private final VirtualHost host;
     private final Map<String, BridgeQueue> queues = new HashMap<>();

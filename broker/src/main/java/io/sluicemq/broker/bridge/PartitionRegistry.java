@@ -1,5 +1,7 @@
 package io.sluicemq.broker.bridge;
 
+import static java.util.Objects.requireNonNull;
+
 import io.sluicemq.api.bridge.BridgeOperations;
 import io.sluicemq.api.shard.ShardNetwork;
 import io.sluicemq.base.LoopOwned;
@@ -45,7 +47,8 @@ public final class PartitionRegistry implements TopologyListener {
     public void onQueueAdded(QueueProxy proxy) {
         if (proxy.isShared()) {
             boolean drain = draining;
-            proxy.run(host.home().loop, () -> proxy.queue().trackSupply(
+            String self = requireNonNull(host.shards()).list().self();
+            proxy.run(host.home().loop, () -> proxy.queue().trackSupply(self,
                     offered -> proxy.home().loop.send(host.home().loop, () -> onSupply(proxy, offered)), drain));
         }
     }
@@ -57,7 +60,10 @@ public final class PartitionRegistry implements TopologyListener {
 
     private void onSupply(QueueProxy proxy, boolean offered) {
         String name = proxy.queue().name();
-        if (offered ? proxy.equals(host.table().queue(name)) && announced.add(proxy) : announced.remove(proxy)) {
+        if (offered ? proxy.equals(host.table().queue(name)) : announced.remove(proxy)) {
+            if (offered) {
+                announced.add(proxy);
+            }
             listeners.forEach(listener -> listener.onSupply(name, offered));
         }
     }

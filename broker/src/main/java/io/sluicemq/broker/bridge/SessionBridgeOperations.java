@@ -8,6 +8,7 @@ import io.sluicemq.api.bridge.BridgeConsumerTarget;
 import io.sluicemq.api.bridge.BridgeInterest;
 import io.sluicemq.api.bridge.BridgeOperations;
 import io.sluicemq.api.bridge.BridgeQueueSpec;
+import io.sluicemq.api.bridge.HomeChannel;
 import io.sluicemq.api.bridge.InboundStream;
 import io.sluicemq.api.bridge.QueueWatchSpec;
 import io.sluicemq.api.topology.Ownership;
@@ -80,6 +81,19 @@ public final class SessionBridgeOperations implements BridgeOperations {
     @Override
     public Selection watchSelected(QueueWatchSpec spec, QueueListener listener) {
         return start(new QueueWatch(this, spec, listener, true));
+    }
+
+    @Override
+    public @Nullable String homeShard(String queue) {
+        return session.host().table().queue(queue) instanceof QueueProxy proxy ? proxy.homeShard() : null;
+    }
+
+    @Override
+    public HomeChannel openHomeChannel(String shard, long maxMessageBytes, HomeChannel.Transport transport) {
+        SessionHomeChannel channel = new SessionHomeChannel(
+                this, shard, registry.homeChannels.getAndIncrement(), maxMessageBytes, transport);
+        resources.add(channel);
+        return channel;
     }
 
     private QueueWatch start(QueueWatch watch) {

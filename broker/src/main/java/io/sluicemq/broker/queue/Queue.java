@@ -15,6 +15,7 @@ import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
 import io.sluicemq.api.topology.TopologyOperations.QueueStatus;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
+import io.sluicemq.base.SnapshotRef;
 import io.sluicemq.broker.capacity.CapacityAccount;
 import io.sluicemq.broker.capacity.StoredMessageCharges;
 import io.sluicemq.broker.queue.bridge.QueueBridges;
@@ -35,6 +36,7 @@ import io.sluicemq.broker.settings.AddressSettings;
 import io.sluicemq.broker.settings.QueueSettings;
 import io.sluicemq.broker.settings.SlowConsumerSettings;
 import java.util.List;
+import java.util.Objects;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
@@ -53,7 +55,10 @@ public final class Queue {
     private final QueueGauges gauges;
     private final QueuePersistence persistence;
     private final QueueAlarmState alarm = new QueueAlarmState();
+    private final SnapshotRef<@Nullable String> homeSetting = new SnapshotRef<>(null);
     private @Nullable QueueLocks lockHolder;
+    /** The name of this shard; null unless the queue is a partition. */
+    private @Nullable String shard;
 
     public Queue(QueueDefinition definition, QueueHost host) {
         this.definition = definition;
@@ -99,6 +104,24 @@ public final class Queue {
         parts.expiryTimer.setAutoDeleteMillis(resolved.autoDeleteMillis());
         parts.consumerTimeouts.configure(resolved.consumerTimeoutMillis());
         consumers().setWindowBytes(resolved.consumerWindowBytes());
+        homeSetting.publish(resolved.homeShard());
+    }
+
+    /** Returns the value of {@code home-shard}, or null. May be called on any loop. */
+    public @Nullable String homeSetting() {
+        return homeSetting.get();
+    }
+
+    /** Makes a partition the outbox of a home on another shard, or ends that. */
+    private void applyHomeSetting() {
+        if (parts.supply != null) {
+            String home = homeSetting();
+            parts.isOutbox = home != null && !home.equals(shard);
+            if (parts.isOutbox || parts.homeQueue() != null) {
+                bridges().home().setRemoteHome(parts.isOutbox ? home : null);
+            }
+            parts.supply.onHomeChanged();
+        }
     }
 
     /** Like {@link #configure}, for a started queue. Its messages keep their expiry times. */
@@ -106,8 +129,12 @@ public final class Queue {
         parts.loop().assertCurrent();
         long expiresMillis = options().expiresMillis();
         long autoDeleteMillis = parts.expiryTimer.autoDeleteMillis();
+        String home = homeSetting();
         configure(settings);
         if (!parts.isRemoved()) {
+            if (!Objects.equals(home, homeSetting())) {
+                applyHomeSetting();
+            }
             if (options().expiresMillis() != expiresMillis
                     || parts.expiryTimer.autoDeleteMillis() != autoDeleteMillis) {
                 markUsed();
@@ -417,13 +444,14 @@ public final class Queue {
     public QueueBridges bridges() {
         parts.loop().assertCurrent();
         if (parts.bridges == null) {
-            parts.bridges = new QueueBridges(parts, parts.dispatcher, () -> parts.supply);
+            parts.bridges = new QueueBridges(
+                    parts, parts.dispatcher, () -> parts.supply, parts.acks, parts.host.shardChannels());
         }
         return parts.bridges;
     }
 
     /** Makes the queue a partition, or updates whether its shard is draining. Only the first listener is kept. */
-    public void trackSupply(SupplyTracker.Listener listener, boolean draining) {
+    public void trackSupply(String self, SupplyTracker.Listener listener, boolean draining) {
         parts.loop().assertCurrent();
         if (parts.supply == null) {
             parts.supply = new SupplyTracker(parts, listener, parts.scheduled::releaseEarly, () -> {
@@ -431,6 +459,8 @@ public final class Queue {
                     parts.bridges.onSupplyChanged();
                 }
             });
+            shard = self;
+            applyHomeSetting();
         }
         parts.supply.setDraining(draining);
     }

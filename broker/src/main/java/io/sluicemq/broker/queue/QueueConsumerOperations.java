@@ -12,6 +12,7 @@ import io.sluicemq.api.topology.RoutingType;
 import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.event.EventSource;
+import io.sluicemq.broker.queue.bridge.HomeQueue;
 import io.sluicemq.broker.queue.dispatch.Dispatcher;
 import io.sluicemq.broker.queue.entry.PrefetchWindow;
 import io.sluicemq.broker.queue.entry.QueueConsumer;
@@ -19,6 +20,7 @@ import io.sluicemq.broker.queue.entry.QueueEntry;
 import io.sluicemq.broker.settings.AddressLimits;
 import java.util.List;
 import java.util.Map;
+import java.util.function.Consumer;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
@@ -43,6 +45,15 @@ public final class QueueConsumerOperations {
     /** Sets {@code default-consumer-window-size} for later consumers. */
     void setWindowBytes(long bytes) {
         windowBytes = bytes;
+    }
+
+    /** Adds a client's consumer, which may involve other shards. {@code response} receives the error, or null. */
+    public void subscribe(QueueConsumer consumer, Consumer<@Nullable BrokerError> response) {
+        if (queue.homeQueue() instanceof HomeQueue home && !consumer.isAdmin()) {
+            home.subscribe(consumer, response);
+        } else {
+            response.accept(subscribe(consumer));
+        }
     }
 
     /** Adds a consumer; returns the error, or null on success. */
@@ -135,6 +146,9 @@ public final class QueueConsumerOperations {
         queue.loop().assertCurrent();
         if (!queue.consumers.remove(consumer)) {
             consumer.end();
+            if (queue.homeQueue() instanceof HomeQueue home) {
+                home.onEnded(consumer);
+            }
             return;
         }
         end(consumer);
@@ -165,6 +179,9 @@ public final class QueueConsumerOperations {
 
     void end(QueueConsumer consumer) {
         consumer.end();
+        if (queue.homeQueue() instanceof HomeQueue home) {
+            home.onEnded(consumer);
+        }
         queue.undeliverable.onConsumerEnded(consumer, queue.ready);
         queue.groups.onConsumerEnded(consumer);
         queue.dispatcher.onConsumerEnded(consumer);
@@ -191,7 +208,9 @@ public final class QueueConsumerOperations {
         if (consumer.prefetchWindow != null) {
             consumer.prefetchWindow.admitOneMore(); // the client would conclude that the queue is empty
         }
-        queue.dispatcher.drain(consumer, callback);
+        if (!(queue.homeQueue() instanceof HomeQueue home && home.drain(consumer, callback))) {
+            queue.dispatcher.drain(consumer, callback);
+        }
     }
 
     /** Grants shared credit to a consumer. */
@@ -266,9 +285,13 @@ public final class QueueConsumerOperations {
             ifEmpty.run();
             return;
         }
-        if (queue.bridges != null && !receiver.isAdmin()) {
+        if (queue.bridges != null && !receiver.isAdmin() && !queue.isOutbox) {
             queue.bridges.demand().onGet();
         }
-        queue.dispatcher.get(receiver, ifEmpty);
+        if (queue.homeQueue() instanceof HomeQueue home && !receiver.isAdmin()) {
+            home.get(receiver, ifEmpty);
+        } else {
+            queue.dispatcher.get(receiver, ifEmpty);
+        }
     }
 }

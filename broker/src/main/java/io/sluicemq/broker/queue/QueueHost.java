@@ -2,6 +2,7 @@ package io.sluicemq.broker.queue;
 
 import io.sluicemq.api.message.Message;
 import io.sluicemq.broker.capacity.CapacityAccount;
+import io.sluicemq.broker.queue.bridge.ShardChannels;
 import io.sluicemq.broker.queue.context.DeadLetterSink;
 import io.sluicemq.broker.queue.context.QueueJournal;
 import io.sluicemq.broker.queue.context.QueueServices;
@@ -14,6 +15,8 @@ public interface QueueHost {
     QueueServices services();
 
     SlowConsumerListener slowConsumerListener();
+
+    ShardChannels shardChannels();
 
     /** Called once, while the queue is being constructed. */
     QueueJournal journalFor(Queue queue);

@@ -185,6 +185,11 @@ public final class JournalReplayer implements JournalReplayVisitor {
                         position, share, headerBytes, MessageRecord.bodyBytes(payload),
                         MessageRecord.priority(payload), MessageRecord.publishedMillis(payload),
                         MessageRecord.ttlMillis(payload), MessageRecord.notBeforeMillis(payload));
+                if (sequence != null && sequence.streamId() < 0) {
+                    queue.messages().onTransfers(new BridgeRecord.Transfers(
+                            queue.id(), sequence.number(), StreamSequence.copyLink(sequence.streamId()), "",
+                            List.of(new BridgeRecord.NumberedPosition(sequence.number(), position))));
+                }
             }
         }
     }

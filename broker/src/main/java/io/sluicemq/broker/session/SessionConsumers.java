@@ -127,16 +127,21 @@ public final class SessionConsumers implements ConsumerOperations {
             QueueProxy proxy, QueueConsumer consumer, ConsumerProxy handle, CrossLoopCallback<ConsumerHandle> response) {
         proxy.run(context.loop, () -> {
             Queue queue = proxy.queue();
-            BrokerError locked = session.topology().checkLock(queue);
-            BrokerError error = locked != null ? locked : queue.consumers().subscribe(consumer);
-            if (error != null) {
-                queue.loop().send(context.loop, () -> {
-                    removeConsumer(handle);
-                    response.failed(context.loop, error);
-                });
+            Consumer<@Nullable BrokerError> respond = error -> {
+                if (error != null) {
+                    queue.loop().send(context.loop, () -> {
+                        removeConsumer(handle);
+                        response.failed(context.loop, error);
+                    });
+                } else {
+                    response.done(queue.loop(), handle);
+                    queue.consumers().startDeliveries(consumer);
+                }
+            };
+            if (session.topology().checkLock(queue) instanceof BrokerError locked) {
+                respond.accept(locked);
             } else {
-                response.done(queue.loop(), handle);
-                queue.consumers().startDeliveries(consumer);
+                queue.consumers().subscribe(consumer, respond);
             }
         });
     }

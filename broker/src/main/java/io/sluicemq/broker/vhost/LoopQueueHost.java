@@ -16,6 +16,7 @@ import io.sluicemq.broker.journal.TopologyRecord;
 import io.sluicemq.broker.memory.Budget;
 import io.sluicemq.broker.queue.Queue;
 import io.sluicemq.broker.queue.QueueHost;
+import io.sluicemq.broker.queue.bridge.ShardChannels;
 import io.sluicemq.broker.queue.context.DeadLetterSink;
 import io.sluicemq.broker.queue.context.QueueJournal;
 import io.sluicemq.broker.queue.context.QueueServices;
@@ -37,6 +38,7 @@ public final class LoopQueueHost implements QueueHost {
     private final QueueServices services;
     private final DeadLetterPublisher deadLetters;
     private final List<Runnable> awaitingJournal = new ArrayList<>(0);
+    private final ShardChannels shardChannels = new ShardChannels();
     private final Runnable capacityListener = this::onJournalCapacity;
 
     LoopQueueHost(VirtualHost host, LoopContext context) {
@@ -150,6 +152,11 @@ public final class LoopQueueHost implements QueueHost {
     @Override
     public QueueServices services() {
         return services;
+    }
+
+    @Override
+    public ShardChannels shardChannels() {
+        return shardChannels;
     }
 
     @Override

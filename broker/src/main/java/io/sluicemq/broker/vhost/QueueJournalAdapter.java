@@ -16,6 +16,7 @@ import io.sluicemq.broker.journal.BridgeRecord;
 import io.sluicemq.broker.journal.BrokerJournal;
 import io.sluicemq.broker.journal.JournalBody;
 import io.sluicemq.broker.journal.MalformedRecordException;
+import io.sluicemq.broker.journal.StreamSequence;
 import io.sluicemq.broker.journal.XaRecord;
 import io.sluicemq.broker.queue.Queue;
 import io.sluicemq.broker.queue.context.QueueJournal;
@@ -116,6 +117,12 @@ final class QueueJournalAdapter implements QueueJournal {
                 ? shared.pageOut(message, queue.id(), context.requireJournal())
                 : context.requireJournal().pageOut(message, queue.id());
         return position >= 0 ? position : position == BrokerJournal.TOO_LARGE ? TOO_LARGE : JOURNAL_FULL;
+    }
+
+    @Override
+    public long appendCopy(Message message, StreamSequence sequence) {
+        long position = context.requireJournal().append(message, new long[] {queue.id()}, sequence);
+        return position == BrokerJournal.NONE ? JOURNAL_FULL : position;
     }
 
     @Override

@@ -25,7 +25,7 @@ import org.jspecify.annotations.Nullable;
 final class OutboundStream {
 
     /** Keeps a faulty peer's mark from making the numbers overflow. */
-    private static final long MAX_MARK = Long.MAX_VALUE / 2;
+    static final long MAX_MARK = Long.MAX_VALUE / 2;
 
     private final QueueBridges links;
     private final QueueState queue;
@@ -81,12 +81,7 @@ final class OutboundStream {
     }
 
     private void toRecords(List<NumberedPosition> changes, Consumer<BridgeRecord.Transfers> out) {
-        for (int from = 0; from < changes.size(); from += BridgeRecord.MAX_TRANSFERS) {
-            int to = Math.min(changes.size(), from + BridgeRecord.MAX_TRANSFERS);
-            out.accept(
-                    new BridgeRecord.Transfers(queue.id(), links.lastNumber, link, peerNode,
-                            changes.subList(from, to)));
-        }
+        new BridgeRecord.Transfers(queue.id(), links.lastNumber, link, peerNode, changes).split(out);
     }
 
     void addInDoubt(long number, QueueEntry entry) {

@@ -103,9 +103,14 @@ public final class QueueConsumers {
         return false;
     }
 
-    /** Returns false for a standby consumer of a single-active-consumer queue. */
+    /** Returns whether a consumer may take ready messages. */
     public boolean isEligible(QueueConsumer consumer) {
-        return active == null || consumer == active || !consumer.isLocal();
+        return consumer.withheld == 0 && !isStandby(consumer);
+    }
+
+    /** Returns whether a consumer waits for the single active consumer to end. */
+    public boolean isStandby(QueueConsumer consumer) {
+        return active != null && consumer != active && consumer.isLocal();
     }
 
     private boolean mayBecomeActive(QueueConsumer consumer) {

@@ -3,6 +3,7 @@ package io.sluicemq.broker.queue.context;
 import io.sluicemq.api.Completion;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.broker.journal.BridgeRecord;
+import io.sluicemq.broker.journal.StreamSequence;
 import io.sluicemq.broker.journal.XaRecord;
 import io.sluicemq.broker.queue.index.PagedIndex;
 import java.io.IOException;
@@ -38,7 +39,10 @@ public interface QueueJournal {
     /** Writes a transient message for paging; returns its position, {@link #JOURNAL_FULL} or {@link #TOO_LARGE}. */
     long writeTransient(Message message);
 
-    /** Returns the size of the record that {@link #writeTransient} wrote last. */
+    /** Appends the copy of a message whose home is another shard; returns its position or {@link #JOURNAL_FULL}. */
+    long appendCopy(Message message, StreamSequence sequence);
+
+    /** Returns the size of the record that {@link #writeTransient} or {@link #appendCopy} wrote last. */
     int lastRecordBytes();
 
     /** Releases a transient record whose message was removed. */

@@ -64,7 +64,11 @@ public final class AckHandler {
             removal = RemovalReason.CORRUPT;
         }
         boolean acquiredBefore = entry.acquiredBefore();
-        boolean requeued = switch (outcome) {
+        boolean returned = queue.copies != null && queue.copies.onSettled(entry, outcome);
+        if (returned && completion != null) {
+            completion.succeed(queue.loop());
+        }
+        boolean requeued = !returned && switch (outcome) {
             case ACCEPTED -> {
                 queue.rates.countAcknowledged();
                 queue.dequeue.remove(entry, RemovalReason.ACKNOWLEDGED, committed, completion);
@@ -132,15 +136,34 @@ public final class AckHandler {
         QueueEntry entry = pager.extract(level, sequence, placeholder);
         queue.pending.onRemoved(entry);
         entry.markDelayed();
+        hold(entry);
+        return entry;
+    }
+
+    /** Counts an entry as unacknowledged although no consumer has received it. */
+    public void hold(QueueEntry entry) {
         queue.unacked.add(entry);
         queue.counters().add(Counter.UNSETTLED_MESSAGES, 1);
-        return entry;
+    }
+
+    /** Reverses {@link #hold}. */
+    public void unhold(QueueEntry entry) {
+        queue.unacked.remove(entry);
+        queue.counters().add(Counter.UNSETTLED_MESSAGES, -1);
+    }
+
+    /** Removes a held entry whose message another shard has. */
+    public void removeHeld(QueueEntry entry) {
+        unhold(entry);
+        queue.dequeue.remove(entry, RemovalReason.ACKNOWLEDGED, queue.isRemoved(), null);
     }
 
     /** Removes or requeues an entry from {@link #holdRecovered}. The caller must dispatch afterwards. */
     public void settleRecovered(QueueEntry entry, boolean commit) {
-        queue.unacked.remove(entry);
-        queue.counters().add(Counter.UNSETTLED_MESSAGES, -1);
+        unhold(entry);
+        if (queue.copies != null && queue.copies.onSettled(entry, commit ? Outcome.ACCEPTED : Outcome.REQUEUED)) {
+            return;
+        }
         if (queue.isRemoved()) {
             queue.dequeue.remove(entry, RemovalReason.QUEUE_DELETED, true, null);
         } else if (commit) {

@@ -49,7 +49,8 @@ public final class ConsumerTimeoutMonitor {
 
     public void onDispatched(QueueEntry entry) {
         QueueConsumer consumer = entry.assignedConsumer();
-        if (timeoutMillis(consumer) <= 0 || consumer.isPresettled() || !consumer.isLocal() || consumer.isAdmin()) {
+        if (timeoutMillis(consumer) <= 0 || consumer.isPresettled() || !consumer.isLocal() || consumer.isAdmin()
+                || consumer.isProxy) {
             return;
         }
         if (tracked == null) {

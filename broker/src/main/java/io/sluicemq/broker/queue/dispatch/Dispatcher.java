@@ -216,7 +216,7 @@ public final class Dispatcher {
     private void requestCredit(QueueConsumer consumer) {
         boolean scans = consumer.filters() || queue.groups.anyReady();
         boolean headAvailable = queue.ready.first() != null || pager.readsHeadOnDemand();
-        if (scans ? consumer.mayMatch : headAvailable && !awaitsSelector()) {
+        if (consumer.withheld == 0 && (scans ? consumer.mayMatch : headAvailable && !awaitsSelector())) {
             consumer.requestCredit(queue.loop());
         }
     }
@@ -365,6 +365,26 @@ public final class Dispatcher {
         }
     }
 
+    /** Runs an action without dispatching in between, and then dispatches. */
+    public void dispatchAfter(Runnable action) {
+        if (dispatching) {
+            action.run();
+        } else {
+            whileDispatching(action);
+        }
+        onScanCompleted();
+    }
+
+    /** Delivers an entry that is neither ready nor unacknowledged to a consumer or a get. */
+    public void deliverUnlisted(QueueEntry entry, QueueConsumer consumer) {
+        if (consumer.hasEnded()) {
+            gets.deliver(entry, consumer, _ -> {});
+        } else {
+            assign(entry, consumer);
+            entry.deliver(queue.loop());
+        }
+    }
+
     void onScanCompleted() {
         if (!queue.isRemoved()) {
             dispatch();
@@ -383,7 +403,7 @@ public final class Dispatcher {
     }
 
     /** Delivers a copy to a browser. */
-    void deliverCopy(QueueEntry entry, QueueConsumer consumer) {
+    public void deliverCopy(QueueEntry entry, QueueConsumer consumer) {
         QueueEntry copy = entry.copy();
         copy.assignTo(consumer);
         consumer.onDelivered(copy.windowBytes());

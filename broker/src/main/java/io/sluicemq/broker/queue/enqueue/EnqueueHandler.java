@@ -80,7 +80,7 @@ public final class EnqueueHandler {
         }
         add(message, position, share);
         if (producer != null && queue.consumers.hasLocal() && queue.ready.size() > 0 && !queue.isPaused()
-                && !dispatcher.awaitsSelector()) {
+                && !dispatcher.awaitsSelector() && !queue.isOutbox) {
             queue.throttle.onEnqueued(producer, queue.ready.size(), queue.pending.bodyBytes());
         }
         return null;

@@ -12,7 +12,7 @@ import java.util.function.Consumer;
  * <p>Owned by the queue's loop. The consumer's window bounds the held bytes.
  */
 @LoopOwned
-final class HeldDeliveries {
+public final class HeldDeliveries {
     /** One iteration's journaled deliveries, and the tasks that must follow them. */
     private static final class Batch {
         final ArrayDeque<Runnable> tasks = new ArrayDeque<>();
@@ -26,13 +26,13 @@ final class HeldDeliveries {
     private boolean collecting;
     private boolean releasing;
 
-    HeldDeliveries(Loop loop, Consumer<Runnable> whenDurable) {
+    public HeldDeliveries(Loop loop, Consumer<Runnable> whenDurable) {
         this.loop = loop;
         this.whenDurable = whenDurable;
     }
 
     /** Runs the task after the earlier ones, once this iteration's journal records are committed. */
-    void afterCommit(Runnable task) {
+    public void afterCommit(Runnable task) {
         if (!collecting) {
             collecting = true;
             Batch batch = new Batch();
@@ -46,7 +46,7 @@ final class HeldDeliveries {
         afterEarlier(task);
     }
 
-    void afterEarlier(Runnable task) {
+    public void afterEarlier(Runnable task) {
         if (batches.isEmpty()) {
             task.run();
         } else {

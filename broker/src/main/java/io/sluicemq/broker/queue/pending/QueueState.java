@@ -1,5 +1,6 @@
 package io.sluicemq.broker.queue.pending;
 
+import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.admin.BrokerEvent;
 import io.sluicemq.api.message.ConnectionIdentity;
 import io.sluicemq.api.message.DeadLetterEvent;
@@ -19,6 +20,7 @@ import io.sluicemq.broker.queue.context.QueueDefinition;
 import io.sluicemq.broker.queue.context.QueueJournal;
 import io.sluicemq.broker.queue.context.QueueMemoryAccounting;
 import io.sluicemq.broker.queue.context.QueueServices;
+import io.sluicemq.broker.queue.entry.CopyListener;
 import io.sluicemq.broker.queue.entry.QueueConsumer;
 import io.sluicemq.broker.queue.entry.QueueEntry;
 import io.sluicemq.broker.queue.entry.QueueEntryOwner;
@@ -57,6 +59,12 @@ public abstract class QueueState implements QueueEntryOwner, TopicRing.Member {
     public final RateMeter rates;
     public final PendingMessages pending;
     public final DequeueHandler dequeue;
+
+    /** Whether the ready messages wait for a home on another shard, from which the consumers also receive. */
+    public boolean isOutbox;
+
+    /** Null until the queue exchanges messages with the consumers or the home of another shard. */
+    public @Nullable CopyListener copies;
 
     /** The declared options completed from the policies and address settings. */
     protected final SnapshotRef<QueueOptions> options;
@@ -155,6 +163,9 @@ public abstract class QueueState implements QueueEntryOwner, TopicRing.Member {
 
     /** Returns whether a get or the selector of the queue needs the first message. */
     public abstract boolean needsHead();
+
+    /** Adds a consumer; returns the error, or null on success. */
+    public abstract @Nullable BrokerError subscribe(QueueConsumer consumer);
 
     /** Removes a consumer; its deliveries stay unsettled. */
     public abstract void cancel(QueueConsumer consumer);
