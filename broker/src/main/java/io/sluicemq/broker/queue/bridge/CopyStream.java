@@ -2,6 +2,7 @@ package io.sluicemq.broker.queue.bridge;
 
 import static java.util.Objects.requireNonNull;
 
+import io.sluicemq.api.consumer.ConsumerSpec;
 import io.sluicemq.api.consumer.Delivery.Outcome;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.base.Loop;
@@ -170,8 +171,9 @@ final class CopyStream {
 
     /** The home has lost this consumer's proxy, and with it the consumer's groups or its turn as the only consumer. */
     private boolean mustNotBeOvertaken(QueueEntry entry) {
-        return entry.consumer instanceof QueueConsumer consumer && !consumer.hasEnded()
-                && (entry.group() != null || consumer.spec().exclusive() || queue.consumers.active() != null);
+        return entry.consumer instanceof QueueConsumer consumer
+                && (entry.group() != null || consumer.spec().exclusive() || queue.options().singleActiveConsumer()
+                        || consumer.spec().arguments().containsKey(ConsumerSpec.SINGLE_ACTIVE));
     }
 
     private void synchronize() {

@@ -62,17 +62,8 @@ public final class BridgeSimulation extends SimulatedBrokers {
             simulation.finish();
             return new Totals(simulation.ledger.forwarded(), simulation.crashes, simulation.cuts);
         } catch (RuntimeException | AssertionError e) {
-            StringBuilder report = new StringBuilder("repeat with: test/run simulate-links --seed " + seed + " --steps "
-                    + steps + (shards ? " --shards" : "") + "\n" + simulation.layout + " after "
-                    + Duration.ofNanos(simulation.elapsedNanos()));
-            for (SimulatedNode node : simulation.nodes) {
-                try {
-                    report.append('\n').append(node.describe());
-                } catch (RuntimeException | AssertionError later) {
-                    e.addSuppressed(later);
-                }
-            }
-            throw new AssertionError(report.toString(), e);
+            throw simulation.failure("repeat with: test/run simulate-links --seed " + seed + " --steps " + steps
+                    + (shards ? " --shards" : "") + "\n" + simulation.layout, e);
         }
     }
 

@@ -3,6 +3,7 @@ package io.sluicemq.simulation.link;
 import io.sluicemq.api.bridge.BridgeUrl;
 import io.sluicemq.api.shard.ShardList;
 import io.sluicemq.simulation.InvariantViolationError;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.SplittableRandom;
@@ -70,6 +71,19 @@ abstract class SimulatedBrokers {
     /** The operation must not fail, but a crash may keep it from completing. */
     void expectSuccess(CompletableFuture<?> operation) {
         operations.add(operation);
+    }
+
+    /** Returns an error that adds the states of the brokers to a description of the run. */
+    AssertionError failure(String run, Throwable cause) {
+        StringBuilder report = new StringBuilder(run + " after " + Duration.ofNanos(elapsedNanos));
+        for (SimulatedNode node : nodes) {
+            try {
+                report.append('\n').append(node.describe());
+            } catch (RuntimeException | AssertionError later) {
+                cause.addSuppressed(later);
+            }
+        }
+        return new AssertionError(report.toString(), cause);
     }
 
     void checkOperations() {

@@ -88,7 +88,9 @@ final class SimulatedNode {
         Supplier<String> nextName = () -> "name-" + names++;
         List<MessageFormat> formats = List.of(SimulatedMessageFormat.FORMAT);
         BrokerConfig config = new BrokerConfig(List.of("/"), 4 * profile.memoryBytes(), nextName);
-        engine = new BrokerEngine(config.withFormats(formats).withAddressSettings(limits), loops, store, state -> {});
+        engine = new BrokerEngine(
+                config.withFormats(formats).withFilters(RemainderSelector::new).withAddressSettings(limits), loops,
+                store, state -> {});
         AnonymousLinkLogin login = new AnonymousLinkLogin(list == null ? "link" : ShardNetwork.USER);
         links = new BridgeEngine(new BridgeEnvironment(
                 engine,
@@ -207,7 +209,8 @@ final class SimulatedNode {
 
     /** Describes the queues and links for a failure report. */
     String describe() {
-        StringBuilder text = new StringBuilder("broker " + index + ": " + client.consumers + ", " + journal.state());
+        StringBuilder text = new StringBuilder(
+                "broker " + index + ": " + (client == null ? "" : client.consumers + ", ") + journal.state());
         for (Queue queue : new EngineInspector(engine).queues()) {
             if (queue.gauges().ready() + queue.gauges().unsettled() > 0) {
                 text.append(

@@ -32,6 +32,16 @@ class BridgeSimulationTest {
         assertThat(totals.forwarded()).isPositive();
     }
 
+    /** Every fourth seed also moves the homes. */
+    @ParameterizedTest
+    @ValueSource(longs = {1, 2, 4})
+    void shouldKeepTheOrderOfHomeQueuesWithoutLossOrDuplicates(long seed) {
+        BridgeSimulation.Totals totals = HomeSimulation.run(seed, STEPS);
+        SimulationSeeds.from(0, 1).skip(1).forEach(round -> HomeSimulation.run(seed + 4 * round, STEPS));
+
+        assertThat(totals.forwarded()).isPositive();
+    }
+
     @Test
     void shouldSendNothingBetweenShardsForIdleQueuesOrLocalConsumers() {
         assertThat(ShardScaleSimulation.run(4, 100, () -> 0))
