@@ -3,6 +3,7 @@ package io.sluicemq.server;
 import io.sluicemq.api.admin.PolicyDefinition;
 import io.sluicemq.api.admin.ProvisioningAdmin.SettingDefinitions;
 import io.sluicemq.api.admin.VirtualHostMetadata;
+import io.sluicemq.api.shard.ShardList;
 import io.sluicemq.base.LogEvent;
 import io.sluicemq.base.option.ConfigLocation;
 import io.sluicemq.base.option.ConfigProblem;
@@ -14,6 +15,7 @@ import io.sluicemq.broker.settings.AddressSettings;
 import io.sluicemq.management.http.route.ApiJson;
 import io.sluicemq.server.config.ServerConfig;
 import io.sluicemq.server.config.ServerConfigKeys;
+import io.sluicemq.server.config.ShardsConfig;
 import io.sluicemq.server.config.address.VhostConfigKeys;
 import io.sluicemq.server.config.declaration.DeclaredTopology;
 import io.sluicemq.server.config.declaration.PolicyMapper;
@@ -537,8 +539,22 @@ final class SharedSettings {
         StoredSettings stored = stored().copy();
         change.accept(stored);
         State next = new State(state.base(), state.rules(), stored);
+        checkHomes(next);
         store(next);
         apply(next);
+    }
+
+    private void checkHomes(State next) {
+        List<String> shards = runtime.shards().stream()
+                .flatMap(each -> each.network().list().shards().stream())
+                .map(ShardList.Shard::name)
+                .toList();
+        for (AddressRule rule : next.effective().addressSettings().rules()) {
+            if (!state.effective().addressSettings().rules().contains(rule) && ShardsConfig
+                    .checkHome(rule.find(AddressConfigKeys.HOME_SHARD).orElse(null), shards) instanceof String error) {
+                throw new IllegalArgumentException(error);
+            }
+        }
     }
 
     private void store(State next) {

@@ -118,6 +118,7 @@ public final class Queue {
             String home = homeSetting();
             parts.isOutbox = home != null && !home.equals(shard);
             if (parts.isOutbox || parts.homeQueue() != null) {
+                parts.groups.setIgnored(parts.isOutbox);
                 bridges().home().setRemoteHome(parts.isOutbox ? home : null);
             }
             parts.supply.onHomeChanged();

@@ -267,8 +267,11 @@ public final class ReadyMessages {
     public Map<Long, Message> findRecovered(int level, LongPredicate positions) {
         Map<Long, Message> found = new LinkedHashMap<>();
         if (hasPaged(level)) {
-            long[] sequence = {paged(level).firstSequence()}; // a recovered index has no gaps
+            long[] sequence = {paged(level).firstSequence()};
+            // The messages of prepared XA branches are taken out before those of links.
+            boolean hasGaps = nextSequence(level) - sequence[0] != paged(level).size();
             paged(level).forEach((position, _, headerBytes, bodyBytes, _, _) -> {
+                sequence[0] = hasGaps ? paged(level).firstFrom(sequence[0]) : sequence[0];
                 if (positions.test(position)) {
                     found.put(sequence[0], Message.placeholder(level + priorityOffset, headerBytes, bodyBytes));
                 }
