@@ -132,8 +132,7 @@ public final class HomeQueue implements CopyListener {
 
     /** Makes a subscribed consumer receive from the home, if that is another shard. */
     void onSubscribed(QueueConsumer consumer) {
-        if (remote != null && consumer.linkRule == null && !consumer.isProxy && !consumer.isAdmin()
-                && remote.find(consumer) == null) {
+        if (remote != null && consumer.isClient() && !consumer.isAdmin() && remote.find(consumer) == null) {
             remote.relay(consumer).subscribe(null);
         }
     }

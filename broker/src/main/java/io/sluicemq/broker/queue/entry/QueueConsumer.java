@@ -438,9 +438,9 @@ public final class QueueConsumer {
         return linkRule == null && !browses();
     }
 
-    /** Whether it stands for a client of this broker, and not for a link. */
+    /** Whether it stands for a client of this broker, and not for a link or a consumer on another shard. */
     public boolean isClient() {
-        return linkRule == null;
+        return linkRule == null && !isProxy;
     }
 
     /** Returns how many messages it could take now. The window limits a consumer that has unlimited credit. */

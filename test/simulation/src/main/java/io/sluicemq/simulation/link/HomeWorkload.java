@@ -207,7 +207,7 @@ final class HomeWorkload extends SimulatedSession {
     }
 
     void resolveBranches() {
-        xa().recover(prepared -> {
+        xa().recover(Callback.of(prepared -> {
             for (XaId xid : preparing ? List.<XaId>of() : prepared) {
                 if (simulation.committing.contains(xid)) {
                     xa.commit(xid, false, _ -> {});
@@ -215,7 +215,7 @@ final class HomeWorkload extends SimulatedSession {
                     xa.rollback(xid, _ -> {});
                 }
             }
-        });
+        }, _ -> {})); // another shard is down
     }
 
     /** Processes its messages in order, and returns all of them together, like a JMS session. */
