@@ -257,6 +257,19 @@ final class LoanStream {
         transfers(NumberedPosition.ofJournaled(loans, QueueEntry::position)).split(out);
     }
 
+    private record ProxyClient(String name) implements ConnectionIdentity {
+
+        @Override
+        public boolean isShard() {
+            return true;
+        }
+
+        @Override
+        public String toString() {
+            return name;
+        }
+    }
+
     /** Competes for messages in place of a consumer on the shard. It is also the limit on their size. */
     private final class Proxy implements ConsumerTarget, DeliveryConstraint {
 
@@ -273,7 +286,7 @@ final class LoanStream {
                     queue.name(), name + " #" + id, false, (flags & HomeCommand.EXCLUSIVE) != 0, false, 0,
                     ConsumerSpec.CreditMode.LIMIT, priority, (flags & HomeCommand.BROWSES) != 0, filter,
                     (flags & HomeCommand.SINGLE_ACTIVE) != 0 ? Map.of(ConsumerSpec.SINGLE_ACTIVE, true) : Map.of());
-            this.consumer = new QueueConsumer(spec, this, queue.loop(), ConnectionIdentity.named(name));
+            this.consumer = new QueueConsumer(spec, this, queue.loop(), new ProxyClient(name));
             consumer.isProxy = true;
         }
 
