@@ -529,6 +529,10 @@ address-settings:
     # Whether a new queue or subscription keeps its messages when they are consumed. Existing, temporary,
     # auto-delete and dead-letter queues are not affected.
     #default-non-destructive: false
+    # Shard that holds a queue, or the durable and shared subscriptions of a topic. It keeps order, message
+    # groups, exclusive consumers and last values over all shards. If unset, each shard has its own partition.
+    # Requires `shards`.
+    #home-shard: a
     # Slow-consumer thresholds and policy. The section is taken as a whole from one entry, never merged.
     #slow-consumer:
       # Maximum size of a consumer's pending and unacknowledged messages, including headers and overhead.
@@ -801,3 +805,43 @@ federations:
   # Highest journal record version that this node accepts. Set it before an upgrade to keep a downgrade
   # possible. Defaults to the newest that this release reads.
   #max-record-version: 1
+
+# If present, the broker or its cluster is one of several [shards](../guides/shards.md).
+#shards:
+  # Name of this shard in `members`. All nodes of a cluster have the same one. It cannot change once the shard
+  # has joined.
+  #name: a
+  # Secret that all shards share. It gives full access to every shard. The variable `SLUICEMQ__SHARDS__SECRET`
+  # can also set it.
+  #secret: "change this secret"
+  # File whose first line is the secret, instead of `secret`. A reload reads it again.
+  #secret-file: shards.secret
+  # The shard that owns the definitions when the shards first start; `sluicemq shard owner` changes it later.
+  # Defaults to the first member.
+  #owner: a
+  # All shards, including this one. A reload on the owner changes the list for all shards.
+  #members:
+    # Name of the shard.
+    #- name: a
+      # Messaging listener of each node of the shard, as the other shards reach it.
+      #urls: [amqp://a.example:5672]
+      # Addresses of the shard that are announced to clients, or `[]` for none. Defaults to `urls`.
+      #client-urls: [amqps://a.example.com]
+  # Settings for `amqps` URLs. The peer's certificate must always match the host in the URL.
+  #tls:
+    # PEM file with the CAs trusted to issue the peer's certificate. If unset, the JVM's trust store.
+    #ca: ca.pem
+    # PEM file with the client certificate, followed by any intermediate certificates, or a key store.
+    #certificate: link.pem
+    # PEM file with the private key, in PKCS#8 format. If unset, the key is in the file of `certificate`.
+    #key: link.key
+    # Password of the key store in `certificate`.
+    #store-password: "change me"
+    # Password of an encrypted key. If unset, `store-password`.
+    #key-password: "change me"
+    # Entry to use if the key store has several keys.
+    #key-alias: server
+    # Password of the CA file if it is a PKCS#12 or JKS trust store.
+    #ca-password: "change me"
+    # Minimum TLS version.
+    #min-version: "1.2"
