@@ -306,7 +306,7 @@ final class CopyStream {
         return numbers.containsKey(entry);
     }
 
-    /** See {@link CopyListener#onSettled}. */
+    /** See {@link HomeQueue#onSettled}. */
     boolean onSettled(QueueEntry entry, Outcome outcome) {
         if (queue.isRemoved() || !HomeCommand.RETURNS.contains(outcome)) {
             entry.markCommitted(); // makes a rejection durable before the dead letter has reached its target
