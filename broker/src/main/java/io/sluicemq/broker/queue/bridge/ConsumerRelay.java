@@ -111,6 +111,13 @@ final class ConsumerRelay {
     }
 
     void onSessionStarted() {
+        epoch = 0;
+        lastNumber = 0;
+        done = 0;
+        doneBytes = 0;
+        sentLimit = 0;
+        sentBytes = 0;
+        recalled = false;
         ConsumerSpec spec = consumer.spec();
         int flags = (spec.exclusive() ? HomeCommand.EXCLUSIVE : 0)
                 | (spec.arguments().containsKey(ConsumerSpec.SINGLE_ACTIVE) ? HomeCommand.SINGLE_ACTIVE : 0)
@@ -121,8 +128,6 @@ final class ConsumerRelay {
 
     void onSessionEnded() {
         discardPending();
-        epoch = lastNumber = done = doneBytes = sentLimit = sentBytes = 0;
-        recalled = false;
         respond();
         while (!drains.isEmpty()) {
             finishDrain();
