@@ -21,6 +21,7 @@ import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 
 /** The owner's role: decides the changes to a virtual host's shared definitions, and pushes them to the followers. */
@@ -49,6 +50,10 @@ final class DefinitionOwner {
     /** The number of the last deletion of each resource that is still in the log, oldest first. */
     private final Map<Object, Long> deleted = new LinkedHashMap<>();
 
+    /** The shards that have connected and whose catch-up a change waits for, as it would for a push. */
+    private final Map<String, Callback<Long>> joining = new HashMap<>();
+
+    private final Tally catchUps = new Tally();
     private Tally lastPush = new Tally();
 
     DefinitionOwner(VirtualHost host, ShardNetwork network, LocalDefinitions local, CommandChannel queries) {
@@ -63,6 +68,25 @@ final class DefinitionOwner {
                         queries.ask(shard, Command.of(Type.RESYNC, ""), Tally.IGNORE);
                     }
                 });
+    }
+
+    void onConnected(String shard) {
+        if (!followers.contains(shard) && !joining.containsKey(shard)) {
+            joining.put(shard, catchUps.add());
+            host.home().loop.schedule(
+                    TimeUnit.SECONDS.toNanos(ReplicatedTopology.SHARD_TIMEOUT_SECONDS), () -> onJoined(shard));
+        }
+    }
+
+    void onDisconnected(String shard) {
+        followers.remove(shard);
+        onJoined(shard);
+    }
+
+    private void onJoined(String shard) {
+        if (joining.remove(shard) instanceof Callback<Long> catchUp) {
+            catchUp.onSuccess(0L);
+        }
     }
 
     /** Sends the deletions that a shard has missed, then all definitions, and from then on every change. */
@@ -86,7 +110,8 @@ final class DefinitionOwner {
         pushes.push(shard, Command.of(Type.END, "").withNumber(last).encode(), Callback.of(_ -> {
             marks.merge(shard, last, Math::max);
             trim();
-        }, _ -> {}));
+            onJoined(shard);
+        }, _ -> onJoined(shard)));
     }
 
     void resign() {
@@ -132,7 +157,8 @@ final class DefinitionOwner {
 
     /** Followers apply the pushes in order, so the last push stands for all. */
     void whenReplicated(Runnable task) {
-        lastPush.then(task);
+        Tally push = lastPush;
+        catchUps.then(() -> push.then(task));
     }
 
     /** Runs a change to a resource, after any deletion of it that is being decided. */

@@ -142,7 +142,11 @@ final class ReplicatedTopology implements SharedTopology, TopologyListener {
     }
 
     void onConnectionChanged(String shard, boolean connected) {
-        if (shard.equals(network.list().owner()) && connected) {
+        if (isOwner() && connected) {
+            owner.onConnected(shard);
+        } else if (isOwner()) {
+            owner.onDisconnected(shard);
+        } else if (shard.equals(network.list().owner()) && connected) {
             follower.sync();
         } else if (shard.equals(network.list().owner())) {
             follower.onOwnerLost();

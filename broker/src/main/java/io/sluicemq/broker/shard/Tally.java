@@ -18,7 +18,7 @@ final class Tally {
     private long sum;
     private @Nullable BrokerError error;
 
-    /** Returns the callback of one more command. Call before {@link #then}. */
+    /** Returns the callback of one more command. */
     Callback<Long> add() {
         pending++;
         return Callback.of(count -> {
@@ -32,8 +32,9 @@ final class Tally {
 
     private void onResult() {
         if (--pending == 0) {
-            waiting.forEach(Runnable::run);
+            List<Runnable> due = List.copyOf(waiting);
             waiting.clear();
+            due.forEach(Runnable::run);
         }
     }
 

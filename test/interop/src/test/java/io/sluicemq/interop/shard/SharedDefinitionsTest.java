@@ -82,7 +82,7 @@ class SharedDefinitionsTest {
         }
     }
 
-    private static ConnectionFactory jms(String protocol, String shard) {
+    static ConnectionFactory jms(ShardedBrokers shards, String protocol, String shard) {
         String address = "127.0.0.1:" + shards.port(shard);
         return switch (protocol) {
             case "amqp" -> new JmsConnectionFactory("amqp://" + address);
@@ -92,7 +92,7 @@ class SharedDefinitionsTest {
     }
 
     private static Connection connect(String protocol, String shard, String clientId) throws Exception {
-        Connection connection = jms(protocol, shard).createConnection("guest", "guest");
+        Connection connection = jms(shards, protocol, shard).createConnection("guest", "guest");
         try {
             connection.setClientID(clientId);
             connection.start();
@@ -247,7 +247,8 @@ class SharedDefinitionsTest {
 
     @Test
     void shouldEndASharedNonDurableSubscriptionWithItsLastConsumer() throws Exception {
-        Session session = shards.closing(jms("amqp", "b").createConnection("guest", "guest")).createSession();
+        Session session = shards.closing(jms(shards, "amqp", "b").createConnection("guest", "guest"))
+                .createSession();
         MessageConsumer consumer = session.createSharedConsumer(session.createTopic("volatile"), "workers");
 
         assertThat(shards.broker("c").addressStates()).anyMatch(each -> each.address().contains("workers"));
