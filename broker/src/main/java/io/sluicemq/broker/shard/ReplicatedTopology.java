@@ -178,7 +178,9 @@ final class ReplicatedTopology implements SharedTopology, TopologyListener {
         } else if (command.type() == Type.PURGE) {
             local.purge(command.name(), result);
         } else if (command.type() == Type.FIND_CLIENT) {
-            result.onSuccess(host.isClientIdInUse(command.name()) ? 1L : 0L);
+            // A client of a draining shard may reach another one before its session here has ended.
+            boolean draining = network.list().isDraining(network.list().self());
+            result.onSuccess(!draining && host.isClientIdInUse(command.name()) ? 1L : 0L);
         } else if (command.type() == Type.RESYNC) {
             follower.sync();
             result.onSuccess(0L);
