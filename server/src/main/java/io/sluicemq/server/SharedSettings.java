@@ -270,10 +270,14 @@ final class SharedSettings {
         }
         SharedConfiguration.ENTRIES.forEach(entry -> applied.remove(entry.key()));
         ObjectNode configuration = localConfiguration();
-        if (started.shards() != null && !documents.readShardState(started.shards().list()).list().isOwner()) {
-            // This file may omit what the owner defines, or be out of date, so only the edited keys count.
+        if (started.shards() != null) {
+            // A shard's file may omit what another one defines. Except on the owner, it may also be out of date.
+            ObjectNode shared = stored().configuration().deepCopy();
+            if (documents.readShardState(started.shards().list()).list().isOwner()) {
+                shared.setAll(configuration);
+            }
             configuration = SharedConfiguration.withEdits(
-                    stored().configuration(), SharedConfiguration.of(previous.settings(), configuration), configuration);
+                    shared, SharedConfiguration.of(previous.settings(), configuration), configuration);
         }
         if (configuration.equals(stored().configuration())) {
             return; // renewing certificates or addresses must work without a leader

@@ -362,7 +362,7 @@ public final class ServerSession implements BridgeSession, UnsentMessageBudget.R
     private void finishClose(Callback<@Nullable Void> callback) {
         spec.user().usage().channels().release(openChannels);
         spec.user().usage().connections().release(1);
-        host.usage().connections().release(1);
+        SessionRegistry.connectionQuota(spec, host).release(1);
         releaseClientId(callback);
     }
 

@@ -128,10 +128,8 @@ public final class SessionRegistry {
             return;
         }
         Quota userQuota = spec.user().usage().connections();
-        Quota hostQuota = host.usage().connections();
-        if (spec.user().name().equals(ShardNetwork.USER)) {
-            hostQuota.acquire(); // clients must not be able to cut the shards off from each other
-        } else if (!hostQuota.tryAcquire()) {
+        Quota hostQuota = connectionQuota(spec, host);
+        if (!hostQuota.tryAcquire()) {
             callback.onFailure(
                     limitReached("connections", host.name(), host.name(), hostQuota.limit(), spec.name()));
             return;
@@ -160,9 +158,14 @@ public final class SessionRegistry {
         }
     }
 
+    /** The connections between shards neither use nor obey the limit of a virtual host. */
+    static Quota connectionQuota(SessionSpec spec, VirtualHost host) {
+        return (spec.user().name().equals(ShardNetwork.USER) ? spec.user().usage() : host.usage()).connections();
+    }
+
     /** Opens a session of the broker itself, which no quota refuses. */
     ServerSession openUnlimited(SessionSpec spec, VirtualHost host) {
-        host.usage().connections().acquire();
+        connectionQuota(spec, host).acquire();
         spec.user().usage().connections().acquire();
         SessionBudget budget = new SessionBudget(this, spec, host.shares().of(Budget.CONNECTIONS));
         ServerSession session = new ServerSession(spec, host, this, budget);
