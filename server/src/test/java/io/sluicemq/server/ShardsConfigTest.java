@@ -60,7 +60,7 @@ class ShardsConfigTest {
             amqp://b | amqp://a:5672 | 7 | repeats amqp://a:5672 of shard a
             amqp://b | http://b | 7 | a URL such as
             ["amqp://b"] | [] | 7 | has no urls
-            {name: b | {name: a | 7 | name
+            {name: b | {name: a | 7 | contains 'a' twice
             data: unused | 'users: [{name: amq.shard, password: p}]%ndata: d' | 1 | reserved for shards
             """)
     void shouldReportTheLineAndTheExpectation(String valid, String invalid, int line, String expected) {

@@ -41,6 +41,9 @@ class ShardSettingsTest {
     private static final UserChange PASSWORD = new UserChange(Optional.of("secret"), null, null);
     private static final String ADMIN = "users: [{name: admin, password: admin, role: administrator}]\n";
 
+    /** The first login on each shard hashes the password. */
+    private static final String SLOW_LOGINS = "limits: {handshake-timeout: 60s}\n";
+
     @TempDir
     Path directory;
 
@@ -76,6 +79,7 @@ class ShardSettingsTest {
     @Test
     void shouldApplyChangesEverywhereAndKeepThemWhileTheOwnerIsDown() throws Exception {
         shards = new ShardedBrokers(directory, "a", "b", "c");
+        shards.yaml = SLOW_LOGINS;
         shards.launch("c", shards.config("c"));
         shards.launch("b", shards.config("b"));
         shards.launch("a", shards.config("a") + ADMIN + "http: {enabled: true, port: 0}\n");
@@ -181,7 +185,7 @@ class ShardSettingsTest {
     @Test
     void shouldReplicateToAndFromACluster() throws Exception {
         shards = new ShardedBrokers(directory, "a", "b");
-        shards.yaml = ADMIN;
+        shards.yaml = ADMIN + SLOW_LOGINS;
         List<String> nodes = List.of("b", "b2", "b3");
         String addresses = nodes.stream()
                 .map(node -> "%s: {host: 127.0.0.1, port: %d, transfer-port: %d, forward-port: %d}".formatted(

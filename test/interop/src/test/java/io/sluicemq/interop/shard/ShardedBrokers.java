@@ -175,6 +175,7 @@ final class ShardedBrokers {
         ConnectionFactory factory = new ConnectionFactory();
         factory.setUri(broker(name).amqpUri(user, password, virtualHost));
         factory.setAutomaticRecoveryEnabled(false);
+        factory.setHandshakeTimeout(60_000); // the first login on each shard may hash the password
         Connection connection = factory.newConnection();
         resources.push(connection::abort);
         Channel channel = connection.createChannel();
