@@ -33,8 +33,9 @@ final class TopicRoutes {
     /** The target address of the link for replies. It has an empty word, so it is not a valid pattern. */
     private static final String REPLIES = ".replies";
 
-    /** The target address of the link for the local queues of a shard. */
+    // The target addresses of the links for the local queues and the retained messages of a shard.
     private static final String LOCAL_QUEUES = ".local";
+    private static final String RETAINED = ".retained";
 
     // A shard's announcement of bindings, in Base64 and in parts that fit any frame.
     private static final Symbol PART = LinkProperties.key("bindings-part");
@@ -62,7 +63,13 @@ final class TopicRoutes {
         }
         if (entry.isShard()) {
             BridgeQueueSpec topics = names.ofShard(peer.node(), peer.newLinkName() + peer.session());
-            announcements = peer.operations().exchangeBindings(topics, this::announce);
+            BridgeQueueSpec retained = names.retained(peer.node());
+            announcements = peer.operations().exchangeBindings(topics, this::announce, () -> {
+                if (peer.isRunning()) {
+                    peer.route(retained, RETAINED, true).setDemand(demand(false));
+                }
+            });
+            incoming.put(RETAINED, retained);
             incoming.put(LOCAL_QUEUES, topics);
             peer.route(topics, LOCAL_QUEUES, true).setDemand(demand(false));
             return;

@@ -111,7 +111,7 @@ final class EngineRuntime {
                 .withAddressSettings(config.addressSettings())
                 .withVirtualHostLimits(config.virtualHostLimits())
                 .withFilters(SelectorFilters::parse);
-        engine = new BrokerEngine(brokerConfig, loops.all(), store, state -> {
+        engine = new BrokerEngine(brokerConfig, loops.all(), store, config.shards() != null, state -> {
             if (state.kind() == JournalState.Kind.FAILED) {
                 onJournalFailed.accept(state.reason());
             }

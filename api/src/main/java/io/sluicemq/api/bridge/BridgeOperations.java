@@ -78,9 +78,10 @@ public interface BridgeOperations {
      * Starts to exchange the bindings of local queues with another shard. Call once, before the link queue is used.
      *
      * @param output sends a block of bytes to the peer, which passes it to its own result of this method
+     * @param onRetained runs once the virtual host has a queue for retained messages, which the peer needs too
      * @return the receiver of the peer's blocks; it throws {@link IllegalArgumentException} for a malformed one
      */
-    Consumer<byte[]> exchangeBindings(BridgeQueueSpec spec, Consumer<byte[]> output);
+    Consumer<byte[]> exchangeBindings(BridgeQueueSpec spec, Consumer<byte[]> output, Runnable onRetained);
 
     /** Receives the events of a watch. It is never called from within a call to the session. */
     interface QueueListener {

@@ -41,6 +41,9 @@ public record BridgeQueueSpec(
     /** The prefix of the queues that stand for the local queues of another shard. No other link has a colon. */
     public static final String SHARD_PREFIX = PREFIX + "shard:";
 
+    /** Followed by a shard's name, the queue that carries retained messages to it. */
+    public static final String RETAINED_PREFIX = SHARD_PREFIX + "retained:";
+
     /** Returns whether a queue stands for the local queues of another shard. No settings or policies apply to it. */
     public static boolean isForShard(String queue) {
         return queue.startsWith(SHARD_PREFIX);
@@ -66,6 +69,10 @@ public record BridgeQueueSpec(
         boolean temporary = key.startsWith(TopologyOperations.QueueSpec.GENERATED_NAME_PREFIX)
                 || key.startsWith(ConsumerOperations.ReplyAddress.PREFIX);
         return temporary ? key : null;
+    }
+
+    public boolean isForRetained() {
+        return queue.startsWith(RETAINED_PREFIX);
     }
 
     public boolean isForReplies() {

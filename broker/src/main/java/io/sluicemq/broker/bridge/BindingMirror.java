@@ -21,6 +21,7 @@ import io.sluicemq.broker.routing.Binding;
 import io.sluicemq.broker.routing.RoutingArguments;
 import io.sluicemq.broker.settings.AddressFullPolicy;
 import io.sluicemq.broker.settings.AddressLimits;
+import io.sluicemq.broker.settings.SessionQueues;
 import io.sluicemq.broker.vhost.TopologyListener;
 import io.sluicemq.broker.vhost.VirtualHost;
 import java.util.HashMap;
@@ -45,13 +46,16 @@ final class BindingMirror implements TopologyListener, BridgeQueueFilter.Rule {
     private final VirtualHost host;
     private final Loop loop;
     private final BridgeQueueSpec spec;
+    private final Runnable onRetained;
     /** The bindings of the link queue by exchange, to restore them when the exchange or the queue is created. */
     private final Map<String, Set<Binding>> wanted = new LinkedHashMap<>();
     /** The names that each queue stands for in the default exchange. */
     private final Map<QueueProxy, Set<String>> names = new HashMap<>();
     private boolean closed;
 
-    BindingMirror(BridgeSession session, BridgeQueueSpec spec) {
+    /** @param onRetained runs when the queue of retained messages exists */
+    BindingMirror(BridgeSession session, BridgeQueueSpec spec, Runnable onRetained) {
+        this.onRetained = onRetained;
         this.session = session;
         this.host = session.host();
         this.loop = host.home().loop;
@@ -64,7 +68,9 @@ final class BindingMirror implements TopologyListener, BridgeQueueFilter.Rule {
         if (closed || host.table().queue(spec.queue()) != null) {
             return null;
         }
-        host.topologyListeners().add(this);
+        if (host.topologyListeners().add(this) && host.table().queue(SessionQueues.RETAINED.name()) != null) {
+            onRetained.run();
+        }
         if (!(declare(spec.queue()) instanceof QueueProxy queue)) {
             return new BrokerError.Unavailable("a limit prevents the creation of queue '" + spec.queue() + "'");
         }
@@ -162,6 +168,13 @@ final class BindingMirror implements TopologyListener, BridgeQueueFilter.Rule {
             host.topology().bind(session, binding.toSpec(), ignored());
         } else {
             host.topology().unbind(session, binding.toSpec(), ignored());
+        }
+    }
+
+    @Override
+    public void onQueueAdded(QueueProxy queue) {
+        if (SessionQueues.isRetained(queue.spec().name())) {
+            onRetained.run();
         }
     }
 

@@ -63,7 +63,8 @@ public final class BridgeQueueRegistry {
     public void retire(Predicate<QueueSpec> obsolete) {
         for (QueueProxy proxy : host.table().queues()) {
             QueueSpec spec = proxy.queue().spec();
-            if (BridgeQueueSpec.linkOf(spec) != null && !spec.exclusive() && obsolete.test(spec)) {
+            if (BridgeQueueSpec.linkOf(spec) != null && !spec.exclusive()
+                    && !BridgeQueueSpec.isForShard(spec.name()) && obsolete.test(spec)) {
                 Objects.requireNonNullElseGet(queues.remove(spec.name()), () -> new BridgeQueue(host, spec.name()))
                         .retire(proxy);
             }

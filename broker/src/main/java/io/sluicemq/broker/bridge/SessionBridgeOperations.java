@@ -154,6 +154,11 @@ public final class SessionBridgeOperations implements BridgeOperations {
             @Nullable String stream, BridgeQueueSpec spec, Runnable onReplaced, Callback<InboundStream> callback) {
         if (spec.isForReplies()) {
             callback.onSuccess(new ReplyReceiver(session));
+        } else if (spec.isForRetained() && session.retained().exists()) {
+            callback.onSuccess(new RetainedReceiver(session));
+        } else if (spec.isForRetained()) {
+            session.retained().create(
+                    Callback.then(() -> callback.onSuccess(new RetainedReceiver(session)), callback::onFailure));
         } else if (shardTopics != null) {
             callback.onSuccess(shardTopics);
         } else {
@@ -173,7 +178,9 @@ public final class SessionBridgeOperations implements BridgeOperations {
             Callback<@Nullable Void> callback) {
         ownQueues.add(spec.queue());
         CrossLoopCallback<@Nullable Void> response = new CrossLoopCallback<>(session.loop(), callback);
-        if (shardTopics != null && !spec.isForReplies()) {
+        if (spec.isForRetained()) {
+            session.retained().shareWith(spec.queue().substring(BridgeQueueSpec.RETAINED_PREFIX.length()), callback);
+        } else if (shardTopics != null && !spec.isForReplies()) {
             shardTopics.declareQueue(response);
         } else {
             session.host().change(session.loop(), topology -> registry.update(session, spec, interests, response));
@@ -181,8 +188,8 @@ public final class SessionBridgeOperations implements BridgeOperations {
     }
 
     @Override
-    public Consumer<byte[]> exchangeBindings(BridgeQueueSpec spec, Consumer<byte[]> output) {
-        shardTopics = new ShardTopicLink(session, registry.announcer, spec, output);
+    public Consumer<byte[]> exchangeBindings(BridgeQueueSpec spec, Consumer<byte[]> output, Runnable onRetained) {
+        shardTopics = new ShardTopicLink(session, registry.announcer, spec, output, onRetained);
         resources.add(shardTopics);
         return shardTopics::onAnnouncement;
     }

@@ -59,7 +59,8 @@ final class ShardTopicLink implements InboundStream, SessionBridgeOperations.Res
     private final Map<CapacityAccount, CapacityRequest> full = new LinkedHashMap<>();
     private boolean closed;
 
-    ShardTopicLink(BridgeSession session, BindingAnnouncer bindings, BridgeQueueSpec spec, Consumer<byte[]> output) {
+    ShardTopicLink(BridgeSession session, BindingAnnouncer bindings, BridgeQueueSpec spec, Consumer<byte[]> output,
+            Runnable onRetained) {
         this.session = session;
         this.host = session.host();
         this.loop = session.loop();
@@ -67,7 +68,7 @@ final class ShardTopicLink implements InboundStream, SessionBridgeOperations.Res
         this.output = output;
         this.description = "shard " + spec.link().substring(BridgeConsumerSpec.SHARD_PREFIX.length());
         this.announcer = bindings.new Peer(this::send);
-        this.mirror = new BindingMirror(session, spec);
+        this.mirror = new BindingMirror(session, spec, () -> home.send(loop, onRetained));
         loop.send(home, announcer::open);
     }
 

@@ -56,6 +56,7 @@ import io.sluicemq.broker.settings.AddressLimits;
 import io.sluicemq.broker.settings.AddressSettings;
 import io.sluicemq.broker.shard.DefinitionService;
 import io.sluicemq.broker.transaction.RemoteXaBranches;
+import io.sluicemq.broker.vhost.ClientSessionReplicator;
 import io.sluicemq.broker.vhost.MulticastAccountRecovery;
 import io.sluicemq.broker.vhost.SharedTopology;
 import io.sluicemq.broker.vhost.VirtualHost;
@@ -94,6 +95,7 @@ public final class BrokerEngine implements BridgeBroker {
     private final Map<VirtualHost, BridgeQueueRegistry> linkQueues = new CopyOnWriteMap<>();
     private final SnapshotRef<@Nullable ShardNetwork> shards = new SnapshotRef<>(null);
     private final ShardDirectory shardDirectory = new ShardDirectory();
+    private final boolean shard;
     private final UUID secret;
     private final String brokerId;
     private @Nullable CheckpointCoordinator checkpoints;
@@ -104,13 +106,22 @@ public final class BrokerEngine implements BridgeBroker {
         this(config, loops, null, state -> {});
     }
 
+    /** Creates a broker that is not a shard. */
+    public BrokerEngine(
+            BrokerConfig config, List<? extends Loop> loops, @Nullable RecoveredBrokerState store,
+            Consumer<JournalState> stateListener) {
+        this(config, loops, store, false, stateListener);
+    }
+
     /**
+     * @param shard whether {@link #joinShards} follows. No session expires before, because another shard may have it.
      * @param store the recovered journal, whose virtual hosts must all be configured; null for an in-memory broker
      * @param stateListener called on an event loop when the journal's state changes
      */
     public BrokerEngine(
-            BrokerConfig config, List<? extends Loop> loops, @Nullable RecoveredBrokerState store,
+            BrokerConfig config, List<? extends Loop> loops, @Nullable RecoveredBrokerState store, boolean shard,
             Consumer<JournalState> stateListener) {
+        this.shard = shard;
         MemoryBudget memory = new MemoryBudget(config.memoryBudgetBytes(), store != null, loops.get(0));
         DuplicateIdStore duplicateIds = new DuplicateIdStore();
         this.secret = store == null ? UUID.randomUUID() : store.journal().id();
@@ -166,6 +177,7 @@ public final class BrokerEngine implements BridgeBroker {
         shards.publish(network);
         shardDirectory.join(network);
         RemoteXaBranches.serve(network, name -> hosts.get(name) instanceof VirtualHost host ? host.xa() : null);
+        ClientSessionReplicator.serve(network, hosts);
         hosts.values().forEach(host -> join(host, network));
         network.addListener(new ShardNetwork.Listener() {
             @Override
@@ -188,6 +200,7 @@ public final class BrokerEngine implements BridgeBroker {
         host.xa().joinShards(network);
         host.joinShards(network);
         requireNonNull(definitions).add(host);
+        host.home().loop.execute(() -> host.clientSessions().joinShards(network));
         host.home().loop.execute(requireNonNull(linkQueues.get(host)).partitions()::start);
     }
 
@@ -304,7 +317,9 @@ public final class BrokerEngine implements BridgeBroker {
         // Starting a queue dead-letters its expired messages, which needs a running journal and all other queues.
         queues.forEach(VirtualHost::start);
         queues.forEach((host, restored) -> host.xa().restore(store.recovery(), restored));
-        hosts.values().forEach(host -> host.home().loop.execute(host.clientSessions()::start));
+        if (!shard) {
+            hosts.values().forEach(host -> host.home().loop.execute(host.clientSessions()::start));
+        }
         contexts[0].loop.execute(checkpoints::start);
         store.recovery().clear();
     }

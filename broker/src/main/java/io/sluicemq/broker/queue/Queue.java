@@ -266,6 +266,11 @@ public final class Queue {
         limitMemory(parts.slowConsumers.limits().configured());
     }
 
+    /** Makes a session's queue keep transient messages, because the client is connected to another shard. */
+    public void expectRemoteConsumer(boolean expected) {
+        parts.enqueueHandler.remoteConsumer = expected;
+    }
+
     public boolean isRemoved() {
         return parts.isRemoved();
     }

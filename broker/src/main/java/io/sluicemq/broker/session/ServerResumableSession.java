@@ -60,6 +60,11 @@ final class ServerResumableSession implements ResumableSession {
         return resumed;
     }
 
+    @Override
+    public boolean isOnShard() {
+        return host.shards() != null;
+    }
+
     // ---- subscriptions
 
     @Override
@@ -110,6 +115,7 @@ final class ServerResumableSession implements ResumableSession {
                 new TopologyWriter.InitialBinding(TOPIC_EXCHANGE, subscription.key()),
                 Callback.of(_ -> {
                     state.put(context, name, subscription.options(), 0, 0);
+                    replicate(name);
                     whenDurable(() -> callback.onSuccess(null));
                 }, error -> {
                     if (joins) {
@@ -125,6 +131,7 @@ final class ServerResumableSession implements ResumableSession {
         String queue = queueOf(subscription);
         boolean existed = state.values().containsKey(name);
         state.remove(context, name);
+        replicate(name);
         CrossLoopCallback<@Nullable Void> response = session.crossLoop(Callback.always(() -> whenDurable(done)));
         host.define(context.loop, topology -> {
             if (subscription.group().isEmpty()) {
@@ -136,6 +143,12 @@ final class ServerResumableSession implements ResumableSession {
             }
             response.done(host.home().loop, null);
         });
+    }
+
+    private void replicate(String name) {
+        if (isOnShard()) {
+            onHomeLoop(registry -> registry.onSubscriptionChanged(state, name));
+        }
     }
 
     private void onHomeLoop(Consumer<ClientSessionRegistry> task) {

@@ -239,9 +239,8 @@ public final class SessionProducers
         requests.submit(message, completion, producer);
     }
 
-    /** Publishes to a queue of the broker itself, without routing. */
-    void publishTo(QueueProxy queue, Message message, Completion completion) {
-        RoutingResult route = RoutingResult.of(queue);
+    /** Publishes to queues of the broker itself, without routing. */
+    void publishTo(RoutingResult route, Message message, Completion completion) {
         alarm.onPublish(route, message.durable());
         publisher.publish(message, route, null, completion, null, false);
     }

@@ -93,7 +93,7 @@ public final class LoopQueueHost implements QueueHost {
 
     @Override
     public @Nullable CapacityAccount multicastAccountOf(Message message, Queue queue) {
-        return !SessionQueues.isRetained(queue.name())
+        return !SessionQueues.isRetained(queue.name()) && !SessionQueues.isRetainedOutbox(queue.name())
                 && MulticastAccounts.of(host, message) instanceof MulticastAccounts accounts
                         ? accounts.accountOf(queue)
                         : null;

@@ -281,6 +281,7 @@ public final class VirtualHost implements RoutingView {
         // Deferred messages may be waiting for the virtual host's capacity, so they must not use it.
         // No consumer would release the capacity that retained messages use.
         CapacityAccount parent = DeferralQueue.isName(queue.name()) || SessionQueues.isRetained(queue.name())
+                || SessionQueues.isRetainedOutbox(queue.name())
                 ? null
                 : account();
         return newAccount(CapacityAccount.Kind.QUEUE, queue.name(), parent, loop, settings.get().limitsOf(queue));

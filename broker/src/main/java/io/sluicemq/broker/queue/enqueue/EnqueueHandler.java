@@ -34,6 +34,8 @@ public final class EnqueueHandler {
     private final QueueOptions options;
     /** A session that has no connection does not collect transient messages (MQTT 5.0 §4.1). */
     private final boolean ofSession;
+    /** Whether the session may have a connection to another shard. */
+    public boolean remoteConsumer;
 
     public final ScheduledDeliveryHandler scheduled;
     public final OverflowPolicyHandler overflow;
@@ -156,7 +158,7 @@ public final class EnqueueHandler {
             return false;
         }
         if (queue.isRemoved() || (options.noLocal() && isExcludedByNoLocal(message.publisher()))
-                || (ofSession && !message.durable() && queue.consumers.isEmpty())) {
+                || (ofSession && !remoteConsumer && !message.durable() && queue.consumers.isEmpty())) {
             queue.dequeue.releaseRejected(message, position, share, true);
             return false;
         }

@@ -1,0 +1,36 @@
+package io.sluicemq.broker.bridge;
+
+import io.sluicemq.api.Completion;
+import io.sluicemq.api.bridge.InboundStream;
+import io.sluicemq.api.message.Message;
+import io.sluicemq.api.producer.Producer;
+import io.sluicemq.base.LoopOwned;
+import io.sluicemq.broker.admission.credit.CreditReservation;
+
+/** Stores the retained messages of another shard. A repeated one replaces itself, so the link needs no numbers. */
+@LoopOwned
+record RetainedReceiver(BridgeSession session) implements InboundStream {
+
+    @Override
+    public long highWaterMark() {
+        return 0;
+    }
+
+    @Override
+    public boolean mayReject() {
+        return true;
+    }
+
+    @Override
+    public void publish(Message message, long number, Completion completion, Producer producer) {
+        if (producer.credit() instanceof CreditReservation credit) {
+            credit.spendUnreserved();
+        }
+        session.retained().put(message, completion);
+    }
+
+    @Override
+    public void close(boolean forgetMark) {
+        // No message waits here.
+    }
+}
