@@ -105,6 +105,7 @@ final class BridgedPeer implements PeerConnection.Handler, RunningEntry {
     private @Nullable PartitionRoutes partitions;
     /** Null unless the peer is a shard. */
     private @Nullable HomeTransport homeQueues;
+    private @Nullable ContentCache contents;
     private PeerDialect dialect = PeerDialect.GENERIC;
     private String node = "";
     private long maxMessageBytes;
@@ -165,6 +166,12 @@ final class BridgedPeer implements PeerConnection.Handler, RunningEntry {
 
     PeerDialect dialect() {
         return dialect;
+    }
+
+    /** Returns null unless the peer is a shard. */
+    @Nullable
+    ContentCache contents() {
+        return contents;
     }
 
     SharedReceiveWindow window() {
@@ -300,6 +307,7 @@ final class BridgedPeer implements PeerConnection.Handler, RunningEntry {
             emit(BrokerEvent.Kind.LINK_CONNECTED, "");
             topics.start();
             if (entry.isShard()) {
+                contents = new ContentCache(this);
                 partitions = new PartitionRoutes(this);
                 partitions.start();
                 homeQueues = new HomeTransport(this);
@@ -494,6 +502,7 @@ final class BridgedPeer implements PeerConnection.Handler, RunningEntry {
         if (running && partitions != null) {
             partitions.onProperties(new LinkProperties(properties));
             topics.onProperties(new LinkProperties(properties));
+            requireNonNull(contents).onProperties(new LinkProperties(properties));
         }
     }
 
@@ -565,6 +574,7 @@ final class BridgedPeer implements PeerConnection.Handler, RunningEntry {
         }
         if (partitions != null) {
             partitions.stop();
+            requireNonNull(contents).stop();
         }
         List.copyOf(routes.values()).forEach(QueueRoute::update);
         continueIfNoRoutes();

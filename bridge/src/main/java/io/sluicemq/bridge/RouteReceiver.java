@@ -367,6 +367,16 @@ final class RouteReceiver extends RouteLink implements PeerReceiver.Handler {
                 ? decodeForeign(parsed)
                 : peer.engine().codec().decode(parsed, lastPath);
         lastPath = message.path();
+        if (peer.contents() instanceof ContentCache cache
+                && StoredMessageCodec.contentOf(parsed) instanceof StoredMessageCodec.Content content) {
+            if (cache.onReceived(message, content) instanceof Message complete) {
+                return complete;
+            }
+            // The body was sent on a link that had failed. A new connection starts with empty caches.
+            refusing = true;
+            loop.execute(() -> peer.connection().close(
+                    new ErrorCondition(AmqpError.ILLEGAL_STATE, "a transfer refers to a body that did not arrive")));
+        }
         return message;
     }
 

@@ -330,7 +330,8 @@ final class RouteSender extends RouteLink implements PeerSender.Handler, BridgeC
         if (peer.isForeign()) {
             ForeignMessageCodec.encode(delivery, path, peer.dialect().acceptsOtherUserIds(), now, encoder);
         } else {
-            StoredMessageCodec.encode(delivery, path, bridged(delivery).topics(), now, encoder);
+            var content = peer.contents() instanceof ContentCache cache ? cache.toSend(delivery.message()) : null;
+            StoredMessageCodec.encode(delivery, path, bridged(delivery).topics(), content, now, encoder);
         }
     }
 

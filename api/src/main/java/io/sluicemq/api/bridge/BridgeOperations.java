@@ -83,6 +83,9 @@ public interface BridgeOperations {
      */
     Consumer<byte[]> exchangeBindings(BridgeQueueSpec spec, Consumer<byte[]> output, Runnable onRetained);
 
+    /** Counts a transfer that has referred to a body that the peer already has. */
+    void onContentReferenced();
+
     /** Receives the events of a watch. It is never called from within a call to the session. */
     interface QueueListener {
         /** Reports a new queue or a change, at most once per iteration of the queue's event loop. */

@@ -2,6 +2,7 @@ package io.sluicemq.broker.bridge;
 
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.Callback;
+import io.sluicemq.api.admin.Counter;
 import io.sluicemq.api.bridge.BridgeConsumerHandle;
 import io.sluicemq.api.bridge.BridgeConsumerSpec;
 import io.sluicemq.api.bridge.BridgeConsumerTarget;
@@ -200,6 +201,11 @@ public final class SessionBridgeOperations implements BridgeOperations {
         resources.add(watch);
         watch.start();
         return watch;
+    }
+
+    @Override
+    public void onContentReferenced() {
+        session.context().counters.increment(Counter.CONTENT_REFERENCES);
     }
 
     BrokerError.@Nullable AccessRefused checkRead(String queue) {

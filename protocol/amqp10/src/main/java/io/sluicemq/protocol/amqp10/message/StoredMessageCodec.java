@@ -29,6 +29,8 @@ public final class StoredMessageCodec {
 
     private static final String KEY = "x-sluice";
     private static final byte[] KEY_BYTES = Amqp10MessageParser.ascii(KEY);
+    private static final String CONTENT_KEY = "x-sluice-content";
+    private static final byte[] CONTENT_KEY_BYTES = Amqp10MessageParser.ascii(CONTENT_KEY);
     private static final int MAX_NAME_BYTES = 255;
     private static final int MAX_ITEMS = 0xFFFF;
     private static final int ABSENT = -1;
@@ -36,6 +38,14 @@ public final class StoredMessageCodec {
     // The flags of a dead-letter event.
     private static final int SENDER_SUPPLIED = 1;
     private static final int DESCRIBED = 2;
+
+    /**
+     * Identifies a body in the cache of a connection between shards.
+     *
+     * @param oldest the lowest number that later transfers may refer to
+     * @param isReference whether the transfer omits the body
+     */
+    public record Content(long number, long oldest, boolean isReference) {}
 
     private final Map<String, MessageFormat> formats = new HashMap<>();
 
@@ -50,7 +60,14 @@ public final class StoredMessageCodec {
      */
     public static void encode(
             Delivery delivery, List<String> path, List<String> topics, long nowMillis, Amqp10MessageEncoder encoder) {
-        Message message = delivery.message();
+        encode(delivery, path, topics, null, nowMillis, encoder);
+    }
+
+    /** Like the above, for a message whose body the receiver caches or, for a reference, already has. */
+    public static void encode(Delivery delivery, List<String> path, List<String> topics, @Nullable Content content,
+            long nowMillis, Amqp10MessageEncoder encoder) {
+        Message message =
+                content != null && content.isReference ? delivery.message().withBody(new byte[0]) : delivery.message();
         byte[] header = message.header();
         boolean amqp10 = message.format() == Amqp10MessageFormat.INSTANCE;
         int split = amqp10 ? ForeignMessageCodec.skip(header, 0, MessageSectionCode.HEADER) : 0;
@@ -74,7 +91,11 @@ public final class StoredMessageCodec {
             write(out, topics.subList(2, topics.size()));
         }
         EncodedValueReader.putInt(out.bytes(), start - Integer.BYTES, out.length() - start);
-        out.close(map, 2);
+        if (content != null) {
+            out.symbol(CONTENT_KEY).octet(Amqp10TypeCode.BINARY_32).fourOctets(2 * Long.BYTES + 1);
+            out.eightOctets(content.number).eightOctets(content.oldest).octet(content.isReference ? 1 : 0);
+        }
+        out.close(map, content == null ? 2 : 4);
         if (amqp10) {
             out.copy(header, split, header.length);
         } else {
@@ -112,6 +133,15 @@ public final class StoredMessageCodec {
             byte[] bytes = text.getBytes(StandardCharsets.UTF_8);
             out.fourOctets(bytes.length).copy(bytes, 0, bytes.length);
         }
+    }
+
+    /** Returns what {@link #encode} has said about the caching of a body, or null. */
+    public static @Nullable Content contentOf(Amqp10MessageParser parsed) {
+        if (!(parsed.deliveryAnnotation(CONTENT_KEY_BYTES) instanceof byte[] bytes) || bytes.length <= 2 * Long.BYTES) {
+            return null;
+        }
+        ByteBuffer in = ByteBuffer.wrap(bytes);
+        return new Content(in.getLong(), in.getLong(), in.get() != 0);
     }
 
     /** Returns whether the sections before a body announce a message that {@link #encode} has put in a data section. */
