@@ -1,7 +1,6 @@
 package io.sluicemq.bridge;
 
 import io.sluicemq.api.message.Message;
-import io.sluicemq.api.value.Symbol;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.protocol.amqp10.message.StoredMessageCodec.Content;
 import java.util.LinkedHashMap;

@@ -20,7 +20,7 @@ import org.jspecify.annotations.Nullable;
  */
 public final class ClientSession {
     /** Measured with the registry's entry and a timer, without the names. */
-    static final long SESSION_BYTES = 384;
+    static final long SESSION_BYTES = 464;
 
     private static final long VALUE_BYTES = 144;
     /** A session can always have this many values, so that it stays usable when the memory is exhausted. */

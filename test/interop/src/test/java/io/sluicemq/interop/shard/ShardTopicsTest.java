@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.rabbitmq.client.AMQP.BasicProperties;
 import com.rabbitmq.client.Channel;
+import io.sluicemq.api.admin.Counter;
 import io.sluicemq.api.bridge.BridgeState;
 import io.sluicemq.api.bridge.BridgeStatus;
 import io.sluicemq.clients.StompClient;
@@ -133,27 +134,52 @@ class ShardTopicsTest {
         Subscriber gone = Subscriber.idle("b", "amq.topic", "uncounted");
         gone.channel.queueDelete(gone.queue);
         Subscriber.idle("b", "amq.topic", "answered after the unbinding");
-        Channel producer = shards.channel("c"); // no other test publishes there
+        Channel producer = shards.channel("c");
+        long before = sent("c", "b");
 
         publish(producer, "amq.topic", "uncounted", "nobody");
         publish(producer, "amq.topic", "counted", "two subscribers");
 
         assertThat(first.take(1)).isEqualTo(second.take(1)).containsExactly("two subscribers");
-        eventually(() -> assertThat(sent("c", "b")).isEqualTo(1));
+        eventually(() -> assertThat(sent("c", "b")).isEqualTo(before + 1));
         assertThat(sent("c", "a")).isZero();
     }
 
     @Test
-    void shouldRouteAsOneBrokerDoes() throws Exception {
-        for (String shard : List.of("a", "b")) {
-            Channel channel = shards.channel(shard);
-            channel.exchangeDeclare("unmatched", "fanout");
-            channel.exchangeDeclare("behind", "fanout");
-            channel.exchangeDeclare("front", "direct", false, false, Map.of("alternate-exchange", "unmatched"));
-            channel.exchangeBind("behind", "front", "through");
-            channel.queueDeclare("shared", false, false, false, null);
-            channel.queueBind("shared", "behind", "");
+    void shouldGiveANewConnectionThousandsOfBindings() throws Exception {
+        int count = Integer.getInteger("shard.subscribers", 1000);
+        Channel channel = shards.channel("b");
+        BlockingQueue<String> bodies = new LinkedBlockingQueue<>();
+        Subscriber last = null;
+        for (String number : numbers(count)) {
+            last = new Subscriber(channel, channel.queueDeclare().getQueue(), bodies).consume();
+            channel.queueBind(last.queue, "amq.topic", "many." + number);
         }
+        shards.restart("c");
+        awaitDataConnections(shards);
+        Channel producer = shards.channel("c");
+        eventually(() -> assertThat(shards.broker("c").counters().get(Counter.BINDINGS)).isGreaterThanOrEqualTo(count));
+        channel.queueBind(last.queue, "amq.topic", "answered after the others");
+
+        for (String number : numbers(count)) {
+            publish(producer, "amq.topic", "many." + number, number);
+        }
+
+        assertThat(last.take(count)).hasSize(count).doesNotHaveDuplicates();
+        eventually(() -> assertThat(sent("c", "b")).isEqualTo(count));
+        channel.getConnection().close();
+        eventually(() -> assertThat(shards.broker("c").counters().get(Counter.BINDINGS)).isLessThan(count));
+    }
+
+    @Test
+    void shouldRouteAsOneBrokerDoes() throws Exception {
+        Channel channel = shards.channel("a");
+        channel.exchangeDeclare("unmatched", "fanout");
+        channel.exchangeDeclare("behind", "fanout");
+        channel.exchangeDeclare("front", "direct", false, false, Map.of("alternate-exchange", "unmatched"));
+        channel.exchangeBind("behind", "front", "through");
+        channel.queueDeclare("shared", false, false, false, null);
+        channel.queueBind("shared", "behind", "");
         Subscriber all = Subscriber.on("b", "front", "direct", "hidden");
         all.channel.queueBind(all.queue, "behind", "");
         all.channel.queueBind(all.queue, "amq.headers", "", Map.of("x-match", "all", "n", 1));
@@ -187,9 +213,7 @@ class ShardTopicsTest {
     void shouldGiveEachKeyOfAConsistentHashToOneQueue() throws Exception {
         BlockingQueue<String> bodies = new LinkedBlockingQueue<>();
         List<Subscriber> subscribers = new ArrayList<>();
-        for (String shard : shards.members) {
-            shards.channel(shard).exchangeDeclare("hash", "x-consistent-hash");
-        }
+        shards.channel("a").exchangeDeclare("hash", "x-consistent-hash");
         for (String shard : List.of("a", "b", "b", "c")) {
             Subscriber idle = Subscriber.idle(shard, "hash", "1");
             subscribers.add(new Subscriber(idle.channel, idle.queue, bodies).consume());
@@ -250,7 +274,8 @@ class ShardTopicsTest {
         Channel producer = shards.channel("a");
 
         int published = 0;
-        while (!awaitsRemoteCapacity(producer, "blocking.t", Integer.toString(published++))) {
+        while (!isBlocked(producer, "amq.topic", "blocking.t", Integer.toString(published++),
+                "max-size-messages 20 of topic 'blocking.t'")) {
             assertThat(published).isLessThan(10_000);
         }
         publish(shards.channel("a"), "amq.topic", "unaffected", "passes");
@@ -261,14 +286,14 @@ class ShardTopicsTest {
     }
 
     /** Publishes a message, and returns false once it is confirmed or true once it is blocked by shard b. */
-    private static boolean awaitsRemoteCapacity(Channel producer, String topic, String body) throws Exception {
+    private static boolean isBlocked(Channel producer, String exchange, String key, String body, String cause)
+            throws Exception {
         List<Boolean> blocked = Collections.synchronizedList(new ArrayList<>());
         producer.clearConfirmListeners();
         producer.addConfirmListener((_, _) -> blocked.add(false), (_, _) -> {});
-        publish(producer, "amq.topic", topic, body);
+        publish(producer, exchange, key, body);
         eventually(() -> {
-            if (shards.broker("a").addressStates().toString()
-                    .contains("max-size-messages 20 of topic 'blocking.t' on shard 'b'")) {
+            if (shards.broker("a").addressStates().toString().contains(cause + " on shard 'b'")) {
                 blocked.add(true);
             }
             assertThat(blocked).isNotEmpty();
@@ -292,6 +317,21 @@ class ShardTopicsTest {
             publish(producer, "amq.topic", "failing.t", "again");
             assertThat(producer.waitForConfirms(TIMEOUT.toMillis())).isTrue();
         });
+    }
+
+    @Test
+    void shouldBlockForTheOwnLimitOfAnExclusiveQueueUntilItIsDeleted() throws Exception {
+        Channel channel = shards.channel("b");
+        channel.queueDeclare("small", false, true, false, Map.of("x-qpid-capacity", 2000));
+        channel.queueBind("small", "amq.direct", "small");
+        Channel producer = shards.channel("a");
+
+        for (int i = 0; !isBlocked(producer, "amq.direct", "small", "m", "max-size-bytes 2000 of queue 'small'"); i++) {
+            assertThat(i).isLessThan(10_000);
+        }
+        channel.queueDelete("small");
+
+        assertThat(producer.waitForConfirms(TIMEOUT.toMillis())).isTrue();
     }
 
     @Test
