@@ -21,7 +21,6 @@ import io.sluicemq.api.auth.Authenticator.Peer;
 import io.sluicemq.api.auth.SaslStep;
 import io.sluicemq.api.blocking.BlockingHistory;
 import io.sluicemq.api.bridge.BridgeAdmin;
-import io.sluicemq.api.shard.ShardList;
 import io.sluicemq.api.shard.ShardMembership;
 import io.sluicemq.api.shard.ShardNetwork;
 import io.sluicemq.api.users.IdentityProviderStatus;
@@ -131,9 +130,8 @@ final class LocalServerAdmin implements ServerAdmin {
         if (broker.isStopped()) {
             return List.of(NotReadyReason.STOPPING);
         }
-        Optional<ShardList> draining = shards().map(ShardNetwork::list).filter(list -> list.isDraining(list.self()));
-        return Stream.concat(metrics.notReadyReasons().stream(), draining.map(_ -> NotReadyReason.DRAINING).stream())
-                .toList();
+        return Stream.concat(metrics.notReadyReasons().stream(),
+                Stream.of(NotReadyReason.DRAINING).filter(_ -> broker.settings().isDraining())).toList();
     }
 
     @Override

@@ -79,6 +79,9 @@ final class SharedSettings {
     /** Whether the state came from the cluster or from the owner of the shards. */
     private volatile boolean replicated;
 
+    /** What a follower, which has no control connections, knows of a drain of its shard. */
+    private volatile boolean draining;
+
     SharedSettings(BrokerRuntime runtime, ReloadableConfig.LoadedConfig started) {
         this.runtime = runtime;
         this.started = started;
@@ -168,6 +171,16 @@ final class SharedSettings {
         load(stateOf(new String(settings, StandardCharsets.UTF_8)), new String(users, StandardCharsets.UTF_8));
         documents.mirror(SettingsDocuments.SETTINGS, settings);
         documents.mirror(SettingsDocuments.USERS, users);
+        if (started.shards() != null && all.get(ShardState.FILE) instanceof byte[] shard) {
+            ShardList list = ShardState.parse(shard).list();
+            draining = list.isDraining(list.self());
+        }
+    }
+
+    /** Returns whether this process belongs to a shard that is draining. */
+    boolean isDraining() {
+        return runtime.shards().map(each -> each.network().list()).map(list -> list.isDraining(list.self()))
+                .orElse(draining);
     }
 
     private State stateOf(String settings) {

@@ -17,19 +17,42 @@ import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 import tools.jackson.databind.JsonNode;
 
-/** {@code sluicemq shard}: changes the state of a shard. */
+/** {@code sluicemq shard}: shows and changes the state of shards. */
 @Command(
         name = "shard",
-        description = "Drain a shard, or change the owner of the definitions.",
-        subcommands = {ShardCommand.Drain.class, ShardCommand.Owner.class, ShardCommand.Forget.class},
+        description = "Inspect or drain shards, or change their owner.",
+        subcommands = {
+                ShardCommand.Status.class, ShardCommand.Drain.class, ShardCommand.Owner.class, ShardCommand.Forget.class
+        },
         footer = {
                 "",
                 "Uses the admin socket if --data is given or ./data contains one; otherwise uses HTTP.",
-                "'sluicemq get shards' shows the state of each shard.",
                 "",
                 "  sluicemq shard drain c"
         })
 public final class ShardCommand extends CommandGroup {
+
+    @Command(
+            name = "status",
+            description = "Show the state of each shard, as 'get shards' does.",
+            footer = {"", "  sluicemq shard status -o wide"})
+    static final class Status extends BrokerCommand {
+
+        @Mixin
+        private OutputFormatOption output;
+
+        @Mixin
+        private AdminSocketOptions socket;
+
+        @Override
+        public Integer call() {
+            return socket.runIfAvailable(broker, api -> {
+                JsonNode shards = api.get(ResourceKind.SHARDS.listPath());
+                output.print(shards, JsonColumn.table(shards, output.isWide(), ResourceKind.SHARDS.columns()));
+                return 0;
+            });
+        }
+    }
 
     /** Requests the action that has the subcommand's name. */
     abstract static class Action extends BrokerCommand {
