@@ -38,7 +38,6 @@ import io.sluicemq.api.message.MessageFormat;
 import io.sluicemq.api.session.Broker;
 import io.sluicemq.api.session.XaId;
 import io.sluicemq.api.session.XaResult;
-import io.sluicemq.api.shard.ShardNetwork;
 import io.sluicemq.api.topology.AddressSpec;
 import io.sluicemq.api.topology.Destination;
 import io.sluicemq.api.topology.PublishDestination;
@@ -274,7 +273,6 @@ public final class EngineAdmin implements BrokerAdmin {
     public CompletableFuture<List<ConsumerView>> consumers(Collection<QueueDescriptor> selected) {
         return onQueues(selected, (info, queue) -> queue.gauges().consumers().stream()
                 .map(sample -> AdminViewMapper.consumer(info, sample))
-                .filter(consumer -> !consumer.user().equals(ShardNetwork.USER))
                 .toList())
                 .thenApply(lists -> lists.stream().flatMap(List::stream).toList());
     }

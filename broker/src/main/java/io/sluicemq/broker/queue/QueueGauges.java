@@ -101,8 +101,15 @@ public final class QueueGauges {
     public QueueStatistics statistics() {
         queue.loop().assertCurrent();
         long oldest = OldestMessageAge.oldestKnownMillis(queue.ready);
+        // The consumer's shard counts what a home has lent to it, but a drain must see everything that is left.
+        List<QueueConsumer> proxies = queue.supply == null || queue.supply.isDraining()
+                ? List.of()
+                : queue.consumers.all().stream().filter(each -> each.isProxy).toList();
         return new QueueStatistics(
-                queue.ready.size(), queue.ready.sizeBytes(), unsettled(), unsettledBytes(), delayed(), delayedBytes(),
+                queue.ready.size(), queue.ready.sizeBytes(),
+                unsettled() - proxies.stream().mapToInt(QueueConsumer::unsettled).sum(),
+                unsettledBytes() - proxies.stream().mapToLong(QueueConsumer::unsettledBytes).sum(),
+                delayed(), delayedBytes(),
                 pendingDeadLetters(), residentMessages(), residentBytes(), queue.consumers.sizeWithoutShards(),
                 oldest == Long.MAX_VALUE ? -1 : Math.max(0, queue.loop().currentTimeMillis() - oldest),
                 queue.consumerOperations.isPausedByOperator(),

@@ -58,7 +58,7 @@ public final class SupplyTracker {
         return open;
     }
 
-    boolean isDraining() {
+    public boolean isDraining() {
         return draining;
     }
 

@@ -52,6 +52,13 @@ public record BrokerHttpRoutes(BrokerAdmin broker, BrokerSnapshotCache snapshots
         if (!call.seesWholeBroker()) {
             overview = snapshots.totals(call, call.visibleVirtualHosts()).restrict(overview);
         }
+        Map<Counter, Long> counters = new HashMap<>(overview.counters());
+        if (call.part() != null) {
+            counters.merge(Counter.QUEUES, -countedElsewhere(call, call.visibleVirtualHosts()), Long::sum);
+            // The counter includes the messages that a home has lent, which another shard counts too.
+            counters.put(Counter.UNSETTLED_MESSAGES, snapshots.totals(call, call.visibleVirtualHosts())
+                    .restrict(overview).counters().getOrDefault(Counter.UNSETTLED_MESSAGES, 0L));
+        }
         ObjectNode json = NodeHttpRoutes.versions(server)
                 .put("rates_mode", "basic")
                 .put("default_queue_type", VirtualHostMetadata.CLASSIC)
@@ -61,8 +68,6 @@ public record BrokerHttpRoutes(BrokerAdmin broker, BrokerSnapshotCache snapshots
                 .put("node", server.nodeName())
                 .put("started", server.startedMillis())
                 .put("uptime", System.currentTimeMillis() - server.startedMillis());
-        Map<Counter, Long> counters = new HashMap<>(overview.counters());
-        counters.merge(Counter.QUEUES, -countedElsewhere(call, call.visibleVirtualHosts()), Long::sum);
         json.putObject("object_totals")
                 .put("connections", counters.get(Counter.CONNECTIONS))
                 .put("channels", counters.get(Counter.CHANNELS))

@@ -19,7 +19,6 @@ import org.jspecify.annotations.Nullable;
 record DrainProgress(BrokerAdmin broker, ServerAdmin server, ApiRequest call, ShardList list) {
 
     private static final int MAX_LISTED = 3;
-    private static final String HOME_SHARD = "home-shard";
 
     /** Returns one phrase for each obstacle. */
     List<String> remaining(String draining) {
@@ -49,10 +48,9 @@ record DrainProgress(BrokerAdmin broker, ServerAdmin server, ApiRequest call, Sh
 
     /** Returns null unless the address settings make a shard the home of queues. */
     static @Nullable String homeObjection(ServerAdmin server, String shard) {
-        boolean home = server.runtimeLimits().values().stream().anyMatch(each -> shard.equals(each.get(HOME_SHARD)))
-                || server.settings().entrySet().stream()
-                        .anyMatch(each -> each.getKey().endsWith("." + HOME_SHARD) && each.getValue().equals(shard));
-        return home ? "shard " + shard + " is the home of queues; first set their home-shard to another shard" : null;
+        return server.isHomeShard(shard)
+                ? "shard " + shard + " is the home of queues; first set their home-shard to another shard"
+                : null;
     }
 
     private void addConnections(List<BridgeStatus> links, List<String> found) {

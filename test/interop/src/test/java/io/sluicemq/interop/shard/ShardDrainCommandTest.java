@@ -63,9 +63,10 @@ class ShardDrainCommandTest {
 
     @Test
     void shouldRefuseOwnerAndHomeAndCancel(@TempDir Path directory) throws Exception {
-        start(directory, "");
+        start(directory, "{match: orders, home-shard: b}");
 
         assertThat(b.run(new ShardCommand(), "drain", "a").err()).contains("owns the definitions");
+        assertThat(b.run(new ShardCommand(), "drain", "b").err()).contains("is the home of queues");
         assertThat(b.run(new ShardCommand(), "drain", "d").err()).contains("no shard 'd'");
         assertThat(b.run(new ShardCommand(), "forget", "a", "--yes").exitCode()).isEqualTo(1);
         assertThat(b.run(new ShardCommand(), "owner", "b").exitCode()).isZero();
@@ -74,6 +75,6 @@ class ShardDrainCommandTest {
 
         assertThat(a.send("GET", "/health/ready", "").statusCode()).isEqualTo(200);
         assertThat(a.send("POST", "/api/shards/a/drain/complete", "{}").statusCode()).isEqualTo(409);
-        eventually(() -> assertThat(a.get("shards").at("/0/state").asString()).isEqualTo("running"));
+        eventually(() -> assertThat(a.run(new ShardCommand(), "status").out()).containsPattern("a +running +no"));
     }
 }
