@@ -158,7 +158,9 @@ public final class ClusterFaultCampaign implements Callable<Integer> {
             String leader = cluster.awaitHealthy();
             out.printf("%tT round %d: %s, leader %s%n", System.currentTimeMillis(), round, fault, leader);
             injector.inject(fault, leader);
-            workload.awaitProgress();
+            long ended = System.nanoTime();
+            String last = workload.awaitProgress();
+            out.printf("  all clients resumed within %.1f s, last the %s%n", (System.nanoTime() - ended) / 1e9, last);
             if (round % ROUNDS_PER_AUDIT == 0 || round == count) {
                 String auditor = cluster.awaitHealthy();
                 long confirmed = workload.audit(auditor, auditor);

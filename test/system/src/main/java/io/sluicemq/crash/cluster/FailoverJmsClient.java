@@ -71,6 +71,8 @@ final class FailoverJmsClient implements HistoryClient {
     private Xid branch;
 
     private boolean associated;
+    /** The thread that is in {@link #receive}, if any. Guarded by this object. */
+    private Thread receiver;
 
     FailoverJmsClient(FailoverJmsLibrary library, List<Integer> ports, String queue, boolean consumes, boolean useXa)
             throws Exception {
@@ -90,13 +92,16 @@ final class FailoverJmsClient implements HistoryClient {
         Object opened = library.connect(ports, clientId, useXa);
         connection = opened instanceof Connection jakarta ? jakarta : JavaxJmsAdapter.adapt(opened);
         legacyQpid = opened instanceof AMQConnection qpid ? qpid : null;
-        if (legacyQpid != null && useXa) {
-            // After an XA error, this library waits a minute for a new session on the lost connection. It has no option.
+        if (library == FailoverJmsLibrary.QPID_010) {
+            // This library waits a minute for a new session on a connection that it has lost. It has no option.
             Object delegate = field(AMQConnection.class, "_delegate").get(legacyQpid);
             Object transport = field(delegate.getClass(), "_qpidConnection").get(delegate);
             field(transport.getClass(), "timeout").setLong(transport, 5_000);
         }
         try {
+            if (legacyQpid != null) {
+                connection.setExceptionListener(_ -> interruptReceiver());
+            }
             if (legacyQpid == null && !clientId.isEmpty()) {
                 connection.setClientID(clientId);
             }
@@ -106,6 +111,18 @@ final class FailoverJmsClient implements HistoryClient {
             connection.close();
             throw e;
         }
+    }
+
+    /** A receive of Qpid JMS 0-x can wait without a timeout for its dispatcher, which ends with the connection. */
+    private synchronized void interruptReceiver() {
+        if (receiver != null) {
+            receiver.interrupt();
+        }
+    }
+
+    private synchronized void setReceiver(Thread thread) {
+        receiver = thread;
+        Thread.interrupted();
     }
 
     private static Field field(Class<?> type, String name) throws NoSuchFieldException {
@@ -192,7 +209,13 @@ final class FailoverJmsClient implements HistoryClient {
     @Override
     public Received receive() throws JMSException, XAException {
         begin();
-        var message = (BytesMessage) consumer.receive(RECEIVE_MILLIS);
+        BytesMessage message;
+        setReceiver(Thread.currentThread());
+        try {
+            message = (BytesMessage) consumer.receive(RECEIVE_MILLIS);
+        } finally {
+            setReceiver(null);
+        }
         if (message == null) {
             return null;
         }

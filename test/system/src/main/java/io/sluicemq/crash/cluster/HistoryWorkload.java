@@ -5,6 +5,10 @@ import com.rabbitmq.client.Connection;
 import io.sluicemq.crash.CrashLoadClient;
 import io.sluicemq.crash.VerifiableBody;
 import io.sluicemq.testkit.ClusterHistory;
+import java.io.IOException;
+import java.io.PrintStream;
+import java.nio.file.Files;
+import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.HashMap;
@@ -39,6 +43,9 @@ final class HistoryWorkload implements AutoCloseable {
     private final Profile profile;
     private final List<Thread> threads = new ArrayList<>();
 
+    /** Each client's operations and errors, next to the logs of the nodes. */
+    private final PrintStream trace;
+
     /** The clients that have not completed an operation since {@link #awaitProgress} began, with their last errors. */
     private final Map<String, String> stalled = new ConcurrentHashMap<>();
 
@@ -63,9 +70,20 @@ final class HistoryWorkload implements AutoCloseable {
         boolean run(HistoryClient client, Random random) throws Exception;
     }
 
-    HistoryWorkload(ClusterProcesses cluster, Profile profile) {
+    HistoryWorkload(ClusterProcesses cluster, Profile profile) throws IOException {
         this.cluster = cluster;
         this.profile = profile;
+        this.trace = new PrintStream(Files.newOutputStream(cluster.log("clients")));
+    }
+
+    private void trace(String event) {
+        trace.println(Instant.now() + " " + Thread.currentThread().getName() + ": " + event);
+    }
+
+    private void onError(String name, Exception error) {
+        String text = error + (error instanceof XAException xa ? ", code " + xa.errorCode : "");
+        trace(text);
+        stalled.replace(name, text);
     }
 
     void start(Random seeds) throws InterruptedException {
@@ -135,7 +153,7 @@ final class HistoryWorkload implements AutoCloseable {
         } catch (Exception e) {
             Stream.of(e.getSuppressed()).filter(AssertionError.class::isInstance).forEach(cluster::reportViolation);
             // The outcome of the current operation stays unknown.
-            stalled.replace(name, e.toString());
+            onError(name, e);
         }
     }
 
@@ -147,7 +165,7 @@ final class HistoryWorkload implements AutoCloseable {
                 throw e;
             }
             for (Exception error = e; error != null && !closed; error = tryRecover(client)) {
-                stalled.replace(name, error + (error instanceof XAException xa ? ", code " + xa.errorCode : ""));
+                onError(name, error);
                 Thread.sleep(100);
             }
             return false;
@@ -192,10 +210,13 @@ final class HistoryWorkload implements AutoCloseable {
     }
 
     private synchronized byte[] body(ClusterHistory.Operation operation, List<String> queues, int bytes) {
-        return VerifiableBody.of(history.onPublished(operation, queues), VerifiableBody.MIN_BYTES + bytes);
+        long id = history.onPublished(operation, queues);
+        trace("publishing " + id + (operation.transactional ? " in a transaction" : ""));
+        return VerifiableBody.of(id, VerifiableBody.MIN_BYTES + bytes);
     }
 
     private synchronized void confirm(ClusterHistory.Operation operation) {
+        trace("confirmed");
         operation.confirmed = true;
     }
 
@@ -218,7 +239,9 @@ final class HistoryWorkload implements AutoCloseable {
         synchronized (this) {
             copies.forEach(copy -> copy.ackSent = true);
         }
+        trace("committing");
         client.commit();
+        trace("committed");
         synchronized (this) {
             for (ClusterHistory.Copy copy : copies) {
                 ClusterHistory.check(copy.removedIn == Integer.MAX_VALUE, "consumed twice", copy);
@@ -231,6 +254,7 @@ final class HistoryWorkload implements AutoCloseable {
 
     private synchronized ClusterHistory.Copy onDelivered(String queue, HistoryClient.Received message) {
         long id = VerifiableBody.read(message.body());
+        trace("received " + id + (message.redelivered() ? ", redelivered" : ""));
         if (HistoryClient.isShared(queue)) {
             // One consumer may still read its buffer after the other has taken over, so only their commits count.
             return history.onDelivered(-1, queue, id, true);
@@ -264,12 +288,14 @@ final class HistoryWorkload implements AutoCloseable {
         }
     }
 
-    /** Waits until every client has completed another operation. */
-    void awaitProgress() throws InterruptedException {
+    /** Waits until every client has completed another operation, and returns the name of one that was last. */
+    String awaitProgress() throws InterruptedException {
+        var last = new AtomicReference<String>();
         threads.forEach(thread -> stalled.put(thread.getName(), "no error"));
         cluster.await("all clients resume", () -> {
             for (Thread thread : threads) {
                 if (stalled.get(thread.getName()) instanceof String lastError) {
+                    last.set(thread.getName());
                     var stall = new AssertionError(
                             thread.getName() + " is stalled after " + lastError + "; all stalled: " + stalled);
                     stall.setStackTrace(thread.getStackTrace());
@@ -278,6 +304,7 @@ final class HistoryWorkload implements AutoCloseable {
             }
             return true;
         });
+        return last.get();
     }
 
     /**
@@ -314,5 +341,6 @@ final class HistoryWorkload implements AutoCloseable {
     @Override
     public void close() {
         closed = true;
+        trace.close();
     }
 }
