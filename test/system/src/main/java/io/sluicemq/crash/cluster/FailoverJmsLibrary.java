@@ -27,7 +27,8 @@ enum FailoverJmsLibrary {
     static final Object QPID_VERSION_LOCK = new Object();
 
     static {
-        // Qpid JMS 0-x can wait this long for a response on a connection that it has lost. The default is a minute.
+        // Qpid JMS 0-x can wait this long on a connection that it has lost. The defaults are 60 and 30 s.
+        System.setProperty("amqj.MaximumStateWait", "10000");
         System.setProperty("qpid.sync_op_timeout", "10000");
     }
 

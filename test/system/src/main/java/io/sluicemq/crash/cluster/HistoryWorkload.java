@@ -19,6 +19,8 @@ import java.util.Set;
 import java.util.WeakHashMap;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.stream.Stream;
 import javax.transaction.xa.XAException;
@@ -58,6 +60,7 @@ final class HistoryWorkload implements AutoCloseable {
     /** The same counters, by message ID. */
     private final Map<Long, AtomicLong> lastConsumedBySender = new ConcurrentHashMap<>();
 
+    private volatile CountDownLatch allResumed = new CountDownLatch(0);
     private volatile boolean auditing;
     private volatile boolean closed;
 
@@ -147,13 +150,21 @@ final class HistoryWorkload implements AutoCloseable {
                     if (runStep(client, name, random, step)) {
                         stalled.remove(name);
                     }
-                    Thread.sleep(random.nextInt(profile.maxPauseMillis()));
+                    pause(name, random);
                 }
             }
         } catch (Exception e) {
             Stream.of(e.getSuppressed()).filter(AssertionError.class::isInstance).forEach(cluster::reportViolation);
             // The outcome of the current operation stays unknown.
             onError(name, e);
+        }
+    }
+
+    /** A client that has resumed slows down while others have not, because load matters only during a fault. */
+    private void pause(String name, Random random) throws InterruptedException {
+        Thread.sleep(random.nextInt(profile.maxPauseMillis()));
+        if (!stalled.containsKey(name)) {
+            allResumed.await(10L * profile.maxPauseMillis(), TimeUnit.MILLISECONDS);
         }
     }
 
@@ -292,6 +303,7 @@ final class HistoryWorkload implements AutoCloseable {
     String awaitProgress() throws InterruptedException {
         var last = new AtomicReference<String>();
         threads.forEach(thread -> stalled.put(thread.getName(), "no error"));
+        allResumed = new CountDownLatch(1);
         cluster.await("all clients resume", () -> {
             for (Thread thread : threads) {
                 if (stalled.get(thread.getName()) instanceof String lastError) {
@@ -304,6 +316,7 @@ final class HistoryWorkload implements AutoCloseable {
             }
             return true;
         });
+        allResumed.countDown();
         return last.get();
     }
 
