@@ -60,7 +60,7 @@ public final class ClusterFaultCampaign implements Callable<Integer> {
 
     /** The clients' pauses grow with their number, which keeps the total load constant. */
     @Option(names = "--pause-millis", description = "A client's longest pause, divided by the number of clients.")
-    private int pauseMillis = 50;
+    private int pauseMillis = 70;
 
     @Option(names = "--aot-cache", description = "An AOT cache to share between runs of one build; created if missing.")
     private Path aotCache;

@@ -23,6 +23,9 @@ enum FailoverJmsLibrary {
     QPID_010,
     QPID_091;
 
+    /** Artemis waits this long if a reconnect is interrupted. The default of 30 s only makes the rounds longer. */
+    private static final String CALL_TIMEOUT = "&callTimeout=10000";
+
     /** The Qpid 0-x client reads its protocol version from a system property. */
     static final Object QPID_VERSION_LOCK = new Object();
 
@@ -92,9 +95,10 @@ enum FailoverJmsLibrary {
             // Without the timeout, this library waits for ever if its connection fails while it restores a transaction.
             case QPID_JMS -> new JmsConnectionFactory(
                     "failover:(" + join(ports, "amqp://127.0.0.1:%d", ",") + ")?jms.requestTimeout=30000");
-            case ARTEMIS_HA -> new ActiveMQXAConnectionFactory(tcp + "?ha=true&reconnectAttempts=-1");
+            case ARTEMIS_HA -> new ActiveMQXAConnectionFactory(tcp + "?ha=true&reconnectAttempts=-1" + CALL_TIMEOUT);
             case ARTEMIS_LIST ->
-                new ActiveMQXAConnectionFactory(tcp + "?failoverAttempts=-1&useTopologyForLoadBalancing=false");
+                new ActiveMQXAConnectionFactory(
+                        tcp + "?failoverAttempts=-1&useTopologyForLoadBalancing=false" + CALL_TIMEOUT);
             case HORNETQ -> hornetQ(ports);
             case ACTIVEMQ6, ACTIVEMQ5 -> {
                 ClassLoader loader = this == ACTIVEMQ5 ? Isolated.ACTIVEMQ5 : FailoverJmsLibrary.class.getClassLoader();
