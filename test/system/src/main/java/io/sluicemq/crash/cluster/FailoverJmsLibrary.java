@@ -105,7 +105,9 @@ enum FailoverJmsLibrary {
                 Thread.currentThread().setContextClassLoader(loader); // the client finds its transports there
                 yield loader.loadClass("org.apache.activemq.ActiveMQ" + (xa ? "XA" : "") + "ConnectionFactory")
                         .getConstructor(String.class)
-                        .newInstance("failover:" + tcp);
+                        // After a failover during a redelivery delay, it delivers both its own copy and the broker's.
+                        .newInstance("failover:" + tcp + "?jms.redeliveryPolicy.initialRedeliveryDelay=0"
+                                + "&jms.redeliveryPolicy.redeliveryDelay=0");
             }
             // After a failover, this library sends the rest of an XA branch on a new session, outside any transaction.
             case QPID_010, QPID_091 -> new AMQConnectionFactory("amqp://anonymous:none@" + clientId
