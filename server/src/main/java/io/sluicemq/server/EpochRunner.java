@@ -95,6 +95,7 @@ final class EpochRunner {
         if (recovering.compareAndSet(true, false)) {
             runtime.attach(engine, epoch);
             router.serve(engine);
+            HeapTrimmer.setLeading(true);
             LogEvent.LEADER_SERVING.log(LOG, "Serving clients as the leader; promotion took {} ms",
                     TimeUnit.NANOSECONDS.toMillis(System.nanoTime() - startNanos));
             LogEvent.LEADER_STOPPED_SERVING.log(LOG, "No longer serving clients as the leader: {}", finished.join());
@@ -116,6 +117,7 @@ final class EpochRunner {
     }
 
     private void discard() {
+        HeapTrimmer.setLeading(false);
         if (engine == null) {
             epoch.close();
             return;

@@ -9,7 +9,8 @@ import javax.management.NotificationEmitter;
 /**
  * Returns unused heap to the operating system while the broker is busy. G1 in Java 25 grows a small heap whenever
  * pauses take more than 1% of the time, but shrinks it only in a marking cycle, which a mostly empty heap never starts.
- * This class starts such a cycle. Its state is confined to the JVM's notification thread.
+ * This class starts such a cycle, which also grows the heap of a cluster's leader (decision 0173). Its state is confined
+ * to the JVM's notification thread.
  */
 public final class HeapTrimmer {
 
@@ -19,6 +20,9 @@ public final class HeapTrimmer {
     /** The allocation rate grows with the processors, so the heap must too, or collections become too frequent. */
     private static final long BYTES_PER_PROCESSOR = 24 << 20;
 
+    /** Each collection of a leader copies the recent consensus log, and delays all confirms by about 20 ms. */
+    private static final long LEADER_FLOOR_BYTES = 192 << 20;
+
     private static final long MIN_GROWTH_BYTES = 4 << 20;
     private static final int MIN_FREE_PERCENT = 40;
     private static final int MAX_FREE_PERCENT = 99;
@@ -27,9 +31,13 @@ public final class HeapTrimmer {
     /** Limits the cycles to 5% of the time, however large the heap is. */
     private static final int INTERVAL_PER_CYCLE = 20;
 
+    private static volatile boolean leading;
+
     private final HotSpotDiagnosticMXBean jvm = ManagementFactory.getPlatformMXBean(HotSpotDiagnosticMXBean.class);
-    private final long floorBytes = BYTES_PER_PROCESSOR * Runtime.getRuntime().availableProcessors();
-    private long trimmedBytes = floorBytes;
+    private final long baseFloorBytes = BYTES_PER_PROCESSOR * Runtime.getRuntime().availableProcessors();
+    private final long leaderFloorBytes = Math.min(LEADER_FLOOR_BYTES, Runtime.getRuntime().maxMemory() / 2);
+    private boolean wasLeader;
+    private long trimmedBytes;
     private long notBeforeNanos = System.nanoTime();
 
     private HeapTrimmer() {}
@@ -48,18 +56,41 @@ public final class HeapTrimmer {
         }
     }
 
+    /** Tells the trimmer whether this process leads a cluster. Callable from any thread. */
+    public static void setLeading(boolean value) {
+        leading = value;
+    }
+
     private void onCollected() {
         Runtime heap = Runtime.getRuntime();
         long start = System.nanoTime();
-        trimmedBytes = Math.max(floorBytes, Math.min(trimmedBytes, heap.totalMemory()));
-        if (start - notBeforeNanos >= 0 && heap.totalMemory() > trimmedBytes + MIN_GROWTH_BYTES) {
-            int percent = maxFreePercent(heap.totalMemory() - heap.freeMemory(), floorBytes);
-            jvm.setVMOption("MaxHeapFreeRatio", Integer.toString(percent));
-            System.gc();
-            long end = System.nanoTime();
-            notBeforeNanos = end + Math.max(MIN_INTERVAL_NANOS, INTERVAL_PER_CYCLE * (end - start));
-            trimmedBytes = heap.totalMemory();
+        boolean leader = leading;
+        long floorBytes = Math.max(baseFloorBytes, leader ? leaderFloorBytes : 0);
+        long usedBytes = heap.totalMemory() - heap.freeMemory();
+        trimmedBytes = Math.max(floorBytes, wasLeader && !leader ? 0 : Math.min(trimmedBytes, heap.totalMemory()));
+        wasLeader = leader;
+        if (start - notBeforeNanos < 0) {
+            return;
         }
+        if (heap.totalMemory() > trimmedBytes + MIN_GROWTH_BYTES) {
+            jvm.setVMOption("MaxHeapFreeRatio", Integer.toString(maxFreePercent(usedBytes, floorBytes)));
+            System.gc();
+        } else if (leader && heap.totalMemory() < leaderFloorBytes * 3 / 4) {
+            grow(Math.clamp(100 - 100 * usedBytes / leaderFloorBytes, MIN_FREE_PERCENT, MAX_FREE_PERCENT));
+        } else {
+            return;
+        }
+        long end = System.nanoTime();
+        notBeforeNanos = end + Math.max(MIN_INTERVAL_NANOS, INTERVAL_PER_CYCLE * (end - start));
+        trimmedBytes = heap.totalMemory();
+    }
+
+    private void grow(int freePercent) {
+        String configured = jvm.getVMOption("MinHeapFreeRatio").getValue();
+        jvm.setVMOption("MaxHeapFreeRatio", Integer.toString(freePercent));
+        jvm.setVMOption("MinHeapFreeRatio", Integer.toString(freePercent));
+        System.gc();
+        jvm.setVMOption("MinHeapFreeRatio", configured);
     }
 
     /** Returns the free share that keeps the heap near the floor, if its use doubles during the cycle. */

@@ -21,6 +21,14 @@ final class WritePipeline {
 
     private static final int BATCHES_PER_COMMIT = 3;
 
+    /** Batches that overlap more closely cost more CPU time than they save in waiting (decision 0173). */
+    private static final long MIN_OVERLAP_INTERVAL_NANOS = 2_000_000;
+
+    /** Lets the record of a delivery, which the queue's loop appends, join the batch of its message. */
+    static final long MAX_LINGER_NANOS = 80_000;
+
+    private static final int LINGERS_PER_COMMIT = 8;
+
     private record Batch(AppendBuffer buffer, int end, long startNanos, CompletableFuture<Void> written) {}
 
     private final JournalWorkerScheduler workers;
@@ -32,6 +40,9 @@ final class WritePipeline {
 
     private int submitted;
     private int scanned;
+    /** When the first of those records was found. */
+    private long waitingSinceNanos;
+
     private long latencyNanos;
     private long minLatencyNanos = Long.MAX_VALUE;
 
@@ -57,6 +68,7 @@ final class WritePipeline {
     /** Submits the batches that are due, and returns the nanoseconds until the next one is. */
     long submit(JournalWriter.SegmentFile file) throws IOException {
         while (inFlight.size() < MAX_BATCHES) {
+            boolean startsBatch = scanned == submitted;
             scanned = buffer.completeEnd(scanned, submitted + FULL_BYTES);
             if (scanned == submitted) {
                 AppendBuffer next = buffer.next;
@@ -67,12 +79,12 @@ final class WritePipeline {
                 continue;
             }
             long now = workers.nanoTime();
-            if (!inFlight.isEmpty() && scanned - submitted < FULL_BYTES && buffer.next == null) {
-                long interval = Math.max(latencyNanos / BATCHES_PER_COMMIT, latencyNanos - minLatencyNanos);
-                long delay = inFlight.getLast().startNanos + interval - now;
-                if (delay > 0) {
-                    return delay;
-                }
+            if (startsBatch) {
+                waitingSinceNanos = now;
+            }
+            long delay = dueNanos() - now;
+            if (delay > 0 && scanned - submitted < FULL_BYTES && buffer.next == null) {
+                return delay;
             }
             DiskFile target = file.open();
             CompletableFuture<Void> written = target.writeAsync(
@@ -83,6 +95,15 @@ final class WritePipeline {
             written.whenComplete((_, _) -> wakeWriter.run());
         }
         return JournalWorkerScheduler.UNTIL_WOKEN;
+    }
+
+    /** Returns when a batch that is not full is submitted. */
+    private long dueNanos() {
+        if (inFlight.isEmpty()) {
+            return waitingSinceNanos + Math.min(MAX_LINGER_NANOS, latencyNanos / LINGERS_PER_COMMIT);
+        }
+        long interval = Math.max(latencyNanos / BATCHES_PER_COMMIT, latencyNanos - minLatencyNanos);
+        return inFlight.getLast().startNanos + Math.max(interval, Math.min(latencyNanos, MIN_OVERLAP_INTERVAL_NANOS));
     }
 
     /** Returns the offset up to which the writer's buffer is written, given that it is written up to {@code from}. */

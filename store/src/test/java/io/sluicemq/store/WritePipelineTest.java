@@ -49,6 +49,13 @@ class WritePipelineTest implements ConsensusLog, ReplicaListener, JournalListene
     }
 
     private long append(int bytes) {
+        long position = appendWithoutWaiting(bytes);
+        loops.passTime(WritePipeline.MAX_LINGER_NANOS);
+        pass(0);
+        return position;
+    }
+
+    private long appendWithoutWaiting(int bytes) {
         long position = loop.call(() -> SimulatedJournal.append(client, 1, "x".repeat(bytes), false));
         pass(0);
         return position;
@@ -105,6 +112,28 @@ class WritePipelineTest implements ConsensusLog, ReplicaListener, JournalListene
 
         pass(1);
         assertThat(uncommitted).hasSize(2);
+    }
+
+    @Test
+    void shouldKeepBatchesTwoMillisecondsApartIfCommitsAreFast() {
+        commitBatchesAfter(3);
+        append(1);
+        append(1);
+        pass(1);
+        assertThat(uncommitted).hasSize(1);
+
+        pass(1);
+        assertThat(uncommitted).hasSize(2);
+    }
+
+    @Test
+    void shouldAddARecordThatFollowsAtOnceToTheFirstBatch() {
+        commitBatchesAfter(1);
+        appendWithoutWaiting(1);
+        long second = append(1);
+        commit();
+
+        assertThat(journal.synced()).isGreaterThan(second);
     }
 
     @Test
