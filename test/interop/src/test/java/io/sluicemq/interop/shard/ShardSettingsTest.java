@@ -206,6 +206,7 @@ class ShardSettingsTest {
         eventually(() -> assertThat(shards.broker("b2").shards().map(each -> each.unavailable("a") == null))
                 .contains(true));
         eventually(() -> assertThat(shards.network("a").unavailable("b")).isNull());
+        eventually(() -> assertThat(cluster("b3").status().leader()).isEqualTo("b2"));
         shards.reload("b3", config.replace("NODE", "b3") + "virtual-hosts: [/, sales]\n");
         assertThat(canConnect("a", "admin", "admin", "sales")).isTrue();
         assertThat(canConnect("b3", "admin", "admin", "sales")).isTrue();
