@@ -8,7 +8,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.CompletionException;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
@@ -118,8 +117,9 @@ final class ControlSession implements ControlConnection.Handler {
         return CompletableFuture.completedFuture(task).thenCompose(Supplier::get);
     }
 
+    /** @param error of a dependent stage, which wraps the original failure */
     private static String reasonOf(Throwable error) {
-        Throwable cause = error instanceof CompletionException && error.getCause() != null ? error.getCause() : error;
+        Throwable cause = Objects.requireNonNullElse(error.getCause(), error);
         return Objects.requireNonNullElse(cause.getMessage(), cause.toString());
     }
 

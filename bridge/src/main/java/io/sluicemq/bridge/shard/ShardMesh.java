@@ -24,7 +24,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -103,13 +102,16 @@ public final class ShardMesh implements ShardNetwork, Protocol {
 
     /** Connects to added shards and disconnects removed ones. The result completes after the listeners have run. */
     public CompletableFuture<Void> setList(ShardList next) {
-        return CompletableFuture.runAsync(() -> {
+        CompletableFuture<Void> onHome = new CompletableFuture<>();
+        CompletableFuture<Void> applied = onHome.thenRun(() -> {
             if (!next.equals(list())) {
                 list.publish(next);
                 adjustPeers();
                 listeners.forEach(each -> each.onListChanged(next));
             }
-        }, home::execute);
+        });
+        home.execute(() -> onHome.complete(null));
+        return applied;
     }
 
     /** Applies to later connections. */
@@ -174,16 +176,15 @@ public final class ShardMesh implements ShardNetwork, Protocol {
     @Override
     public CompletableFuture<byte[]> request(String shard, String service, byte[] body) {
         CompletableFuture<byte[]> response = new CompletableFuture<>();
-        try {
-            home.execute(() -> {
-                if (peers.get(shard) instanceof Peer peer && peer.session != null && peer.session.isEstablished()) {
-                    peer.session.request(service, body, response);
-                } else {
-                    response.completeExceptionally(
-                            new ShardRequestException("shard " + shard + " is unavailable: " + unavailable(shard)));
-                }
-            });
-        } catch (RejectedExecutionException e) {
+        boolean posted = post(() -> {
+            if (peers.get(shard) instanceof Peer peer && peer.session != null && peer.session.isEstablished()) {
+                peer.session.request(service, body, response);
+            } else {
+                response.completeExceptionally(
+                        new ShardRequestException("shard " + shard + " is unavailable: " + unavailable(shard)));
+            }
+        });
+        if (!posted) {
             response.completeExceptionally(new ShardRequestException("shard " + list().self() + " is stopping"));
         }
         return response;
@@ -228,11 +229,14 @@ public final class ShardMesh implements ShardNetwork, Protocol {
 
     // ---- for the sessions
 
-    void post(Runnable task) {
+    /** Returns false if the home loop has stopped, which a task on another thread may outlive. */
+    boolean post(Runnable task) {
         try {
             home.execute(task);
-        } catch (RejectedExecutionException e) {
+            return true;
+        } catch (RuntimeException e) {
             LOG.debug("The event loop of the control connections has stopped", e);
+            return false;
         }
     }
 
