@@ -263,7 +263,8 @@ final class DefinitionOwner {
             removals.remove(queue);
             decided.run();
         }, messages.add());
-        messages.report(Callback.of(count -> host.home().whenDurable(() -> result.onSuccess(count)), result::onFailure));
+        messages.report(
+                Callback.of(count -> host.home().whenDurable(() -> result.onSuccess(count)), result::onFailure));
     }
 
     void onRemoved(QueueProxy queue) {

@@ -83,7 +83,8 @@ final class Definitions {
 
     static Command of(AddressSpec spec) {
         return Command.of(Type.DECLARE, spec.name(), new TopologyRecord.AddressDeclared("", spec.name(),
-                spec.routingTypes().contains(RoutingType.ANYCAST), spec.routingTypes().contains(RoutingType.MULTICAST)));
+                spec.routingTypes().contains(RoutingType.ANYCAST),
+                spec.routingTypes().contains(RoutingType.MULTICAST)));
     }
 
     static Command of(ExchangeSpec spec) {
@@ -92,7 +93,8 @@ final class Definitions {
     }
 
     static Command of(QueueProxy queue) {
-        return Command.of(Type.DECLARE, queue.spec().name(), record(queue.spec(), queue.declaredBy(), queue.ownership()));
+        return Command.of(
+                Type.DECLARE, queue.spec().name(), record(queue.spec(), queue.declaredBy(), queue.ownership()));
     }
 
     static Command of(Type type, BindingSpec spec) {

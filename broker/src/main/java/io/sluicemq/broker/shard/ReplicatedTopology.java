@@ -280,7 +280,8 @@ final class ReplicatedTopology implements SharedTopology, TopologyListener {
     }
 
     /** Submits a removal, unless this shard can tell that it changes nothing. */
-    private void remove(Command command, boolean changes, Runnable unchanged, CrossLoopCallback<@Nullable Void> response) {
+    private void remove(
+            Command command, boolean changes, Runnable unchanged, CrossLoopCallback<@Nullable Void> response) {
         if (changes || isUnsettled(command) && requests.unavailable(network.list().owner()) == null) {
             submit(command, replyWith(response, null));
         } else {
@@ -347,9 +348,10 @@ final class ReplicatedTopology implements SharedTopology, TopologyListener {
             return;
         }
         TopologyRecord queue = Definitions.record(spec, session.principal().id(), ownership);
-        BindingSpec binding = bound != null && bound.appliesTo(spec) && !Definitions.isLocal(host.table(), bound.exchange())
-                ? bound.binding(name)
-                : null;
+        BindingSpec binding =
+                bound != null && bound.appliesTo(spec) && !Definitions.isLocal(host.table(), bound.exchange())
+                        ? bound.binding(name)
+                        : null;
         Command command = binding == null
                 ? Command.of(Type.DECLARE, name, queue)
                 : Command.of(Type.DECLARE, name, queue, Definitions.record(binding));

@@ -278,6 +278,22 @@ class ShardFailureTest {
     }
 
     @Test
+    void shouldExpireAQueueOnlyWhenNoShardUsesIt() {
+        declare("b", ORDERS.with("x-expires", 1_000)).result();
+        publish("b");
+        TestClient client = client("c");
+        client.consumes("orders", 0);
+        shards.advanceMillis(3_000);
+        assertThat(depths()).containsExactly(0L, 1L, 0L);
+
+        client.closes();
+        shards.advanceMillis(900);
+        assertThat(depths()).containsExactly(0L, 1L, 0L);
+        shards.advanceMillis(200);
+        assertThat(depths()).containsOnly(-1L);
+    }
+
+    @Test
     void shouldPauseAndResumeAShardThatWasDown() {
         declare("a", ORDERS).result();
         for (boolean paused : List.of(true, false)) {

@@ -194,19 +194,6 @@ class SharedDefinitionsTest {
     }
 
     @Test
-    void shouldExpireAQueueOnlyWhenNoShardUsesIt() throws Exception {
-        Channel channel = shards.channel("c");
-        channel.queueDeclare("expiring", true, false, false, Map.of("x-expires", 3000));
-        String tag = channel.basicConsume("expiring", (_, _) -> {}, _ -> {});
-        channel.queueDeclare("expiring-later", true, false, false, Map.of("x-expires", 3100));
-
-        eventually(() -> assertThat(depths("expiring-later")).containsOnly(-1L));
-        assertThat(depths("expiring")).containsOnly(0L);
-        channel.basicCancel(tag);
-        eventually(() -> assertThat(depths("expiring")).containsOnly(-1L));
-    }
-
-    @Test
     void shouldKeepAnAutoDeleteExchangeForTheLocalQueueOfAnotherShard() throws Exception {
         Channel first = shards.channel("b");
         Channel last = shards.channel("c");
