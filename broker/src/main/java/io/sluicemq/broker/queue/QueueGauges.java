@@ -3,7 +3,9 @@ package io.sluicemq.broker.queue;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.history.TrafficSeries;
+import io.sluicemq.broker.queue.bridge.HomeQueue;
 import io.sluicemq.broker.queue.entry.QueueConsumer;
+import io.sluicemq.broker.queue.entry.QueueEntry;
 import io.sluicemq.broker.queue.slowconsumer.OldestMessageAge;
 import io.sluicemq.broker.queue.slowconsumer.SlowConsumerEvent;
 import java.util.List;
@@ -102,13 +104,11 @@ public final class QueueGauges {
         queue.loop().assertCurrent();
         long oldest = OldestMessageAge.oldestKnownMillis(queue.ready);
         // The consumer's shard counts what a home has lent to it, but a drain must see everything that is left.
-        List<QueueConsumer> proxies = queue.supply == null || queue.supply.isDraining()
-                ? List.of()
-                : queue.consumers.all().stream().filter(each -> each.isProxy).toList();
+        boolean draining = queue.supply != null && queue.supply.isDraining();
+        List<QueueEntry> lent = !draining && queue.homeQueue() instanceof HomeQueue home ? home.lent() : List.of();
+        long lentBytes = lent.stream().mapToLong(QueueEntry::windowBytes).sum();
         return new QueueStatistics(
-                queue.ready.size(), queue.ready.sizeBytes(),
-                unsettled() - proxies.stream().mapToInt(QueueConsumer::unsettled).sum(),
-                unsettledBytes() - proxies.stream().mapToLong(QueueConsumer::unsettledBytes).sum(),
+                queue.ready.size(), queue.ready.sizeBytes(), unsettled() - lent.size(), unsettledBytes() - lentBytes,
                 delayed(), delayedBytes(),
                 pendingDeadLetters(), residentMessages(), residentBytes(), queue.consumers.sizeWithoutShards(),
                 oldest == Long.MAX_VALUE ? -1 : Math.max(0, queue.loop().currentTimeMillis() - oldest),

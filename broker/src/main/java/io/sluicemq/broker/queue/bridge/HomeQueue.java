@@ -276,6 +276,11 @@ public final class HomeQueue implements CopyListener {
         borrower(StreamSequence.idOfCopies(channel.shard())).onCopy(header, copy);
     }
 
+    /** Returns the unacknowledged messages that a connected shard also counts, as copies. */
+    public List<QueueEntry> lent() {
+        return lenders.values().stream().flatMap(each -> each.attachedLoans().stream()).toList();
+    }
+
     // ---- storage
 
     Collection<LoanStream> lenders() {

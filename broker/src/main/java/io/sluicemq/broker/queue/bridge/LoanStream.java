@@ -24,6 +24,7 @@ import io.sluicemq.broker.queue.entry.QueueEntry;
 import io.sluicemq.broker.queue.pending.QueueState;
 import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.Collection;
 import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
 import java.util.List;
@@ -222,6 +223,11 @@ final class LoanStream {
             }
             List.copyOf(proxies.values()).forEach(Proxy::cancel);
         }
+    }
+
+    /** Returns the loans that the shard counts as its own unacknowledged messages. */
+    Collection<QueueEntry> attachedLoans() {
+        return session == null ? List.of() : loans.values();
     }
 
     boolean hasInDoubt() {

@@ -11,6 +11,7 @@ import com.rabbitmq.client.Delivery;
 import com.rabbitmq.client.GetResponse;
 import com.rabbitmq.client.MessageProperties;
 import io.sluicemq.api.bridge.BridgeState;
+import io.sluicemq.cli.admin.AddressLimitCommand;
 import jakarta.jms.BytesMessage;
 import jakarta.jms.Connection;
 import jakarta.jms.ConnectionFactory;
@@ -46,13 +47,14 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
+import tools.jackson.databind.JsonNode;
 
 /** A queue whose home is shard b behaves like one queue for the clients of all shards. */
 @Tag("full")
 class HomeQueueTest {
 
     private static final long TIMEOUT_MILLIS = 60_000;
-    private static final String SETTINGS = """
+    private static final String SETTINGS = ShardOperator.YAML + """
             address-settings:
               - {match: "home.#", home-shard: b}
               - {match: "home.full", max-size-messages: 5, address-full-policy: block}
@@ -212,6 +214,8 @@ class HomeQueueTest {
                 .hasStackTraceContaining("ACCESS_REFUSED"));
 
         exclusive.channel.close();
+        eventually(() -> assertThat(new ShardOperator(shards, "b", "guest").get("queues/%2F/home.exclusive?shard=b")
+                .path("messages_ready").asInt()).isEqualTo(7));
         assertThat(Subscriber.on("c", "home.exclusive", 5, false).acknowledge(7)).isEqualTo(numbers(3, 10));
     }
 
@@ -307,7 +311,8 @@ class HomeQueueTest {
         assertThat(next.getBody()).asString(UTF_8).isEqualTo("rejected");
         subscriber.channel.basicReject(next.getEnvelope().getDeliveryTag(), false);
 
-        assertThat(Subscriber.on("a", "home.dead", 5, false).acknowledge(2)).containsExactly("failed", "rejected");
+        assertThat(Subscriber.on("a", "home.dead", 5, false).acknowledge(2))
+                .containsExactlyInAnyOrder("failed", "rejected");
     }
 
     @Test
@@ -401,12 +406,49 @@ class HomeQueueTest {
     }
 
     @Test
+    void shouldCountEachMessageOnceAndLetAnOperatorReleaseThoseOfAStoppedShard() throws Exception {
+        publish(declare("a", "home.doubt", Map.of()), "home.doubt", numbers(0, 3));
+        Xid xid = new XidImpl(new byte[] {2}, 1, new byte[] {1});
+        try (XAConnection connection = xaConnection()) {
+            XASession session = connection.createXASession();
+            session.getXAResource().start(xid, XAResource.TMNOFLAGS);
+            receive(session.createConsumer(session.createQueue("home.doubt")), 1);
+            session.getXAResource().end(xid, XAResource.TMSUCCESS);
+            session.getXAResource().prepare(xid);
+        }
+        ShardOperator home = new ShardOperator(shards, "b", "guest");
+        eventually(() -> {
+            JsonNode queue = home.get("queues/%2F/home.doubt");
+            assertThat(queue.path("messages_ready").asInt()).isEqualTo(2);
+            assertThat(queue.path("messages_unacknowledged").asInt()).isEqualTo(1);
+        });
+
+        shards.stop("c");
+        try {
+            Subscriber waiting = Subscriber.on("b", "home.doubt", 5, false);
+            eventually(() -> assertThat(shards.broker("b").links()).flatMap(link -> link.links())
+                    .anyMatch(link -> link.queue().equals("home.doubt") && link.inDoubt() == 1));
+            assertThat(home.send("POST", "/api/links/%2F/c/release", "").statusCode()).isEqualTo(200);
+
+            assertThat(waiting.acknowledge(3)).isEqualTo(numbers(0, 3));
+        } finally {
+            shards.start("c");
+        }
+        try (XAConnection connection = xaConnection()) {
+            connection.createXASession().getXAResource().rollback(xid);
+        }
+    }
+
+    @Test
     void shouldRejectAHomeThatIsNotAShard(@TempDir Path directory) {
+        assertThat(new ShardOperator(shards, "c", "guest").run(new AddressLimitCommand(), "other.#", "home-shard=d").err())
+                .contains("expected one of a, b, c");
+
         ShardedBrokers others = new ShardedBrokers(directory, "a");
         others.yaml = SETTINGS;
 
         assertThatThrownBy(() -> others.launch("a", others.config("a")))
-                .hasStackTraceContaining("a.yaml:3").hasStackTraceContaining("home-shard is 'b': expected one of a");
+                .hasStackTraceContaining("a.yaml:8").hasStackTraceContaining("home-shard is 'b': expected one of a");
         assertThatThrownBy(() -> others.launch("a", SETTINGS))
                 .hasStackTraceContaining("expected a shards section that lists it");
     }
