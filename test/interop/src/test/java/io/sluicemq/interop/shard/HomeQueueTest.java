@@ -54,7 +54,9 @@ import tools.jackson.databind.JsonNode;
 class HomeQueueTest {
 
     private static final long TIMEOUT_MILLIS = 60_000;
-    private static final String SETTINGS = ShardOperator.YAML + """
+    private static final String SETTINGS = """
+            http: {enabled: true, port: 0}
+            users: [{name: guest, password: guest, role: administrator}]
             address-settings:
               - {match: "home.#", home-shard: b}
               - {match: "home.full", max-size-messages: 5, address-full-policy: block}
@@ -448,7 +450,7 @@ class HomeQueueTest {
         others.yaml = SETTINGS;
 
         assertThatThrownBy(() -> others.launch("a", others.config("a")))
-                .hasStackTraceContaining("a.yaml:8").hasStackTraceContaining("home-shard is 'b': expected one of a");
+                .hasStackTraceContaining("a.yaml:5").hasStackTraceContaining("home-shard is 'b': expected one of a");
         assertThatThrownBy(() -> others.launch("a", SETTINGS))
                 .hasStackTraceContaining("expected a shards section that lists it");
     }
