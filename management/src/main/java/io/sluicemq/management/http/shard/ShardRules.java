@@ -117,7 +117,7 @@ public final class ShardRules {
                 case SUMMED_LIST, LIST -> list(call, shards, rule == Rule.SUMMED_LIST);
                 case DETAIL, SUM, ROWS -> ApiResponse.of(trim(route, call, merge(shards, rule)));
                 case ONE -> one(shards);
-                case EVERY -> onEveryShard(shards);
+                case EVERY -> onEveryShard(call, shards);
                 case FIRST, QUEUE_ACTION, ANY -> onFirstShard(shards);
                 case MESSAGES -> messages.respond(route, call, shards);
             });
@@ -198,9 +198,12 @@ public final class ShardRules {
         return ApiResponse.of(json instanceof ObjectNode object ? object.put("shard", found.getKey()) : json);
     }
 
-    private static ApiResponse onEveryShard(ShardRequests shards) {
+    private static ApiResponse onEveryShard(ApiRequest call, ShardRequests shards) {
         List<ApiResponse> responses = List.copyOf(shards.gather(shards.origin(), false).values());
-        if (!shards.missing().isEmpty()) {
+        // An operator releases the messages that are in doubt with a shard because that shard is down.
+        boolean releasesMissing = shards.origin().method().equals("POST")
+                && shards.missing().keySet().equals(Set.of(call.path("name")));
+        if (!shards.missing().isEmpty() && (!releasesMissing || responses.isEmpty())) {
             throw shards.unavailable("the action has not reached every shard");
         }
         return responses.getFirst().contentType() == null

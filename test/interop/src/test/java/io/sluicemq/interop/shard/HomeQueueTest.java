@@ -170,7 +170,16 @@ class HomeQueueTest {
                 assertThat(receive(consumer, 10)).as(shard).isEqualTo(numbers(next, next += 10));
                 session.commit();
             }
+            awaitReturned(shard, queue);
         }
+    }
+
+    /** As on one broker, a client's close can return before its prefetched messages do. */
+    private static void awaitReturned(String shard, String queue) {
+        eventually(() -> assertThat(new ShardOperator(shards, shard, "guest").get("queues/%2F").valueStream()
+                .filter(each -> each.path("name").asString().contains(queue)))
+                .isNotEmpty()
+                .allMatch(each -> each.path("messages_unacknowledged").asInt(-1) == 0));
     }
 
     @Test
@@ -360,7 +369,8 @@ class HomeQueueTest {
             try (Connection connection = factory("amqp", shard).createConnection("guest", "guest")) {
                 connection.start();
                 Session session = connection.createSession(true, Session.SESSION_TRANSACTED);
-                MessageConsumer consumer = session.createSharedDurableConsumer(session.createTopic("home.news"), "all");
+                MessageConsumer consumer = session.createSharedDurableConsumer(
+                        session.createTopic("home.news"), "everything");
                 for (String body : next == 0 ? numbers(0, 30) : List.<String>of()) {
                     session.createProducer(session.createTopic("home.news")).send(session.createTextMessage(body));
                 }
@@ -368,6 +378,7 @@ class HomeQueueTest {
                 assertThat(receive(consumer, 10)).isEqualTo(numbers(next, next += 10));
                 session.commit();
             }
+            awaitReturned(shard, "everything");
         }
     }
 
