@@ -180,7 +180,7 @@ final class OpenWireHandshake {
                 FailoverRegistry.Key key = claim;
                 connection.pauses().add(WaitReason.HANDSHAKE);
                 reconnected = connect.reconnected();
-                registry.claim(key, connection, () -> spread(request));
+                registry.claim(key, connection, () -> spread(request, key));
             } else {
                 open(request);
             }
@@ -191,13 +191,15 @@ final class OpenWireHandshake {
     }
 
     /** Only a new connection is asked to move, because a client that moves repeats its unconfirmed sends. */
-    private void spread(CommandEnvelope request) {
+    private void spread(CommandEnvelope request, FailoverRegistry.Key key) {
         if (!shards.isEmpty() && !connection.isClosing()) {
             unsubscribe = shards.subscribe(() -> connection.loop().execute(() -> announceShards(false)));
         }
         boolean first = !reconnected && !resumed;
         if (announceShards(first) && first) {
             connection.loop().schedule(REBALANCE_NANOS, () -> open(request));
+        } else if (mayHaveChangedShard()) {
+            registry.evictElsewhere(key, connection.loop(), () -> open(request));
         } else {
             open(request);
         }

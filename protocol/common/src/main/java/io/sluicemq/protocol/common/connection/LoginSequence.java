@@ -188,8 +188,15 @@ public final class LoginSequence {
 
     /** Connects to a virtual host. {@code connected} must pass the session to {@link ProtocolConnection#open}. */
     public void connect(Broker.SessionSpec spec, Consumer<BrokerSession> connected, Consumer<BrokerError> failed) {
-        broker.connect(
-                spec, connection.loop(), pausing(connected, late -> late.close(Callback.always(() -> {})), failed));
+        connection.beginCleanup(); // a connection that closes meanwhile still holds its client ID
+        Callback<BrokerSession> callback = pausing(
+                connected.andThen(_ -> connection.endCleanup()),
+                late -> late.close(Callback.always(connection::endCleanup)),
+                failed);
+        broker.connect(spec, connection.loop(), Callback.of(callback::onSuccess, error -> {
+            callback.onFailure(error);
+            connection.endCleanup();
+        }));
     }
 
     private <T> Callback<T> pausing(Consumer<T> done, Consumer<T> late, Consumer<BrokerError> failed) {

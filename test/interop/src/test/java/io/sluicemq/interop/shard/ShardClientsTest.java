@@ -1,0 +1,299 @@
+package io.sluicemq.interop.shard;
+
+import static io.sluicemq.interop.shard.ShardedBrokers.eventually;
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import com.rabbitmq.client.Channel;
+import io.sluicemq.clients.JavaxJmsAdapter;
+import io.sluicemq.clients.JmsLibrary;
+import io.sluicemq.interop.contract.CoreClient;
+import io.sluicemq.management.AdminSocketClient;
+import io.sluicemq.testkit.TcpProxy;
+import jakarta.jms.Connection;
+import jakarta.jms.ConnectionFactory;
+import jakarta.jms.JMSException;
+import jakarta.jms.Session;
+import jakarta.jms.XAConnection;
+import jakarta.jms.XASession;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.Callable;
+import javax.transaction.xa.XAException;
+import javax.transaction.xa.XAResource;
+import javax.transaction.xa.Xid;
+import org.apache.activemq.ActiveMQConnection;
+import org.apache.activemq.ActiveMQXAConnectionFactory;
+import org.apache.activemq.artemis.core.transaction.impl.XidImpl;
+import org.apache.activemq.artemis.jms.client.ActiveMQConnectionFactory;
+import org.apache.activemq.transport.failover.FailoverTransport;
+import org.apache.qpid.jms.JmsConnectionFactory;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import tools.jackson.databind.node.JsonNodeFactory;
+
+/** Clients that know one shard. A message stays on its producer's shard, which shows where a client is connected. */
+@Tag("full")
+class ShardClientsTest {
+    private ShardedBrokers shards;
+    private int queues;
+
+    @BeforeEach
+    void start(@TempDir Path directory) throws Exception {
+        shards = ShardedBrokers.start(directory, "", "a", "b", "c");
+    }
+
+    @AfterEach
+    void stop() throws Exception {
+        shards.close();
+    }
+
+    @Test
+    void shouldSpreadNewConnectionsOverTheShardsIncludingOneThatIsAdded() throws Exception {
+        List<Callable<Connection>> clients = new ArrayList<>();
+        for (CoreClient client : CoreClient.values()) {
+            Object factory = client.factory(shards.port("a"), Map.of());
+            clients.add(() -> adapt(CoreClient.call(factory, "createConnection", "guest", "guest")));
+        }
+        clients.add(() -> connect(openWire("a")));
+        for (Callable<Connection> client : clients) {
+            assertSpread(client, "a", "b", "c");
+        }
+
+        shards.add("d");
+
+        for (Callable<Connection> client : clients) {
+            assertSpread(client, "d");
+        }
+    }
+
+    private void assertSpread(Callable<Connection> client, String... names) throws Exception {
+        String queue = declare();
+        eventually(() -> {
+            send(shards.closing(client.call()), queue); // a Core client forgets the topology with its last connection
+            for (String name : names) {
+                assertThat(count(name, queue)).as("messages on %s", name).isPositive();
+            }
+        });
+    }
+
+    @Test
+    void shouldAnnounceNoShardWithoutClientUrls() throws Exception {
+        shards.reload("a", shards.config("a").replace("']}", "'], client-urls: []}"));
+        String queue = declare();
+        var core = shards.closing(new ActiveMQConnectionFactory(tcp("a")));
+
+        for (ConnectionFactory factory : List.of(core, core, core, openWire("a"), openWire("a"), openWire("a"))) {
+            send(shards.closing(connect(factory)), queue);
+        }
+
+        assertThat(count("a", queue)).isEqualTo(6);
+    }
+
+    @Test
+    void shouldFailOverToAShardThatTheyHaveLearned() throws Exception {
+        List<Connection> connections = failoverClientsOn("b");
+        connections.add(shards.closing(CoreClient.HORNETQ.connect(shards.port("b"), "guest", "guest",
+                Map.of(CoreClient.HA, true, "ReconnectAttempts", -1, "RetryInterval", 100L))));
+        send(connections.getLast(), declare()); // HornetQ learns its backup with the login
+
+        shards.stop("b");
+
+        assertSendTo(connections, "a", "c");
+    }
+
+    @Test
+    void shouldReplaceAHalfOpenOpenWireConnectionOnAnotherShard() throws Exception {
+        TcpProxy proxy = shards.closing(TcpProxy.to(shards.port("b")));
+        var factory = new org.apache.activemq.ActiveMQConnectionFactory("failover:(tcp://127.0.0.1:" + proxy.port()
+                + "," + tcp("c") + ")?randomize=false&updateURIsSupported=false&jms.clientID=sole");
+        var connection = (ActiveMQConnection) shards.closing(connect(factory));
+        String queue = declare();
+        send(connection, queue);
+
+        proxy.partition(true, true);
+        connection.getTransport().narrow(FailoverTransport.class).handleTransportFailure(new IOException("lost"));
+        send(connection, queue);
+
+        assertThat(List.of(count("b", queue), count("c", queue))).containsExactly(1, 1);
+    }
+
+    @Test
+    void shouldLeaveADrainingShard() throws Exception {
+        List<Connection> connections = failoverClientsOn("b");
+        var plainCore = shards.closing(new ActiveMQConnectionFactory(tcp("a")));
+        Connection learning = shards.closing(connect(plainCore));
+        Channel channel = shards.channel("b");
+
+        var response = AdminSocketClient.request(
+                shards.data("a"), "POST", "/api/shards/b/drain", JsonNodeFactory.instance.objectNode());
+
+        assertThat(response.isSuccess()).as(response.toString()).isTrue();
+        eventually(() -> assertThat(channel.getConnection().getCloseReason()).hasMessageContaining("is draining"));
+        assertThatThrownBy(() -> shards.channel("b")).rootCause().hasMessageContaining("is draining");
+        for (ConnectionFactory factory : List.of(qpid("b"), openWire("b"), artemis("b"))) {
+            connections.add(shards.closing(connect(factory)));
+        }
+        connections.add(learning);
+        assertSendTo(connections, "a", "c");
+        eventually(() -> { // the announcement is asynchronous
+            for (int i = 0; i < 4; i++) {
+                assertThat(tryConnect(plainCore)).isTrue();
+            }
+        });
+    }
+
+    private static boolean tryConnect(ConnectionFactory factory) {
+        try (Connection _ = connect(factory)) {
+            return true;
+        } catch (JMSException refused) {
+            return false;
+        }
+    }
+
+    @Test
+    void shouldCompleteAPreparedBranchThroughAnotherShard() throws Exception {
+        for (JmsLibrary library : List.of(JmsLibrary.CORE, JmsLibrary.OPENWIRE, JmsLibrary.AMQP010)) {
+            String queue = declare();
+            List<Xid> branches = List.of(xid(queue + "-commit"), xid(queue + "-rollback"));
+            try (XAConnection connection = library.connectXa(shards.port("b"), false)) {
+                XASession session = connection.createXASession();
+                for (Xid branch : branches) {
+                    prepare(session, library, queue, branch);
+                }
+            }
+            try (XAConnection connection = library.connectXa(shards.port("c"), false)) {
+                XAResource other = connection.createXASession().getXAResource();
+
+                assertThat(other.recover(XAResource.TMSTARTRSCAN)).hasSize(2);
+                other.commit(branches.getFirst(), false);
+                other.rollback(branches.getLast());
+
+                assertThat(other.recover(XAResource.TMSTARTRSCAN)).isEmpty();
+            }
+            assertThat(count("b", queue)).as(library.name()).isOne();
+        }
+    }
+
+    @Test
+    void shouldNotReportABranchAsUnknownWhileAShardIsDown() throws Exception {
+        shards.stop("b");
+
+        for (JmsLibrary library : List.of(JmsLibrary.CORE, JmsLibrary.OPENWIRE)) {
+            try (XAConnection connection = library.connectXa(shards.port("c"), false)) {
+                XAResource other = connection.createXASession().getXAResource();
+                assertThatExceptionOfType(XAException.class)
+                        .isThrownBy(() -> other.commit(xid("elsewhere"), false))
+                        .satisfies(e -> assertThat(e.errorCode).isIn(XAException.XAER_RMFAIL, XAException.XA_RETRY));
+                assertThatExceptionOfType(XAException.class).isThrownBy(() -> other.recover(XAResource.TMSTARTRSCAN));
+            }
+        }
+    }
+
+    @Test
+    void shouldNotRepeatABranchThatAnOpenWireClientReplaysOnAnotherShard() throws Exception {
+        String queue = declare();
+        var factory = new ActiveMQXAConnectionFactory("failover:(" + tcp("b") + "," + tcp("c")
+                + ")?randomize=false&updateURIsSupported=false&jms.watchTopicAdvisories=false");
+        XASession session = shards.closing(factory.createXAConnection("guest", "guest")).createXASession();
+        prepare(session, JmsLibrary.OPENWIRE, queue, xid("replayed"));
+
+        shards.stop("b");
+        assertThatExceptionOfType(XAException.class)
+                .isThrownBy(() -> session.getXAResource().commit(xid("replayed"), false));
+        shards.start("b");
+        session.getXAResource().commit(xid("replayed"), false);
+        prepare(session, JmsLibrary.OPENWIRE, queue, xid("new"));
+        session.getXAResource().commit(xid("new"), false);
+
+        assertThat(List.of(count("b", queue), count("c", queue))).containsExactly(1, 1);
+    }
+
+    private static void prepare(XASession session, JmsLibrary library, String queue, Xid branch) throws Exception {
+        session.getXAResource().start(branch, XAResource.TMNOFLAGS);
+        session.createProducer(library.queue(session, queue)).send(session.createTextMessage("work"));
+        session.getXAResource().end(branch, XAResource.TMSUCCESS);
+        session.getXAResource().prepare(branch);
+    }
+
+    private static Xid xid(String name) {
+        return new XidImpl(new byte[] {1}, 1, name.getBytes(UTF_8));
+    }
+
+    private List<Connection> failoverClientsOn(String name) throws Exception {
+        var stays = new org.apache.activemq.ActiveMQConnectionFactory("failover:(" + tcp(name) + ")?randomize=false");
+        String queue = declare();
+        List<Connection> connections = new ArrayList<>();
+        for (ConnectionFactory factory : List.of(qpid(name), stays, artemis(name))) {
+            connections.add(shards.closing(connect(factory)));
+            send(connections.getLast(), queue);
+        }
+        assertThat(count(name, queue)).isEqualTo(connections.size());
+        return connections;
+    }
+
+    private void assertSendTo(List<Connection> connections, String one, String other) throws Exception {
+        for (Connection connection : connections) {
+            String queue = declare();
+            eventually(() -> {
+                try {
+                    send(connection, queue);
+                } catch (JMSException e) {
+                    throw new AssertionError("the failover interrupted a request", e);
+                }
+                assertThat(count(one, queue) + count(other, queue)).isPositive();
+            });
+        }
+    }
+
+    private String tcp(String name) {
+        return "tcp://127.0.0.1:" + shards.port(name);
+    }
+
+    private ConnectionFactory qpid(String name) {
+        return new JmsConnectionFactory("failover:(" + shards.url(name) + ")");
+    }
+
+    private ConnectionFactory openWire(String name) {
+        return new org.apache.activemq.ActiveMQConnectionFactory("failover:(" + tcp(name) + ")");
+    }
+
+    private ConnectionFactory artemis(String name) {
+        return shards.closing(
+                new ActiveMQConnectionFactory(tcp(name) + "?ha=true&reconnectAttempts=-1&retryInterval=100"));
+    }
+
+    private static Connection connect(ConnectionFactory factory) throws JMSException {
+        return factory.createConnection("guest", "guest");
+    }
+
+    private static Connection adapt(Object connection) throws ReflectiveOperationException {
+        return connection instanceof Connection jakarta ? jakarta : JavaxJmsAdapter.adapt(connection);
+    }
+
+    private static void send(Connection connection, String queue) throws JMSException {
+        Session session = connection.createSession(false, Session.AUTO_ACKNOWLEDGE);
+        session.createProducer(session.createQueue(queue)).send(session.createTextMessage("here"));
+        session.close();
+    }
+
+    private String declare() throws Exception {
+        try (var connection = shards.channel("a").getConnection()) {
+            return connection.createChannel().queueDeclare("q" + queues++, true, false, false, null).getQueue();
+        }
+    }
+
+    private int count(String name, String queue) throws Exception {
+        try (var connection = shards.channel(name).getConnection()) {
+            return connection.createChannel().queueDeclare(queue, true, false, false, null).getMessageCount();
+        }
+    }
+}
