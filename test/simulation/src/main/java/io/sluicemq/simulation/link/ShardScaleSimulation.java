@@ -78,7 +78,7 @@ public final class ShardScaleSimulation extends SimulatedBrokers {
                 1, 1, JournalOptions.defaults().withSegmentBytes(256 << 10).withBuffers(8, 64 << 10), 64 << 20, 0, 0, 0,
                 0, 0, 0, 0, 0, 0, 0);
         measure("connect", () -> IntStream.range(0, shards).forEach(i -> nodes.add(new SimulatedNode(this, i, profile))));
-        measure("declare all queues", () -> forEachQueue(1, queue -> clients.forEach(each -> each.declare(queue))));
+        measure("declare all queues", () -> forEachQueue(1, queue -> client(queue).declare(queue)));
         measure("one consumer per queue", () -> forEachQueue(1, queue -> client(queue).subscribe(queue)));
         checkIdle("idle");
         measure("one local message per queue", () -> forEachQueue(1, queue -> client(queue).publish(queue)));
@@ -142,13 +142,13 @@ public final class ShardScaleSimulation extends SimulatedBrokers {
         }
 
         void declare(int queue) {
-            loop.run(() -> session.topology()
+            loop.execute(() -> session.topology()
                     .declareQueue(new QueueSpec("q" + queue, true, false, false, Map.of()), expect(_ -> {})));
         }
 
         void publish(int queue) {
             long id = published++;
-            loop.run(() -> {
+            loop.execute(() -> {
                 Completion confirm = completion(error -> InvariantViolationError.unless(error == null, "%s", error));
                 session.producers().publish(new Message(
                         SimulatedMessageFormat.FORMAT, "", "q" + queue, List.of(),
@@ -163,14 +163,14 @@ public final class ShardScaleSimulation extends SimulatedBrokers {
                     "q" + queue, "c" + queue, false, false, false, 100, ConsumerSpec.CreditMode.NONE, 0, false, null,
                     Map.of());
             Acknowledger target = new Acknowledger();
-            loop.run(() -> session.consumers().subscribe(spec, target, expect(handle -> {
+            loop.execute(() -> session.consumers().subscribe(spec, target, expect(handle -> {
                 target.handle = handle;
                 consumers.add(handle);
             })));
         }
 
         void cancelAll() {
-            loop.run(() -> consumers.forEach(each -> each.cancel(expect(_ -> {}))));
+            loop.execute(() -> consumers.forEach(each -> each.cancel(expect(_ -> {}))));
         }
 
         private final class Acknowledger extends StrictConsumer {
