@@ -62,7 +62,8 @@ final class PeerDialer implements RunningEntry, OutboundConnector.ConnectHandler
         this.config = config;
         this.entry = BridgeEntry.of(config);
         this.loop = loop;
-        this.user = UserPrincipal.named(entry.isShard() ? ShardNetwork.USER : entry.label(), UserAccess.ALL.withLink(true));
+        this.user =
+                UserPrincipal.named(entry.isShard() ? ShardNetwork.USER : entry.label(), UserAccess.ALL.withLink(true));
         this.backoff = new RetryBackoff(
                 entry.maxRetryInterval(), engine.environment().jitterSeed() + entry.name().hashCode());
         this.timer = new BridgeTimer(loop);

@@ -95,7 +95,8 @@ final class SettingsDocuments {
         byte[] content = encode(name, text);
         if (runtime.node().isEmpty()) {
             mirror(name, content);
-        } else if (!Arrays.equals(runtime.node().get().cluster().documents().getOrDefault(name, new byte[0]), content)) {
+        } else if (!Arrays.equals(runtime.node().get().cluster().documents().getOrDefault(name, new byte[0]),
+                content)) {
             put(name, text);
         }
     }

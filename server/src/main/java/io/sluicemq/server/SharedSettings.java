@@ -226,7 +226,8 @@ final class SharedSettings {
         for (String name : removed) {
             if (!(joined && definitions.deletedVirtualHosts().contains(name))
                     && serving.await(_ -> serving.operations().virtualHost(name), "counting messages")
-                            .filter(host -> host.readyMessages() + host.unsettledMessages() + host.delayedMessages() > 0)
+                            .filter(host -> host.readyMessages() + host.unsettledMessages() + host.delayedMessages()
+                                    > 0)
                             .isPresent()) {
                 throw new IllegalStateException("a shard holds messages in vhost '" + name
                         + "', which the owner does not have; create that vhost on the owner");

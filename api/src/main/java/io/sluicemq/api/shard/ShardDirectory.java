@@ -47,8 +47,8 @@ public final class ShardDirectory implements ShardNetwork.Listener {
     public void tellAll(String service, byte[] body, Runnable done) {
         ShardNetwork shards = Objects.requireNonNull(network);
         var _ = CompletableFuture.allOf(shards.list().peers().stream()
-                        .map(peer -> shards.request(peer.name(), service, body))
-                        .toArray(CompletableFuture<?>[]::new))
+                .map(peer -> shards.request(peer.name(), service, body))
+                .toArray(CompletableFuture<?>[]::new))
                 .whenComplete((_, _) -> done.run());
     }
 

@@ -11,7 +11,8 @@ public record StreamSequence(long streamId, long number) {
 
     /** Returns the stream of the copies that a home shard lends. It is negative, and each queue has its own mark. */
     public static long idOfCopies(String shard) {
-        return UUID.nameUUIDFromBytes(shard.getBytes(StandardCharsets.UTF_8)).getLeastSignificantBits() | Long.MIN_VALUE;
+        return UUID.nameUUIDFromBytes(shard.getBytes(StandardCharsets.UTF_8)).getLeastSignificantBits()
+                | Long.MIN_VALUE;
     }
 
     /** Returns the link of the {@link BridgeRecord.Transfers} that describe a stream of copies. */

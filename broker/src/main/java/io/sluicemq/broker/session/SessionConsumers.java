@@ -106,7 +106,8 @@ public final class SessionConsumers implements ConsumerOperations {
 
     /** An unshared subscription has one consumer over all shards, which holds its name like a client ID. */
     private void claimAndAttach(
-            QueueProxy proxy, QueueConsumer consumer, ConsumerProxy handle, CrossLoopCallback<ConsumerHandle> response) {
+            QueueProxy proxy, QueueConsumer consumer, ConsumerProxy handle,
+            CrossLoopCallback<ConsumerHandle> response) {
         String name = proxy.spec().name();
         String claim = SUBSCRIPTION_CLAIM + name;
         host.acquireClientId(context.loop, claim, true, session.crossLoop(Callback.then(() -> {
@@ -124,7 +125,8 @@ public final class SessionConsumers implements ConsumerOperations {
     }
 
     private void attach(
-            QueueProxy proxy, QueueConsumer consumer, ConsumerProxy handle, CrossLoopCallback<ConsumerHandle> response) {
+            QueueProxy proxy, QueueConsumer consumer, ConsumerProxy handle,
+            CrossLoopCallback<ConsumerHandle> response) {
         proxy.run(context.loop, () -> {
             Queue queue = proxy.queue();
             Consumer<@Nullable BrokerError> respond = error -> {

@@ -136,8 +136,8 @@ public final class ClientSessionReplicator implements TopologyListener {
     private void send(String shard, Type type, List<?> fields, Consumer<@Nullable List<?>> then) {
         List<@Nullable Object> request = new ArrayList<>(List.of(host.name(), type.name()));
         request.addAll(fields);
-        var _ = network.request(shard, SERVICE, ArgumentCodec.encodeList(request)).whenComplete((body, failure) ->
-                loop.execute(() -> then.accept(failure == null ? ArgumentCodec.decodeList(body) : null)));
+        var _ = network.request(shard, SERVICE, ArgumentCodec.encodeList(request)).whenComplete((body, failure) -> loop
+                .execute(() -> then.accept(failure == null ? ArgumentCodec.decodeList(body) : null)));
     }
 
     /** A shard that misses a change learns of it from a claim, or when it reconnects. */

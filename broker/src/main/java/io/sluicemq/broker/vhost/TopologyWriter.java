@@ -129,8 +129,9 @@ public final class TopologyWriter implements TopologyChanges {
     public boolean wouldChange(BindingSpec spec, boolean add) {
         QueueProxy queue = spec.toExchange() ? null : published.get().queue(spec.destination());
         Binding binding = BindingFactory.of(queue == null ? spec : BindingFactory.inheritNoLocal(spec, queue.queue()));
-        return (add ? published.get().bind(binding) : published.get().unbind(binding))
-                instanceof RoutingTableUpdateResult.Applied;
+        return (add
+                ? published.get().bind(binding)
+                : published.get().unbind(binding)) instanceof RoutingTableUpdateResult.Applied;
     }
 
     @Override

@@ -233,8 +233,8 @@ public final class VirtualHost implements RoutingView {
             CrossLoopCallback<@Nullable Void> response) {
         here.send(home.loop, () -> {
             boolean acquired = clientIds.acquire(clientId, exclusive);
-            Consumer<Boolean> respond = inUse ->
-                    response.complete(home.loop, inUse ? new BrokerError.IdentityInUse(clientId, name) : null, null);
+            Consumer<Boolean> respond = inUse -> response.complete(home.loop,
+                    inUse ? new BrokerError.IdentityInUse(clientId, name) : null, null);
             // The ID is held during the query, so two shards cannot both grant it.
             if (acquired && exclusive && sharedTopology() instanceof SharedTopology shared) {
                 shared.isHeldElsewhere(clientId, inUse -> {
@@ -282,8 +282,8 @@ public final class VirtualHost implements RoutingView {
         // No consumer would release the capacity that retained messages use.
         CapacityAccount parent = DeferralQueue.isName(queue.name()) || SessionQueues.isRetained(queue.name())
                 || SessionQueues.isRetainedOutbox(queue.name())
-                ? null
-                : account();
+                        ? null
+                        : account();
         return newAccount(CapacityAccount.Kind.QUEUE, queue.name(), parent, loop, settings.get().limitsOf(queue));
     }
 

@@ -89,8 +89,8 @@ public final class ConfigKeyExplainer {
         field(text, "changes",
                 ServerConfigKeys.RELOADABLE.contains(topLevel) || ClusterConfigKeys.isReloadable(path)
                         || ShardsConfig.isReloadable(path)
-                        ? "on sluicemq reload"
-                        : "after a restart");
+                                ? "on sluicemq reload"
+                                : "after a restart");
         if (topLevel instanceof ConfigSectionList) {
             field(text, "variable", "for the whole list: SLUICEMQ__" + ConfigKeyPath.variable(topLevel.key()));
         } else {

@@ -284,8 +284,8 @@ public final class ShardBenchmark implements Callable<Integer> {
         List<String> members = IntStream.range(0, size)
                 .mapToObj(i -> "{name: s" + i + ", urls: ['amqp://127.0.0.1:" + ports[i] + "']}")
                 .toList();
-        IntFunction<String> config = i ->
-                "shards: {name: s%d, secret: the secret of the benchmark, members: %s}%n%s".formatted(i, members, settings);
+        IntFunction<String> config = i -> "shards: {name: s%d, secret: the secret of the benchmark, members: %s}%n%s"
+                .formatted(i, members, settings);
         return withBrokers(ports, config, measurement);
     }
 

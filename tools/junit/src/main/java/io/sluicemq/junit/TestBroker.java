@@ -11,8 +11,8 @@ public final class TestBroker {
 
     /** Current counts, except for {@code published}, which counts since the start. Not an atomic snapshot. */
     public record Counters(
-            long connections, long queues, long consumers, long readyMessages, long unsettledMessages, long published) {
-    }
+            long connections, long queues, long consumers, long readyMessages, long unsettledMessages,
+            long published) {}
 
     final BrokerControl control;
 

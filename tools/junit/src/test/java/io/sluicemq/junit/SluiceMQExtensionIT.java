@@ -183,7 +183,8 @@ class SluiceMQExtensionIT {
     static class WrongOptions {
 
         @RegisterExtension
-        static final SluiceMQExtension BROKER = SluiceMQExtension.with(options -> options.embedded(builder -> builder.ioThreads(0)));
+        static final SluiceMQExtension BROKER =
+                SluiceMQExtension.with(options -> options.embedded(builder -> builder.ioThreads(0)));
 
         @Test
         void never() {

@@ -166,7 +166,8 @@ final class ConsumerRelay {
                     ? new BrokerError.ExclusiveUse(queue.name(), queue.account().virtualHost())
                     : new BrokerError.Unavailable(reason));
         } else {
-            String text = reason.isEmpty() ? "queue '" + queue.name() + "' is in exclusive use on another shard" : reason;
+            String text =
+                    reason.isEmpty() ? "queue '" + queue.name() + "' is in exclusive use on another shard" : reason;
             consumer.send(queue.loop(), () -> consumer.sink().onCancelled(text));
         }
     }

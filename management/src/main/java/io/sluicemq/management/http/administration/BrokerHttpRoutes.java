@@ -126,7 +126,8 @@ public record BrokerHttpRoutes(BrokerAdmin broker, BrokerSnapshotCache snapshots
     private ApiResponse virtualHosts(ApiRequest call) {
         List<CompletableFuture<Optional<VirtualHostView>>> views =
                 call.administeredVirtualHosts().stream().map(broker::virtualHost).toList();
-        return ApiResponse.ofEach(views.stream().flatMap(view -> call.await(view).stream()).toList(), view -> json(call, view));
+        return ApiResponse.ofEach(views.stream().flatMap(view -> call.await(view).stream()).toList(),
+                view -> json(call, view));
     }
 
     private ApiResponse virtualHost(ApiRequest call) {

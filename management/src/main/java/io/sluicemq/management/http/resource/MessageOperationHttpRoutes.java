@@ -143,7 +143,9 @@ public final class MessageOperationHttpRoutes {
         long wait = call.bodyNumber("wait", 0, MAX_WAIT_SECONDS, MAX_WAIT_SECONDS);
         Operation operation = new Operation(call, selection.selector(), action(call, kind));
         PartitionedOperation partitioned =
-                call.shards() instanceof ShardRequests shards ? new PartitionedOperation(call, shards, selection) : null;
+                call.shards() instanceof ShardRequests shards
+                        ? new PartitionedOperation(call, shards, selection)
+                        : null;
         Consumer<MessageOperationStatus> progress = status -> operation.status = status;
         CompletableFuture<MessageOperationStatus> result;
         synchronized (operations) {

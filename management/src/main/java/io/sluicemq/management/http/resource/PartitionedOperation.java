@@ -71,7 +71,8 @@ final class PartitionedOperation {
     private boolean run(String shard, Consumer<MessageOperationStatus> progress, CompletableFuture<?> cancellation) {
         try {
             JsonNode part = shards.call(shard,
-                    shards.origin().withBody(request.put("count", selection.limit() - sum("processed")).put("wait", 1)));
+                    shards.origin()
+                            .withBody(request.put("count", selection.limit() - sum("processed")).put("wait", 1)));
             String path = Outgoing.get("operations", virtualHost, part.path("id").asString()).path();
             while (true) {
                 parts.put(shard, part);

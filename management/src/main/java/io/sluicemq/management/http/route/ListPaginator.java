@@ -74,7 +74,8 @@ public final class ListPaginator<T> {
          */
         public ApiResponse toResponse(Function<T, @Nullable ObjectNode> row, ColumnSelection columns) {
             return ApiResponse.streamedJson(
-                    out -> write(out, each -> row.apply(each) instanceof ObjectNode json ? columns.project(json) : null));
+                    out -> write(out,
+                            each -> row.apply(each) instanceof ObjectNode json ? columns.project(json) : null));
         }
 
         private void write(OutputStream out, Function<T, @Nullable JsonNode> row) throws IOException {

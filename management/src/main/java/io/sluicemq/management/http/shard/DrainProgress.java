@@ -55,7 +55,8 @@ record DrainProgress(BrokerAdmin broker, ServerAdmin server, ApiRequest call, Sh
 
     private void addConnections(List<BridgeStatus> links, List<String> found) {
         long clients =
-                call.await(broker.connections()).stream().filter(each -> !each.user().equals(ShardNetwork.USER)).count();
+                call.await(broker.connections()).stream().filter(each -> !each.user().equals(ShardNetwork.USER))
+                        .count();
         if (clients > 0) {
             found.add(clients + " connections are open");
         }
@@ -70,10 +71,12 @@ record DrainProgress(BrokerAdmin broker, ServerAdmin server, ApiRequest call, Sh
                 .sorted(Comparator.comparingLong(each -> -held(each)))
                 .toList();
         if (holders.size() > MAX_LISTED) {
-            found.add(holders.stream().mapToLong(DrainProgress::held).sum() + " messages in " + holders.size() + " queues");
+            found.add(holders.stream().mapToLong(DrainProgress::held).sum() + " messages in " + holders.size()
+                    + " queues");
         }
-        holders.stream().limit(MAX_LISTED).forEach(queue -> found.add(held(queue) + " messages in queue '" + queue.name()
-                + "' of vhost '" + queue.descriptor().virtualHost() + "'" + obstacle(queue, links)));
+        holders.stream().limit(MAX_LISTED)
+                .forEach(queue -> found.add(held(queue) + " messages in queue '" + queue.name()
+                        + "' of vhost '" + queue.descriptor().virtualHost() + "'" + obstacle(queue, links)));
     }
 
     private static long held(QueueView queue) {
@@ -87,14 +90,16 @@ record DrainProgress(BrokerAdmin broker, ServerAdmin server, ApiRequest call, Sh
         return Stream.concat(links.stream().filter(peer -> peer.virtualHost().equals(queue.descriptor().virtualHost()))
                 .flatMap(peer -> peer.links().stream()
                         .filter(link -> link.queue().equals(queue.name()) && link.state().isBlocked())
-                        .map(link -> peer.mode().kind() + " " + peer.name() + ": " + String.join(": ", link.reasons()))),
+                        .map(link -> peer.mode().kind() + " " + peer.name() + ": "
+                                + String.join(": ", link.reasons()))),
                 Stream.of("dead letters wait for their target").filter(_ -> queue.pendingDeadLetters() > 0))
                 .findFirst().map(reason -> " (" + reason + ")").orElse("");
     }
 
     private void addBranches(List<String> found) {
         broker.virtualHosts().stream().flatMap(host -> call.await(broker.xaBranches(host)).stream()).limit(MAX_LISTED)
-                .forEach(branch -> found.add("XA branch " + branch.xid() + " of vhost '" + branch.virtualHost() + "' is "
-                        + branch.state() + ": its transaction manager or 'sluicemq xa' must complete it"));
+                .forEach(
+                        branch -> found.add("XA branch " + branch.xid() + " of vhost '" + branch.virtualHost() + "' is "
+                                + branch.state() + ": its transaction manager or 'sluicemq xa' must complete it"));
     }
 }

@@ -64,7 +64,8 @@ final class JsonMerger {
         }
         return switch (first.getNodeType()) {
             case OBJECT -> {
-                other.forEachEntry((name, value) -> ((ObjectNode) first).set(name, merge(name, first.path(name), value)));
+                other.forEachEntry(
+                        (name, value) -> ((ObjectNode) first).set(name, merge(name, first.path(name), value)));
                 yield first;
             }
             case ARRAY -> mergeArrays(field, (ArrayNode) first, (ArrayNode) other);

@@ -84,7 +84,8 @@ public record ShardHttpRoutes(BrokerAdmin broker, BrokerSnapshotCache snapshots,
     /** Returns this shard's figures in the caller's virtual hosts. */
     private ObjectNode load(ApiRequest call) {
         List<BridgeStatus> links = call.await(server.links().status()).stream()
-                .filter(each -> each.mode() == BridgePolicy.Mode.SHARD && call.login().user().canAccess(each.virtualHost()))
+                .filter(each -> each.mode() == BridgePolicy.Mode.SHARD
+                        && call.login().user().canAccess(each.virtualHost()))
                 .toList();
         ShardNetwork network = network();
         List<String> lost = network.list().peers().stream().map(ShardList.Shard::name)
@@ -93,9 +94,11 @@ public record ShardHttpRoutes(BrokerAdmin broker, BrokerSnapshotCache snapshots,
                 .put("reason", lost.isEmpty() ? "" : "not connected to " + String.join(", ", lost))
                 .put("messages", call.visibleVirtualHosts().stream()
                         .flatMap(host -> call.await(broker.virtualHost(host)).stream())
-                        .mapToLong(host -> host.readyMessages() + host.unsettledMessages() + host.delayedMessages()).sum())
+                        .mapToLong(host -> host.readyMessages() + host.unsettledMessages() + host.delayedMessages())
+                        .sum())
                 .put("connections", snapshots.connections(call).stream().filter(
-                        each -> !each.user().equals(ShardNetwork.USER) && call.login().user().canAccess(each.virtualHost()))
+                        each -> !each.user().equals(ShardNetwork.USER)
+                                && call.login().user().canAccess(each.virtualHost()))
                         .count())
                 .put("sent", links.stream().mapToLong(BridgeStatus::sent).sum())
                 .put("received", links.stream().mapToLong(BridgeStatus::received).sum());
@@ -140,7 +143,8 @@ public record ShardHttpRoutes(BrokerAdmin broker, BrokerSnapshotCache snapshots,
     }
 
     private static ApiResponse progress(List<String> remaining) {
-        return ApiResponse.of(remaining.isEmpty() ? 200 : 202, ApiJson.object().set("remaining", ApiJson.value(remaining)));
+        return ApiResponse.of(remaining.isEmpty() ? 200 : 202,
+                ApiJson.object().set("remaining", ApiJson.value(remaining)));
     }
 
     private ApiResponse complete(ApiRequest call) {

@@ -162,7 +162,8 @@ public final class ShardRules {
             ArrayNode partial = object.putArray("partial");
             shards.missing().forEach((shard, reason) -> partial.addObject().put("shard", shard).put("reason", reason));
             if (rule == Rule.DETAIL) {
-                object.set("shards", sorted(parts, Comparator.comparing(each -> each.path("shard").asString()), parts.size()));
+                object.set("shards",
+                        sorted(parts, Comparator.comparing(each -> each.path("shard").asString()), parts.size()));
             }
         }
         return JsonMerger.complete(merged);

@@ -347,8 +347,8 @@ final class Amqp10Handshake implements ConnectionHandshake {
         Map<Symbol, Object> properties = new LinkedHashMap<>(more);
         // The list replaces the client's own and is sent only once, so it includes the shards that are down.
         List<BridgeUrl> servers = Stream.concat(
-                        failoverServers.get().stream(),
-                        shards.entries(transport.entryPoint().tls()).stream().flatMap(shard -> shard.urls().stream()))
+                failoverServers.get().stream(),
+                shards.entries(transport.entryPoint().tls()).stream().flatMap(shard -> shard.urls().stream()))
                 .distinct()
                 .limit(remote.getMaxFrameSize() / SERVER_BYTES)
                 .toList();

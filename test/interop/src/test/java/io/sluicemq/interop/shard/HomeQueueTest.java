@@ -252,7 +252,9 @@ class HomeQueueTest {
                         .headers(Map.of("product", product)).build(), (product + " from " + shard).getBytes(UTF_8));
             }
             List<String> expected =
-                    shard.equals("a") ? List.of("tea from a", "a from a") : List.of("a from a", "tea from c", "c from c");
+                    shard.equals("a")
+                            ? List.of("tea from a", "a from a")
+                            : List.of("a from a", "tea from c", "c from c");
             for (String protocol : List.of("core", "openwire", "amqp")) {
                 try (Connection connection = connect(protocol, "a")) {
                     eventually(() -> assertThat(browse(connection, "home.prices")).as(protocol).isEqualTo(expected));
@@ -357,7 +359,8 @@ class HomeQueueTest {
     }
 
     private static XAConnection xaConnection() throws JMSException {
-        XAConnection connection = ((ActiveMQConnectionFactory) factory("core", "c")).createXAConnection("guest", "guest");
+        XAConnection connection =
+                ((ActiveMQConnectionFactory) factory("core", "c")).createXAConnection("guest", "guest");
         connection.start();
         return connection;
     }
@@ -454,7 +457,8 @@ class HomeQueueTest {
 
     @Test
     void shouldRejectAHomeThatIsNotAShard(@TempDir Path directory) {
-        assertThat(new ShardOperator(shards, "c", "guest").run(new AddressLimitCommand(), "other.#", "home-shard=d").err())
+        assertThat(
+                new ShardOperator(shards, "c", "guest").run(new AddressLimitCommand(), "other.#", "home-shard=d").err())
                 .contains("expected one of a, b, c");
 
         ShardedBrokers others = new ShardedBrokers(directory, "a");

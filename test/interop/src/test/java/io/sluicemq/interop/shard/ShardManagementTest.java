@@ -198,8 +198,10 @@ class ShardManagementTest {
                 .contains("queue tight in virtual host / on shard c: blocked"));
         assertThat(b.get("queues/%2F/tight").path("state").asString()).isEqualTo("flow");
         assertThat(column(b.get("flow?vhost=%2F&name=tight").path("waiting"), "shard")).containsExactly("c");
-        assertThat(b.send("POST", "/api/queues/%2F/tight/get?shard=c", "{\"ackmode\":\"ack_requeue_false\",\"count\":2}")
-                .body()).contains("c0", "c1");
+        assertThat(
+                b.send("POST", "/api/queues/%2F/tight/get?shard=c", "{\"ackmode\":\"ack_requeue_false\",\"count\":2}")
+                        .body())
+                .contains("c0", "c1");
         producer.waitForConfirmsOrDie(60_000);
     }
 

@@ -192,7 +192,8 @@ class ShardSettingsTest {
                         node, shards.port(node + " raft"), shards.port(node + " transfer"),
                         shards.port(node + " forward")))
                 .collect(Collectors.joining(", "));
-        String config = shards.config("b") + "cluster: {election-timeout: 3s, node: NODE, nodes: {" + addresses + "}}\n";
+        String config =
+                shards.config("b") + "cluster: {election-timeout: 3s, node: NODE, nodes: {" + addresses + "}}\n";
         for (String node : nodes) {
             shards.launch(node, config.replace("NODE", node));
         }

@@ -94,7 +94,8 @@ public final class HomeSimulation extends SimulatedBrokers {
     /** A consumer processes its messages in the order of their delivery. Only the first time counts. */
     void onProcessed(long id, int shard) {
         remote += shard == home ? 0 : 1;
-        if (unprocessed.remove(id) instanceof Sequence sequence && lastProcessed.put(sequence, id) instanceof Long last) {
+        if (unprocessed.remove(id) instanceof Sequence sequence
+                && lastProcessed.put(sequence, id) instanceof Long last) {
             InvariantViolationError.unless(
                     last < id, "out of order: %d follows %d in %s on broker %d", id, last, sequence, shard);
         }

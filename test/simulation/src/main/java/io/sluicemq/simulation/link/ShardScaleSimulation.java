@@ -77,7 +77,8 @@ public final class ShardScaleSimulation extends SimulatedBrokers {
         SimulationProfile profile = new SimulationProfile(
                 1, 1, JournalOptions.defaults().withSegmentBytes(256 << 10).withBuffers(8, 64 << 10), 64 << 20, 0, 0, 0,
                 0, 0, 0, 0, 0, 0, 0);
-        measure("connect", () -> IntStream.range(0, shards).forEach(i -> nodes.add(new SimulatedNode(this, i, profile))));
+        measure("connect",
+                () -> IntStream.range(0, shards).forEach(i -> nodes.add(new SimulatedNode(this, i, profile))));
         measure("declare all queues", () -> forEachQueue(1, queue -> client(queue).declare(queue)));
         measure("one consumer per queue", () -> forEachQueue(1, queue -> client(queue).subscribe(queue)));
         checkIdle("idle");

@@ -72,7 +72,8 @@ public final class BrowseCommand extends BrokerCommand {
         }
         Path file = bodyFile;
         return broker.report(api -> {
-            shard.restrict(api).read(api.pathInHost("queues", selection.queue, "messages", selection.ids.getFirst(), "body"), null,
+            shard.restrict(api).read(
+                    api.pathInHost("queues", selection.queue, "messages", selection.ids.getFirst(), "body"), null,
                     in -> Files.copy(in, file, StandardCopyOption.REPLACE_EXISTING));
             return "saved " + file;
         });

@@ -39,7 +39,8 @@ public final class ExportMessagesCommand extends BrokerCommand {
         return broker.report(api -> {
             for (Optional<String> next = Optional.of(""); next.isPresent();) {
                 boolean first = next.get().isEmpty();
-                next = shard.restrict(api).read(selection.path(api, "export"), selection.json().put("after", next.get()),
+                next = shard.restrict(api).read(selection.path(api, "export"),
+                        selection.json().put("after", next.get()),
                         page -> append(page, first));
             }
             return UnitFormat.count(exported, "message") + " exported";

@@ -282,7 +282,8 @@ final class ResourceDescription {
 
     private void partitions(JsonNode resource) {
         if (resource.has("shards")) {
-            table("Shards", columns("state", "messages", "message_bytes", "waiting_producers"), resource.path("shards"));
+            table("Shards", columns("state", "messages", "message_bytes", "waiting_producers"),
+                    resource.path("shards"));
         }
     }
 }

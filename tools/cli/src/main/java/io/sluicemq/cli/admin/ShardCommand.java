@@ -22,13 +22,13 @@ import tools.jackson.databind.JsonNode;
         name = "shard",
         description = "Inspect or drain shards, or change their owner.",
         subcommands = {
-                ShardCommand.Status.class, ShardCommand.Drain.class, ShardCommand.Owner.class, ShardCommand.Forget.class
+            ShardCommand.Status.class, ShardCommand.Drain.class, ShardCommand.Owner.class, ShardCommand.Forget.class
         },
         footer = {
-                "",
-                "Uses the admin socket if --data is given or ./data contains one; otherwise uses HTTP.",
-                "",
-                "  sluicemq shard drain c"
+            "",
+            "Uses the admin socket if --data is given or ./data contains one; otherwise uses HTTP.",
+            "",
+            "  sluicemq shard drain c"
         })
 public final class ShardCommand extends CommandGroup {
 
@@ -80,12 +80,12 @@ public final class ShardCommand extends CommandGroup {
             name = "drain",
             description = "Move all clients and messages to the other shards.",
             footer = {
-                    "",
-                    "Exits with 0 once the shard holds nothing and can be removed. The drain continues if the command",
-                    "stops, and after a restart; run the command again to finish it.",
-                    "",
-                    "  sluicemq shard drain c",
-                    "  sluicemq shard drain c --cancel"
+                "",
+                "Exits with 0 once the shard holds nothing and can be removed. The drain continues if the command",
+                "stops, and after a restart; run the command again to finish it.",
+                "",
+                "  sluicemq shard drain c",
+                "  sluicemq shard drain c --cancel"
             })
     static final class Drain extends Action {
 
@@ -94,7 +94,8 @@ public final class ShardCommand extends CommandGroup {
         @Option(names = "--cancel", description = "End the drain, so that the shard accepts clients again.")
         private boolean cancel;
 
-        @Option(names = "--timeout", paramLabel = "SECONDS", description = "Exit with 1 after this time (default: wait).")
+        @Option(names = "--timeout", paramLabel = "SECONDS",
+                description = "Exit with 1 after this time (default: wait).")
         private @Nullable Long timeout;
 
         @Override
@@ -159,11 +160,11 @@ public final class ShardCommand extends CommandGroup {
             name = "forget",
             description = "Give up the data of a shard that is lost.",
             footer = {
-                    "",
-                    "The shard may then be removed, or return with an empty data directory. If it was the owner, the",
-                    "shard that runs this command becomes the owner.",
-                    "",
-                    "  sluicemq shard forget c"
+                "",
+                "The shard may then be removed, or return with an empty data directory. If it was the owner, the",
+                "shard that runs this command becomes the owner.",
+                "",
+                "  sluicemq shard forget c"
             })
     static final class Forget extends Action {
 

@@ -84,7 +84,9 @@ public final class WhyBlockedCommand extends BrokerCommand {
 
     private int print(JsonNode response) {
         output.print(response,
-                () -> since == null ? linesByShard(response) : BlockingHistoryReport.lines(response, ZoneId.systemDefault()));
+                () -> since == null
+                        ? linesByShard(response)
+                        : BlockingHistoryReport.lines(response, ZoneId.systemDefault()));
         return 0;
     }
 
@@ -96,7 +98,8 @@ public final class WhyBlockedCommand extends BrokerCommand {
         List<String> lines = new ArrayList<>();
         for (JsonNode missing : response.path("partial")) {
             lines.add(TerminalEscaper.escape(
-                    "Shard " + missing.path("shard").asString() + " is unavailable: " + missing.path("reason").asString()));
+                    "Shard " + missing.path("shard").asString() + " is unavailable: "
+                            + missing.path("reason").asString()));
             lines.add("  Its messages wait until it returns, as do those for the queues whose home it is.");
         }
         for (JsonNode each : response.path("shards")) {
