@@ -426,6 +426,12 @@ final class StreamReceiver implements InboundStream, StreamMarkRegistry.Receiver
             return queue == null;
         }
 
+        /** Another partition has admitted the message already. Only a home applies its policy again. */
+        @Override
+        public boolean alwaysBlocks() {
+            return session.isShard() && queue != null && target().homeShard() == null;
+        }
+
         @Override
         public void onStored(int queues) {
             stored = true;

@@ -284,6 +284,11 @@ final class PublishHandler {
         }
 
         @Override
+        protected boolean alwaysBlocks() {
+            return completion instanceof StreamCompletion link && link.alwaysBlocks();
+        }
+
+        @Override
         protected void onBlocked(CapacityAccount account) {
             blocked = true;
             if (completion != null) {

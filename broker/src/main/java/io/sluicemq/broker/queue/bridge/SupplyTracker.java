@@ -3,6 +3,7 @@ package io.sluicemq.broker.queue.bridge;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.queue.entry.QueueEntry;
+import io.sluicemq.broker.queue.options.QueueOptions;
 import io.sluicemq.broker.queue.pending.QueueState;
 import java.util.concurrent.TimeUnit;
 import java.util.function.IntConsumer;
@@ -21,7 +22,6 @@ public final class SupplyTracker {
     private static final long WAIT_NANOS = TimeUnit.MILLISECONDS.toNanos(100);
     private static final long IDLE_NANOS = TimeUnit.SECONDS.toNanos(30);
 
-    /** Bounds the scheduled messages that are ready before their time, should the drain be cancelled. */
     private static final int SCHEDULED_BATCH = 256;
 
     /** Called on the queue's loop. */
@@ -109,8 +109,8 @@ public final class SupplyTracker {
             open = next;
             onOpenChanged.run();
         }
-        if (draining && isUnattended() && queue.ready.size() == 0 && queue.scheduledCount() > 0 && hasFreeLink()) {
-            releaseScheduled.accept(SCHEDULED_BATCH);
+        if (draining && queue.ready.size() == 0 && queue.scheduledCount() > 0 && movableAtOnce() > 0) {
+            releaseScheduled.accept(movableAtOnce());
         }
     }
 
@@ -119,8 +119,21 @@ public final class SupplyTracker {
         return queue.consumers.active() != null || queue.consumers.hasExclusive();
     }
 
-    private boolean hasFreeLink() {
-        return queue.consumers.all().stream().anyMatch(each -> each.linkRule != null && each.canTake());
+    /**
+     * Returns how many scheduled messages can leave without waiting among the ready ones. There, a length limit could
+     * drop them, and a bridge or a cancelled drain would deliver them before their time.
+     */
+    private int movableAtOnce() {
+        if (queue.consumers.sizeWithoutShards() > 0) {
+            return 0;
+        }
+        long credit = queue.consumers.all().stream()
+                .filter(each -> each.linkRule != null)
+                .mapToLong(each -> each.freeCredit(1))
+                .sum();
+        QueueOptions options = queue.options();
+        boolean limited = options.maxMessages() != QueueOptions.NONE || options.maxBodyBytes() != QueueOptions.NONE;
+        return (int) Math.min(credit, limited ? 1 : SCHEDULED_BATCH);
     }
 
     /** @param ends the next sequence number of each priority level when the wait began */

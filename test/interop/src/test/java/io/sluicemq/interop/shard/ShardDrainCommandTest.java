@@ -6,7 +6,13 @@ import static org.assertj.core.api.Assertions.assertThat;
 import com.rabbitmq.client.Channel;
 import io.sluicemq.cli.admin.ShardCommand;
 import io.sluicemq.interop.shard.ShardOperator.Result;
+import jakarta.jms.Connection;
+import jakarta.jms.DeliveryMode;
+import jakarta.jms.MessageProducer;
+import jakarta.jms.Session;
 import java.nio.file.Path;
+import java.time.Duration;
+import org.apache.qpid.jms.JmsConnectionFactory;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -59,6 +65,34 @@ class ShardDrainCommandTest {
         shards.reload("a");
         assertThat(a.get("shards")).hasSize(1);
         assertThat(a.get("queues/%2F/orders").path("messages").asInt()).isEqualTo(7);
+    }
+
+    @Test
+    void shouldKeepDeliveryTimesAndDropNothing(@TempDir Path directory) throws Exception {
+        start(directory, "{match: lossy, max-size-messages: 10, address-full-policy: drop}");
+        a.fill("lossy", 10);
+        b.fill("lossy", 7);
+        try (Connection client = new JmsConnectionFactory(shards.url("b")).createConnection("guest", "guest")) {
+            Session session = client.createSession(Session.SESSION_TRANSACTED);
+            MessageProducer producer = session.createProducer(session.createQueue("later"));
+            producer.setDeliveryDelay(Duration.ofDays(1).toMillis());
+            for (int i = 0; i < 300; i++) {
+                producer.send(session.createMessage(), i % 2 + DeliveryMode.NON_PERSISTENT, 4, 0);
+            }
+            session.commit();
+        }
+
+        assertThat(a.send("POST", "/api/shards/b/drain", "{}").statusCode()).isEqualTo(204);
+        eventually(() -> assertThat(a.send("GET", "/api/shards/b/drain", "").body())
+                .contains("7 messages in queue 'lossy' of vhost '/' (shard a: "));
+        assertThat(a.send("POST", "/api/queues/%2F/lossy/delete?shard=a", "{\"count\":10}").statusCode())
+                .isEqualTo(200);
+        Result drain = a.run(new ShardCommand(), "drain", "b", "--timeout", "60");
+
+        assertThat(drain.exitCode()).as(drain.err()).isZero();
+        eventually(() -> assertThat(a.get("queues/%2F/lossy?shard=a").path("messages").asInt()).isEqualTo(7));
+        eventually(() -> assertThat(a.get("queues/%2F/later?shard=a").path("messages").asInt()).isEqualTo(300));
+        assertThat(shards.channel("a").messageCount("later")).isZero();
     }
 
     @Test

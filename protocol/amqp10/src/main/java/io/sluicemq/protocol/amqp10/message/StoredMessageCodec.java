@@ -31,6 +31,9 @@ public final class StoredMessageCodec {
     private static final byte[] KEY_BYTES = Amqp10MessageParser.ascii(KEY);
     private static final String CONTENT_KEY = "x-sluice-content";
     private static final byte[] CONTENT_KEY_BYTES = Amqp10MessageParser.ascii(CONTENT_KEY);
+    /** The delivery time of a message that a draining shard forwards before it is due, in epoch milliseconds. */
+    private static final String DUE_KEY = "x-sluice-due";
+    private static final byte[] DUE_KEY_BYTES = Amqp10MessageParser.ascii(DUE_KEY);
     private static final int MAX_NAME_BYTES = 255;
     private static final int MAX_ITEMS = 0xFFFF;
     private static final int ABSENT = -1;
@@ -95,7 +98,12 @@ public final class StoredMessageCodec {
             out.symbol(CONTENT_KEY).octet(Amqp10TypeCode.BINARY_32).fourOctets(2 * Long.BYTES + 1);
             out.eightOctets(content.number).eightOctets(content.oldest).octet(content.isReference ? 1 : 0);
         }
-        out.close(map, content == null ? 2 : 4);
+        boolean scheduled = message.notBeforeMillis() > nowMillis;
+        if (scheduled) {
+            out.symbol(DUE_KEY).octet(Amqp10TypeCode.BINARY_32).fourOctets(Long.BYTES);
+            out.eightOctets(message.notBeforeMillis());
+        }
+        out.close(map, 2 + (content == null ? 0 : 2) + (scheduled ? 2 : 0));
         if (amqp10) {
             out.copy(header, split, header.length);
         } else {
@@ -178,6 +186,9 @@ public final class StoredMessageCodec {
             Message message = parsed.stored().attachTo(new Message(
                     format, text(in, MAX_NAME_BYTES), text(in, MAX_NAME_BYTES), texts(in, MAX_ITEMS, MAX_ITEMS), header,
                     body, in.get() != 0, in.get() & 0xFF, Math.max(Message.NO_TTL, in.getLong()), null));
+            if (parsed.deliveryAnnotation(DUE_KEY_BYTES) instanceof byte[] due) {
+                message.notBefore(Math.max(0, ByteBuffer.wrap(due).getLong()));
+            }
             List<String> path = texts(in, MAX_PATH_NODES, MAX_NODE_BYTES);
             return message.group(format.group(message)).forwarded(path.equals(previous) ? previous : path, deaths(in))
                     .hiddenKeys(in.hasRemaining() ? texts(in, MAX_ITEMS, MAX_NAME_BYTES) : List.of());
