@@ -1,7 +1,9 @@
 package io.sluicemq.broker.queue.bridge;
 
+import io.sluicemq.api.bridge.BridgeConsumerSpec;
 import io.sluicemq.api.bridge.InDoubtMessages;
 import io.sluicemq.api.consumer.Delivery.Outcome;
+import io.sluicemq.base.LogEvent;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.journal.BridgeRecord;
 import io.sluicemq.broker.journal.BridgeRecord.NumberedPosition;
@@ -13,6 +15,8 @@ import java.util.Map;
 import java.util.TreeMap;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * The sequence numbers of one link and queue, which outlive the link's consumers. In-doubt messages stay unacknowledged
@@ -26,6 +30,8 @@ final class OutboundStream {
 
     /** Keeps a faulty peer's mark from making the numbers overflow. */
     static final long MAX_MARK = Long.MAX_VALUE / 2;
+
+    private static final Logger LOG = LoggerFactory.getLogger(OutboundStream.class);
 
     private final QueueBridges links;
     private final QueueState queue;
@@ -106,6 +112,23 @@ final class OutboundStream {
         if (mark < 0 || mark > Math.max(MAX_MARK, links.lastNumber)) {
             return "the peer sent the invalid high-water mark " + mark;
         }
+        if (conflictWith(node, mark) instanceof String conflict) {
+            if (!link.startsWith(BridgeConsumerSpec.SHARD_PREFIX)) {
+                return conflict;
+            }
+            // Shards connect with a replaced data directory only after an operator has given up the previous one.
+            LogEvent.IN_DOUBT_RELEASED.log(LOG, "Released {} in-doubt messages of link '{}' in queue '{}': {}",
+                    inDoubt.size(), link, queue.name(), conflict);
+            releaseInDoubt();
+        }
+        peerNode = node;
+        links.lastNumber = Math.max(links.lastNumber, mark);
+        settleInDoubt(mark);
+        return null;
+    }
+
+    /** Returns why the peer's mark says nothing about the in-doubt messages, or null. */
+    private @Nullable String conflictWith(String node, long mark) {
         if (hasInDoubt() && !node.equals(peerNode)) {
             return inDoubt.size() + " messages are in doubt with node " + peerNode + ", but the peer is node " + node
                     + "; it is a different broker or its data directory was replaced";
@@ -115,9 +138,6 @@ final class OutboundStream {
                     + " is above the last sequence number " + maxExpectedMark
                     + "; the sender's data directory was restored from a backup";
         }
-        peerNode = node;
-        links.lastNumber = Math.max(links.lastNumber, mark);
-        settleInDoubt(mark);
         return null;
     }
 
