@@ -275,7 +275,9 @@ final class BridgedPeer implements PeerConnection.Handler, RunningEntry {
         session = opened;
         operations = environment().broker().links(opened);
         operations().allowTakeoverFrom(engine::isRevoked);
-        long limit = Math.min(environment().options().maxMessageBytes(), opened.producers().maxMessageBytes());
+        long limit = entry.isShard()
+                ? Long.MAX_VALUE
+                : Math.min(environment().options().maxMessageBytes(), opened.producers().maxMessageBytes());
         LinkProperties properties = new LinkProperties()
                 .put(LinkProperties.NODE, operations().nodeId())
                 .put(LinkProperties.MAX_MESSAGE_BYTES, limit);

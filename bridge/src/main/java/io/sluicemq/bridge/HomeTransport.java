@@ -57,7 +57,7 @@ final class HomeTransport implements HomeChannel.Transport {
 
     HomeTransport(BridgedPeer peer) {
         this.peer = peer;
-        this.channel = peer.operations().openHomeChannel(peer.entry().name(), peer.maxMessageBytes(), this);
+        this.channel = peer.operations().openHomeChannel(peer.entry().name(), this);
     }
 
     void stop() {

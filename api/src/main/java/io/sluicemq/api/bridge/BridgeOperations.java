@@ -38,12 +38,8 @@ public interface BridgeOperations {
     @Nullable
     String homeShard(String queue);
 
-    /**
-     * Serves the consumers of home queues between this shard and another, replacing any earlier channel to it.
-     *
-     * @param maxMessageBytes the other shard's limit on a message's header plus body
-     */
-    HomeChannel openHomeChannel(String shard, long maxMessageBytes, HomeChannel.Transport transport);
+    /** Serves the consumers of home queues between this shard and another, replacing any earlier channel to it. */
+    HomeChannel openHomeChannel(String shard, HomeChannel.Transport transport);
 
     /** Adds a link consumer. It replaces the queue's previous consumer for the same link, which is cancelled. */
     void subscribe(BridgeConsumerSpec spec, BridgeConsumerTarget target, Callback<BridgeConsumerHandle> callback);

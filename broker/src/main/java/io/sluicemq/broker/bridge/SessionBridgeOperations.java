@@ -90,9 +90,9 @@ public final class SessionBridgeOperations implements BridgeOperations {
     }
 
     @Override
-    public HomeChannel openHomeChannel(String shard, long maxMessageBytes, HomeChannel.Transport transport) {
-        SessionHomeChannel channel = new SessionHomeChannel(
-                this, shard, registry.homeChannels.getAndIncrement(), maxMessageBytes, transport);
+    public HomeChannel openHomeChannel(String shard, HomeChannel.Transport transport) {
+        SessionHomeChannel channel =
+                new SessionHomeChannel(this, shard, registry.homeChannels.getAndIncrement(), transport);
         resources.add(channel);
         return channel;
     }

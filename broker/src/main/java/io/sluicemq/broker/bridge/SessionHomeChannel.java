@@ -30,20 +30,17 @@ final class SessionHomeChannel implements HomeChannel, ShardChannel, SessionBrid
     private final Loop loop;
     private final String shard;
     private final long generation;
-    private final long maxMessageBytes;
     private final Transport transport;
     private final ConcurrentCounter sessions = new ConcurrentCounter();
     /** Owned by the session's loop. */
     private boolean closed;
 
-    SessionHomeChannel(
-            SessionBridgeOperations links, String shard, long generation, long maxMessageBytes, Transport transport) {
+    SessionHomeChannel(SessionBridgeOperations links, String shard, long generation, Transport transport) {
         this.links = links;
         this.host = links.session.host();
         this.loop = links.session.loop();
         this.shard = shard;
         this.generation = generation;
-        this.maxMessageBytes = maxMessageBytes;
         this.transport = transport;
         onEachLoop(channels -> channels.onOpened(this));
     }
@@ -118,11 +115,6 @@ final class SessionHomeChannel implements HomeChannel, ShardChannel, SessionBrid
     @Override
     public long newSession() {
         return sessions.getAndIncrement() + 1;
-    }
-
-    @Override
-    public long maxMessageBytes() {
-        return maxMessageBytes;
     }
 
     @Override

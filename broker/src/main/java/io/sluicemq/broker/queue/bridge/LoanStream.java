@@ -9,7 +9,6 @@ import io.sluicemq.api.consumer.ConsumerSpec;
 import io.sluicemq.api.consumer.ConsumerTarget;
 import io.sluicemq.api.consumer.Delivery;
 import io.sluicemq.api.consumer.Delivery.Outcome;
-import io.sluicemq.api.consumer.DeliveryConstraint;
 import io.sluicemq.api.message.ConnectionIdentity;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.message.MessageFilter;
@@ -276,8 +275,8 @@ final class LoanStream {
         }
     }
 
-    /** Competes for messages in place of a consumer on the shard. It is also the limit on their size. */
-    private final class Proxy implements ConsumerTarget, DeliveryConstraint {
+    /** Competes for messages in place of a consumer on the shard. */
+    private final class Proxy implements ConsumerTarget {
 
         private final HomeSession owner;
         private final long id;
@@ -350,26 +349,6 @@ final class LoanStream {
             } else {
                 output.afterEarlier(send);
             }
-        }
-
-        @Override
-        public DeliveryConstraint constraint() {
-            return this;
-        }
-
-        @Override
-        public long cost(Message message) {
-            return (long) message.headerBytes() + message.bodyBytes() > owner.channel.maxMessageBytes() ? 1 : 0;
-        }
-
-        @Override
-        public boolean allows(Delivery delivery) {
-            return cost(delivery.message()) == 0;
-        }
-
-        @Override
-        public String description() {
-            return "the message size limit of " + owner.channel.maxMessageBytes() + " bytes";
         }
 
         @Override

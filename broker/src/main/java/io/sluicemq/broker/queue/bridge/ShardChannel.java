@@ -16,9 +16,6 @@ public interface ShardChannel {
     /** Returns an ID that no other session of this connection has. */
     long newSession();
 
-    /** Returns the other shard's limit on a message's header plus body. */
-    long maxMessageBytes();
-
     /** @throws IllegalArgumentException if the selector is invalid */
     @Nullable
     MessageFilter compile(String selector);

@@ -197,7 +197,14 @@ final class PeerProducerLink extends ProducerLink implements PeerReceiver {
 
     @Override
     void checkSize(long bytes) throws Amqp10Exception {
-        super.checkSize(bytes - METADATA_BYTES);
+        checkMessageSize(bytes - METADATA_BYTES);
+    }
+
+    /** A shard has already accepted its messages, under a limit that may have covered only the body. */
+    private void checkMessageSize(long bytes) throws Amqp10Exception {
+        if (!connection().session().isShard()) {
+            super.checkSize(bytes);
+        }
     }
 
     @Override
@@ -206,7 +213,7 @@ final class PeerProducerLink extends ProducerLink implements PeerReceiver {
         Message message;
         try {
             message = handler().decode(parsed);
-            super.checkSize((long) message.headerBytes() + message.bodyBytes());
+            checkMessageSize((long) message.headerBytes() + message.bodyBytes());
         } catch (MalformedMessageException e) {
             rejectUnpublished(received, transaction, AmqpError.DECODE_ERROR, e.getMessage());
             return;

@@ -45,6 +45,7 @@ class PartitionedQueueTest {
     private static final int TIMEOUT_MILLIS = 60_000;
 
     private static final String SETTINGS = """
+            limits: {max-message-size: 3MiB}
             topics:
               - key: slow
                 slow-consumer: {message-count: 20, check-period: 100ms, policy: {name: delete}}
@@ -245,6 +246,26 @@ class PartitionedQueueTest {
     }
 
     @Test
+    void shouldGiveAnExclusiveConsumerTheGroupsThatWentToAnotherShardBefore() throws Exception {
+        try (Connection a = connect(Client.ACTIVEMQ, "a"); Connection b = connect(Client.QPID_JMS, "b")) {
+            Session local = a.createSession(Session.AUTO_ACKNOWLEDGE);
+            Session remote = b.createSession(Session.AUTO_ACKNOWLEDGE);
+            MessageProducer producer = local.createProducer(local.createQueue("grouped"));
+            Message message = local.createMessage();
+            message.setStringProperty("JMSXGroupID", "g");
+            message.setIntProperty("number", 0);
+            producer.send(message);
+            assertThat(receive(remote.createConsumer(remote.createQueue("grouped")), 1)).containsExactly(0);
+
+            MessageConsumer exclusive = local.createConsumer(local.createQueue("grouped?consumer.exclusive=true"));
+            message.setIntProperty("number", 1);
+            producer.send(message);
+
+            assertThat(receive(exclusive, 1)).containsExactly(1);
+        }
+    }
+
+    @Test
     void shouldDisconnectASlowSubscriberWhoseProducerIsOnAnotherShard() throws Exception {
         Channel a = shards.channel("a");
         Channel b = shards.channel("b");
@@ -261,7 +282,7 @@ class PartitionedQueueTest {
     }
 
     @Test
-    void shouldMoveALargeMessageAndServeAGet() throws Exception {
+    void shouldMoveAMessageOfTheMaximumSizeAndServeAGet() throws Exception {
         Channel a = shards.channel("a");
         Channel b = shards.channel("b");
         byte[] body = new byte[3 << 20];
