@@ -6,6 +6,7 @@ import io.sluicemq.api.auth.ExternalLogin;
 import io.sluicemq.api.auth.ResourceQuotas;
 import io.sluicemq.api.auth.UserAccess;
 import io.sluicemq.api.auth.UserPrincipal;
+import io.sluicemq.api.shard.ShardNetwork;
 import io.sluicemq.api.users.IdentityProviderStatus;
 import io.sluicemq.base.LogEvent;
 import io.sluicemq.base.SnapshotRef;
@@ -152,7 +153,9 @@ public final class ExternalUsers implements AutoCloseable {
 
     private boolean conflictsWithLocalUser(String provider, Identity identity) {
         UserAccountsSnapshot local = localUsers.get();
-        return local.find(identity.name()) != null || local.find(idOf(provider, identity)) != null;
+        // The core recognizes a shard by this name, also on a broker that has no such local user.
+        return identity.name().equals(ShardNetwork.USER)
+                || local.find(identity.name()) != null || local.find(idOf(provider, identity)) != null;
     }
 
     private static String idOf(String provider, Identity identity) {

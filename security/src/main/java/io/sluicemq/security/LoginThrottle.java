@@ -4,7 +4,6 @@ import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import io.sluicemq.api.auth.Authenticator.Peer;
-import io.sluicemq.api.shard.ShardNetwork;
 import java.net.InetAddress;
 import java.nio.ByteBuffer;
 import java.util.concurrent.TimeUnit;
@@ -53,9 +52,6 @@ final class LoginThrottle {
     }
 
     Decision decide(Peer peer, String user, long nowNanos) {
-        if (user.equals(ShardNetwork.USER)) {
-            return Decision.ALLOW; // the secret is long, and nobody may be able to cut the shards off from each other
-        }
         long source = hash("source\0" + source(peer));
         long pair = hash(PAIR + source(peer) + '\0' + user);
         if (known.get(slot(pair)) == pair) {

@@ -8,6 +8,7 @@ import io.sluicemq.api.auth.SaslExchange;
 import io.sluicemq.api.auth.SaslStep;
 import io.sluicemq.api.auth.UserAccess;
 import io.sluicemq.api.auth.UserPrincipal;
+import io.sluicemq.api.shard.ShardNetwork;
 import io.sluicemq.base.AuditLogger;
 import io.sluicemq.base.LogEvent;
 import io.sluicemq.base.LogRateLimiter;
@@ -260,7 +261,10 @@ public final class SaslAuthenticator implements Authenticator, AutoCloseable {
             AuthenticationResult result, Peer peer, Loop loop, Consumer<SaslStep> done,
             Consumer<AuthenticationException> refused) {
         switch (result) {
-            case AuthenticationResult.Immediate now when now.step() instanceof SaslStep.Success success ->
+            // Nobody may be able to cut the shards off from each other. A wrong secret is throttled like any other,
+            // because it costs a slow hash or a request to an identity provider.
+            case AuthenticationResult.Immediate now when now.step() instanceof SaslStep.Success success
+                    && !success.user().name().equals(ShardNetwork.USER) ->
                 applyThrottle(
                         success.user().name(), peer, loop, refused, () -> {
                             throttle.onSuccess(peer, success.user().name());

@@ -12,6 +12,7 @@ import io.sluicemq.api.auth.SaslExchange;
 import io.sluicemq.api.auth.SaslStep;
 import io.sluicemq.api.auth.UserAccess;
 import io.sluicemq.api.auth.UserPrincipal;
+import io.sluicemq.api.shard.ShardNetwork;
 import io.sluicemq.base.SnapshotRef;
 import io.sluicemq.testkit.LogCapture;
 import io.sluicemq.testkit.ManualLoop;
@@ -355,6 +356,19 @@ class SaslAuthenticatorIT {
         assertThat(login(strict, "PLAIN", plain("", "jürgen", "pässword"), LOCAL).principal).isNotNull();
         loop.advance(Duration.ofMinutes(1).toNanos());
         assertThat(login(strict, "PLAIN", plain("", "jürgen", "pässword"), REMOTE).principal).isNotNull();
+    }
+
+    @Test
+    void shouldThrottleTheUserOfShardsUnlessItHasTheSecret() {
+        var strict = new SaslAuthenticator(users, false, 1);
+        assertRefused(login(strict, "PLAIN", plain("", ShardNetwork.USER, "wrong"), REMOTE), "unknown user");
+        assertRefused(login(strict, "PLAIN", plain("", ShardNetwork.USER, "wrong"), REMOTE),
+                "too many recent failed logins from this address");
+
+        users.publish(users.get().withShardUser(new User(ShardNetwork.USER, "secret", false, UserAccess.ALL)));
+        assertRefused(login(strict, "PLAIN", plain("", ShardNetwork.USER, "wrong"), REMOTE),
+                "too many recent failed logins from this address");
+        assertThat(login(strict, "PLAIN", plain("", ShardNetwork.USER, "secret"), REMOTE).principal).isNotNull();
     }
 
     @Test
