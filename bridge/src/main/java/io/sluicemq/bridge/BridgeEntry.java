@@ -61,7 +61,8 @@ record BridgeEntry(
     static BridgeEntry read(LinkProperties open) {
         if (open.text(LinkProperties.SHARD) != null) {
             return ofShard(open.name(LinkProperties.SHARD), false);
-        } else if (isShardKey(open.name(NAME)) || open.name(MODE).equals(BridgePolicy.Mode.SHARD.name())) {
+        } else if (BridgeConsumerSpec.isReserved(open.name(NAME))
+                || open.name(MODE).equals(BridgePolicy.Mode.SHARD.name())) {
             throw new IllegalArgumentException("the entry's name or mode is reserved for shards");
         }
         BridgePolicy policy = new BridgePolicy(

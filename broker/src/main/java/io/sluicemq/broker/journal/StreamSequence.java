@@ -1,13 +1,12 @@
 package io.sluicemq.broker.journal;
 
+import io.sluicemq.api.bridge.BridgeConsumerSpec;
 import java.nio.charset.StandardCharsets;
 import java.util.UUID;
 
 /** The stream and number under which a message arrived from another broker; see {@link BridgeRecord.Mark}. */
 public record StreamSequence(long streamId, long number) {
     static final int BYTES = 2 * Long.BYTES;
-
-    private static final String COPY_LINK_PREFIX = "amq.copies.";
 
     /** Returns the stream of the copies that a home shard lends. It is negative, and each queue has its own mark. */
     public static long idOfCopies(String shard) {
@@ -17,15 +16,15 @@ public record StreamSequence(long streamId, long number) {
 
     /** Returns the link of the {@link BridgeRecord.Transfers} that describe a stream of copies. */
     public static String copyLink(long streamId) {
-        return COPY_LINK_PREFIX + streamId;
+        return BridgeConsumerSpec.COPY_PREFIX + streamId;
     }
 
     public static boolean isCopyLink(String link) {
-        return link.startsWith(COPY_LINK_PREFIX);
+        return link.startsWith(BridgeConsumerSpec.COPY_PREFIX);
     }
 
     /** Reverses {@link #copyLink}. */
     public static long idOfLink(String link) {
-        return Long.parseLong(link.substring(COPY_LINK_PREFIX.length()));
+        return Long.parseLong(link.substring(BridgeConsumerSpec.COPY_PREFIX.length()));
     }
 }

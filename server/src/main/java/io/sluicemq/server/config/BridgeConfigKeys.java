@@ -31,8 +31,9 @@ final class BridgeConfigKeys {
     static final Option<String> NAME = Option.of(
             "name",
             NameOptionType.NAME.where(
-                    "a name that does not start with " + BridgeConsumerSpec.SHARD_PREFIX,
-                    name -> !name.startsWith(BridgeConsumerSpec.SHARD_PREFIX)),
+                    "a name that does not start with " + BridgeConsumerSpec.SHARD_PREFIX + " or "
+                            + BridgeConsumerSpec.COPY_PREFIX,
+                    name -> !BridgeConsumerSpec.isReserved(name)),
             "Name of the entry, unique across `bridges` and `federations`.")
             .required().example("site-b");
 
