@@ -117,7 +117,10 @@ final class ControlConnection implements ProtocolEngine {
         }
         while (closeReason == null && read(in) instanceof ControlFrame frame) {
             if (frame.type() == Type.CLOSE) {
-                end(LogSanitizer.sanitize(frame.text(), MAX_REASON_LENGTH));
+                // Logs and the errors of clients repeat the reason, so a stranger must not choose it.
+                end(authenticated || dialer
+                        ? LogSanitizer.sanitize(frame.text(), MAX_REASON_LENGTH)
+                        : "the connection was closed before authentication");
                 transport.close();
             } else if (!authenticated) {
                 authenticate(frame);
