@@ -8,6 +8,7 @@ import io.sluicemq.api.Callback;
 import io.sluicemq.api.Completion;
 import io.sluicemq.api.admin.Counter;
 import io.sluicemq.api.auth.UserPrincipal;
+import io.sluicemq.api.bridge.BridgeQueueSpec;
 import io.sluicemq.api.topology.AddressSpec;
 import io.sluicemq.api.topology.Ownership;
 import io.sluicemq.api.topology.RoutingType;
@@ -483,7 +484,10 @@ public final class TopologyWriter implements TopologyChanges {
     private void create(
             QueueOwner session, QueueSpec spec, Ownership ownership, QueueOptions options,
             @Nullable InitialBinding bound, CrossLoopCallback<QueueStatus> response) {
-        if (session.copiesDefinitions()) {
+        // If clients could use up the limit, topics, replies and flow control would stop between the shards.
+        boolean unlimited = session.copiesDefinitions() || ownership.is(Ownership.Kind.INTERNAL)
+                && (session.isShard() || BridgeQueueSpec.isForShard(spec.name()));
+        if (unlimited) {
             host.usage().queues().acquire();
         } else if (!host.usage().queues().tryAcquire()) {
             long limit = host.usage().queues().limit();
@@ -494,7 +498,7 @@ public final class TopologyWriter implements TopologyChanges {
             return;
         }
         UserPrincipal user = session.principal();
-        long userLimit = session.copiesDefinitions() ? Quota.UNLIMITED : user.usage().queues().limit();
+        long userLimit = unlimited ? Quota.UNLIMITED : user.usage().queues().limit();
         if (!host.queuesByUser().tryAcquire(user.id(), userLimit)) {
             host.usage().queues().release(1);
             home.metrics.limitExceeded("queue '" + spec.name() + "' in vhost '" + host.name() + "' over the limit of "

@@ -166,6 +166,23 @@ class ShardSettingsTest {
     }
 
     @Test
+    void shouldCarryTopicsWhenClientsHaveUsedUpTheQueues() throws Exception {
+        shards = ShardedBrokers.start(directory, "virtual-host-limits: [{name: /, max-queues: 8}]\n", "a", "b");
+        Channel subscriber = shards.channel("b");
+        String queue = subscriber.queueDeclare().getQueue();
+        subscriber.queueBind(queue, "amq.topic", "news");
+        shards.reload("a", shards.config("a").replace("max-queues: 8", "max-queues: 1"));
+        shards.stop("a");
+        shards.launch("a", shards.config("a")); // a restart keeps the stored limit
+        Channel producer = shards.channel("a");
+
+        eventually(() -> {
+            producer.basicPublish("amq.topic", "news", null, new byte[0]);
+            assertThat(subscriber.messageCount(queue)).isPositive();
+        });
+    }
+
+    @Test
     void shouldConnectOverTls() throws Exception {
         TestCertificates certificates = TestCertificates.in(Files.createDirectory(directory.resolve("tls")));
         shards = new ShardedBrokers(directory, "a", "b");
