@@ -220,7 +220,8 @@ public final class ClientSessionReplicator implements TopologyListener {
         if (!request.equals(claims.get(request.clientId())) || queue == null || !queue.isShared()
                 || !registry.startsAnew(request)) {
             open.run();
-        } else if (registry.find(request.clientId()) == null && !request.discard() && !isSynced()) {
+        } else if (registry.find(request.clientId()) == null && !isSynced()
+                && !(request.discard() && request.owner().principal().id().equals(queue.ownership().user()))) {
             refuse(request, new BrokerError.Unavailable("the session is on a shard that does not answer"));
         } else {
             requireNonNull(host.sharedTopology()).deleteQueue(queue, false, false, new CrossLoopCallback<>(loop,
