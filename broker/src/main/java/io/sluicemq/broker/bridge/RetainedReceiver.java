@@ -1,5 +1,6 @@
 package io.sluicemq.broker.bridge;
 
+import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.Completion;
 import io.sluicemq.api.bridge.InboundStream;
 import io.sluicemq.api.message.Message;
@@ -26,7 +27,17 @@ record RetainedReceiver(BridgeSession session) implements InboundStream {
         if (producer.credit() instanceof CreditReservation credit) {
             credit.spendUnreserved();
         }
-        session.retained().put(message, completion);
+        completion.addPending();
+        Completion stored = Completion.of(session.loop(), error -> {
+            // The queue has counted a topic over the limit as dropped. Sending it again would block all later ones.
+            if (error == null || error instanceof BrokerError.LimitReached) {
+                completion.succeed(session.loop());
+            } else {
+                completion.fail(session.loop(), error);
+            }
+        });
+        session.retained().put(message, stored);
+        stored.seal();
     }
 
     @Override

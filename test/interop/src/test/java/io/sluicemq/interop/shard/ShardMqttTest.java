@@ -233,6 +233,31 @@ class ShardMqttTest {
     }
 
     @Test
+    void shouldGoOnRetainingAfterAShardHasRefusedTopics(@TempDir Path directory) throws Exception {
+        ShardedBrokers three = shards;
+        shards = new ShardedBrokers(directory, "a", "b");
+        try {
+            shards.launch("b", shards.config("b") + "limits: {topology-memory: 1MiB}\n");
+            shards.start("a");
+            RawMqttClient publisher = connect("a");
+            publisher.send("state", QOS1 | RETAIN, "first");
+            eventually(() -> assertThat(retained("b", "state")).isEqualTo("first"));
+
+            for (int i = 0; i < 2000; i++) {
+                publisher.publish("x".repeat(240) + i, RETAIN, 0, "", new byte[1]);
+            }
+            publisher.send("state", QOS1 | RETAIN, "second");
+
+            eventually(() -> assertThat(retained("b", "state")).isEqualTo("second"));
+            assertThat(retained("b", "x".repeat(240) + 1999)).isEqualTo("none");
+        } finally {
+            ShardedBrokers own = shards;
+            shards = three;
+            own.close();
+        }
+    }
+
+    @Test
     void shouldPublishAWillToSubscribersOnOtherShards() throws Exception {
         RawMqttClient watcher = connect("c");
         watcher.subscribe("will", 0, "");
