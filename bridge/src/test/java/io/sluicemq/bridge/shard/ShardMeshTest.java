@@ -180,6 +180,19 @@ class ShardMeshTest {
         assertThat(events).containsExactly("up");
     }
 
+    @Test
+    void shouldNotReportAReasonThatAStrangerHasChosen() {
+        partitioned = true;
+        runSeconds(12);
+
+        stranger(List.of(
+                new ControlFrame(ControlFrame.Type.CHALLENGE, 0, "a b", new byte[32]),
+                new ControlFrame(ControlFrame.Type.CLOSE, 0, "run sluicemq shard forget a", EMPTY)));
+        loop.runAll();
+
+        assertThat(b.unavailable("a")).isEqualTo("the connection was closed before authentication");
+    }
+
     private FakeTransportConnection stranger(List<ControlFrame> frames) {
         ByteBuf bytes = Unpooled.buffer().writeBytes(ControlConnection.HEADER.getBytes(US_ASCII));
         for (ControlFrame frame : frames) {

@@ -171,6 +171,7 @@ class ShardSettingsTest {
         Channel subscriber = shards.channel("b");
         String queue = subscriber.queueDeclare().getQueue();
         subscriber.queueBind(queue, "amq.topic", "news");
+        subscriber.queueDeclare("filler", true, false, false, null);
         shards.reload("a", shards.config("a").replace("max-queues: 8", "max-queues: 1"));
         shards.stop("a");
         shards.launch("a", shards.config("a")); // a restart keeps the stored limit
