@@ -5,6 +5,7 @@ import io.sluicemq.testkit.ClusterHistory;
 import jakarta.jms.BytesMessage;
 import jakarta.jms.Connection;
 import jakarta.jms.JMSException;
+import jakarta.jms.Message;
 import jakarta.jms.MessageConsumer;
 import jakarta.jms.MessageProducer;
 import jakarta.jms.Session;
@@ -19,6 +20,7 @@ import java.util.List;
 import java.util.Set;
 import java.util.UUID;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.atomic.AtomicReference;
 import javax.transaction.xa.XAException;
 import javax.transaction.xa.XAResource;
 import javax.transaction.xa.Xid;
@@ -50,6 +52,10 @@ final class FailoverJmsClient implements HistoryClient {
     /** The decisions of all clients to roll back. A shard that was down at the time still has such a branch. */
     private static final Set<String> ROLLED_BACK = ConcurrentHashMap.newKeySet();
 
+    private interface JmsCall {
+        void run() throws JMSException;
+    }
+
     private final FailoverJmsLibrary library;
     private final String queue;
     private final boolean consumes;
@@ -71,8 +77,8 @@ final class FailoverJmsClient implements HistoryClient {
     private Xid branch;
 
     private boolean associated;
-    /** The thread that is in {@link #receive}, if any. Guarded by this object. */
-    private Thread receiver;
+    /** The thread that is in {@link #untilConnectionCloses}, if any. Guarded by this object. */
+    private Thread caller;
 
     FailoverJmsClient(FailoverJmsLibrary library, List<Integer> ports, String queue, boolean consumes, boolean useXa)
             throws Exception {
@@ -100,7 +106,7 @@ final class FailoverJmsClient implements HistoryClient {
         }
         try {
             if (legacyQpid != null) {
-                connection.setExceptionListener(_ -> interruptReceiver());
+                connection.setExceptionListener(_ -> interruptCaller());
             }
             if (legacyQpid == null && !clientId.isEmpty()) {
                 connection.setClientID(clientId);
@@ -113,16 +119,25 @@ final class FailoverJmsClient implements HistoryClient {
         }
     }
 
-    /** A receive of Qpid JMS 0-x can wait without a timeout for its dispatcher, which ends with the connection. */
-    private synchronized void interruptReceiver() {
-        if (receiver != null) {
-            receiver.interrupt();
+    /** Qpid JMS 0-x can wait without a timeout for its dispatcher thread, which ends with the connection. */
+    private void untilConnectionCloses(JmsCall call) throws JMSException {
+        setCaller(Thread.currentThread());
+        try {
+            call.run();
+        } finally {
+            setCaller(null);
         }
     }
 
-    private synchronized void setReceiver(Thread thread) {
-        receiver = thread;
+    private synchronized void setCaller(Thread thread) {
+        caller = thread;
         Thread.interrupted();
+    }
+
+    private synchronized void interruptCaller() {
+        if (caller != null) {
+            caller.interrupt();
+        }
     }
 
     private static Field field(Class<?> type, String name) throws NoSuchFieldException {
@@ -209,13 +224,9 @@ final class FailoverJmsClient implements HistoryClient {
     @Override
     public Received receive() throws JMSException, XAException {
         begin();
-        BytesMessage message;
-        setReceiver(Thread.currentThread());
-        try {
-            message = (BytesMessage) consumer.receive(RECEIVE_MILLIS);
-        } finally {
-            setReceiver(null);
-        }
+        var received = new AtomicReference<Message>();
+        untilConnectionCloses(() -> received.set(consumer.receive(RECEIVE_MILLIS)));
+        var message = (BytesMessage) received.get();
         if (message == null) {
             return null;
         }
@@ -232,7 +243,7 @@ final class FailoverJmsClient implements HistoryClient {
     @Override
     public void commit() throws JMSException, XAException, InterruptedException {
         if (xa == null) {
-            transacted.commit();
+            untilConnectionCloses(transacted::commit);
             return;
         }
         end(XAResource.TMSUCCESS);
@@ -267,7 +278,7 @@ final class FailoverJmsClient implements HistoryClient {
     @Override
     public void rollback() throws JMSException, XAException {
         if (xa == null) {
-            transacted.rollback();
+            untilConnectionCloses(transacted::rollback);
         } else if (branch != null) {
             ROLLED_BACK.add(new String(branch.getGlobalTransactionId(), StandardCharsets.UTF_8));
             try {
