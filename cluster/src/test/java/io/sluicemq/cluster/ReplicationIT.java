@@ -19,6 +19,9 @@ import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.concurrent.locks.LockSupport;
+import org.apache.ratis.grpc.server.GrpcServicesImpl;
+import org.apache.ratis.proto.RaftProtos.AppendEntriesRequestProto;
 import org.apache.ratis.util.CodeInjectionForTesting;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
@@ -103,6 +106,35 @@ class ReplicationIT {
         assertThat(epoch.ended()).isNotDone();
         b.awaitState(NodeState.FOLLOWER);
         assertThat(a.cluster.stopObjection("c")).isEmpty();
+    }
+
+    @Test
+    void shouldReplaceAnAppenderThatANewConnectionDoesNotFree() throws Exception {
+        formCluster();
+        var epoch = a.epoch;
+        String follower = b.identity().memberId();
+        var stuck = new CompletableFuture<Void>();
+        CodeInjectionForTesting.put(GrpcServicesImpl.GRPC_SEND_SERVER_REQUEST, (_, _, arguments) -> {
+            if (arguments[0] instanceof AppendEntriesRequestProto request
+                    && request.getServerRequest().getReplyId().toStringUtf8().equals(follower)
+                    && stuck.complete(null)) {
+                while (!Thread.currentThread().isInterrupted()) {
+                    LockSupport.park();
+                }
+            }
+            return true;
+        });
+        try {
+            stuck.get(1, TimeUnit.MINUTES);
+            a.put("missed");
+            b.awaitDocument("missed");
+        } finally {
+            CodeInjectionForTesting.remove(GrpcServicesImpl.GRPC_SEND_SERVER_REQUEST);
+        }
+
+        c.crash();
+        write().get(1, TimeUnit.MINUTES);
+        assertThat(epoch.ended()).isNotDone();
     }
 
     @Test

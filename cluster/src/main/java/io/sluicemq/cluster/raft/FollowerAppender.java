@@ -4,6 +4,7 @@ import io.sluicemq.base.LogEvent;
 import io.sluicemq.base.LogRateLimiter;
 import java.io.IOException;
 import java.util.Objects;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
@@ -17,6 +18,7 @@ import org.apache.ratis.server.leader.LeaderState;
 import org.apache.ratis.server.protocol.TermIndex;
 import org.apache.ratis.server.raftlog.RaftLogIOException;
 import org.apache.ratis.util.AwaitForSignal;
+import org.apache.ratis.util.LifeCycle;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -28,14 +30,26 @@ final class FollowerAppender extends GrpcLogAppender {
     private static final long REPORT_AFTER_MILLIS = 10_000;
 
     private final RaftMember member;
-    private final AwaitForSignal wakeUps = new WakeUpSignal();
+    private final AwaitForSignal wakeUps;
     private final LogRateLimiter silenceLog = new LogRateLimiter(TimeUnit.MINUTES.toNanos(1));
     private final long timeoutNanos;
+    private final Object successorLock = new Object();
     private long timedOutNanos = System.nanoTime();
+    /** Whether the loop has run since the last call of {@link #replaceIfStuck}. */
+    private volatile boolean looped = true;
+
+    private @Nullable FollowerAppender successor;
 
     FollowerAppender(RaftServer.Division server, LeaderState leader, FollowerInfo follower, RaftMember member) {
+        this(server, leader, follower, member, new WakeUpSignal());
+    }
+
+    private FollowerAppender(
+            RaftServer.Division server, LeaderState leader, FollowerInfo follower, RaftMember member,
+            AwaitForSignal wakeUps) {
         super(server, leader, follower);
         this.member = member;
+        this.wakeUps = wakeUps;
         this.timeoutNanos = RaftServerConfigKeys.Rpc.requestTimeout(server.getRaftServer().getProperties())
                 .toLong(TimeUnit.NANOSECONDS);
     }
@@ -59,6 +73,31 @@ final class FollowerAppender extends GrpcLogAppender {
                     getFollowerId(), silentMillis / 1000);
         }
         return true;
+    }
+
+    /**
+     * Returns the appender that serves the follower from now on. Call before each reconnect. If Ratis misses the failure
+     * of a stream, it waits for that stream for ever. Its own restart is no cure, because it creates a new state for the
+     * follower that commits then ignore. Ratis keeps this object, so the successor shares its signal and stops with it.
+     */
+    FollowerAppender replaceIfStuck() {
+        synchronized (successorLock) {
+            if (looped || !isRunning()) {
+                looped = false;
+                return this;
+            }
+            super.stopAsync();
+            successor = new FollowerAppender(getServer(), getLeaderState(), getFollower(), member, wakeUps);
+            successor.start();
+            return successor;
+        }
+    }
+
+    @Override
+    public CompletableFuture<LifeCycle.State> stopAsync() {
+        synchronized (successorLock) {
+            return successor == null ? super.stopAsync() : successor.stopAsync();
+        }
     }
 
     /**
@@ -92,6 +131,7 @@ final class FollowerAppender extends GrpcLogAppender {
 
     @Override
     public @Nullable AppendEntriesRequestProto newAppendEntriesRequest(long callId, boolean heartbeat) {
+        looped = true;
         try {
             // While the pipeline is full, Ratis would answer the reply to each heartbeat with another heartbeat.
             return heartbeat && getHeartbeatWaitTimeMs() > 0 ? null : super.newAppendEntriesRequest(callId, heartbeat);

@@ -152,9 +152,12 @@ final class GrpcEndpoint implements ServerFactory, RaftServerRpc {
 
     /** The gRPC client of Ratis has no keep-alive, so it would wait for TCP to give up a dead connection. */
     void reconnectSilentFollowers() {
-        appenders.values().stream()
-                .filter(FollowerAppender::hasTimedOut)
-                .forEach(appender -> disconnect(services(), appender.getFollowerId()));
+        appenders.forEach((node, appender) -> {
+            if (appender.hasTimedOut()) {
+                appenders.replace(node, appender, appender.replaceIfStuck());
+                disconnect(services(), appender.getFollowerId());
+            }
+        });
     }
 
     /** Ratis waits 3 s for the open calls of a connection, unless the thread is interrupted. */
