@@ -3,6 +3,7 @@ package io.sluicemq.broker.vhost;
 import static java.util.Objects.requireNonNull;
 
 import io.sluicemq.api.BrokerError;
+import io.sluicemq.api.shard.ShardNetwork;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.base.SnapshotRef;
@@ -81,7 +82,9 @@ public final class StreamMarkRegistry {
             return;
         }
         if (!streams.containsKey(name)) {
-            if (bytesByUser.getOrDefault(user, 0L) + sizeBytes(name) > MAX_BYTES_PER_USER) {
+            // All shards share one user, and each has at most one stream per queue.
+            boolean fromShard = host.shards() != null && user.equals(ShardNetwork.USER);
+            if (!fromShard && bytesByUser.getOrDefault(user, 0L) + sizeBytes(name) > MAX_BYTES_PER_USER) {
                 home.metrics.limitExceeded(
                         "link streams of '" + user + "' over the limit of " + MAX_BYTES_PER_USER + " bytes");
                 response.failed(
