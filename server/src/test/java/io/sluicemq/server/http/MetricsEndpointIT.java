@@ -209,15 +209,15 @@ class MetricsEndpointIT {
             }
             channel.waitForConfirmsOrDie(30_000);
 
-            PrometheusScrape scrape = scrapeUntil(
-                    http, each -> each.value("sluicemq_messages_published_total") == 10 * (19 * 20 / 2));
+            // The broker's totals can be newer than its cached list of queues.
+            PrometheusScrape scrape = scrapeUntil(http, each -> each.value("sluicemq_messages_published_total") == 1_900
+                    && total(each, "sluicemq_queue_messages") == 1_900);
 
             assertThat(scrape.value("sluicemq_queues")).isEqualTo(200);
             assertThat(scrape.value("sluicemq_queues_aggregated")).isEqualTo(195);
             assertThat(scrape.seriesOf("sluicemq_queue_consumers")).hasSize(6);
             assertThat(scrape.seriesOf("sluicemq_queue_consumers"))
                     .filteredOn(each -> each.contains("q.019") || each.contains("q.199")).hasSize(2);
-            assertThat(total(scrape, "sluicemq_queue_messages")).isEqualTo(1_900);
             assertThat(total(scrape, "sluicemq_queue_published_total")).isEqualTo(1_900);
         }
     }
