@@ -36,7 +36,7 @@ class LinkExamplesIT {
     @Test
     @Tag("extended")
     void shouldRunTheShardsExample() throws Exception {
-        assertThat(run("shards")).containsSubsequence("Drain c.", "drained", "Received 200 messages.");
+        assertThat(run("shards")).containsSubsequence("running", "Drain c.", "Received 200 messages.");
     }
 
     private String run(String example) throws Exception {
