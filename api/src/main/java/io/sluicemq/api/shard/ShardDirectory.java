@@ -25,7 +25,7 @@ public final class ShardDirectory implements ShardNetwork.Listener {
      * @param urls never empty, except for this shard
      * @param available whether the shard is connected and accepts clients
      */
-    public record Entry(String id, List<BridgeUrl> urls, boolean available) {}
+    public record Entry(String id, List<BridgeUrl> urls, boolean available, boolean draining) {}
 
     private final Set<Runnable> subscribers = ConcurrentHashMap.newKeySet();
     private final Map<String, ShardNetwork.Service> services = new ConcurrentHashMap<>();
@@ -81,7 +81,7 @@ public final class ShardDirectory implements ShardNetwork.Listener {
         entries.sort(Comparator.comparing(entry -> !entry.available()));
         entries.addFirst(list.find(list.self())
                 .map(self -> entry(self, tls, true))
-                .orElseGet(() -> new Entry(list.self(), List.of(), false)));
+                .orElseGet(() -> new Entry(list.self(), List.of(), false, true)));
         return entries;
     }
 
@@ -90,7 +90,7 @@ public final class ShardDirectory implements ShardNetwork.Listener {
         urls.removeIf(url -> url.tls() != tls);
         Collections.shuffle(urls);
         UUID id = UUID.nameUUIDFromBytes((shard.name() + shard.urls().getFirst()).getBytes(StandardCharsets.UTF_8));
-        return new Entry(id.toString(), urls, connected && !shard.draining());
+        return new Entry(id.toString(), urls, connected && !shard.draining(), shard.draining());
     }
 
     /** Returns the address of another available shard. */

@@ -96,7 +96,9 @@ final class CoreClusterAnnouncer {
             for (int i = 1; i < entries.size(); i++) {
                 // Only an HA client removes a member, so an unavailable shard takes the address of another one.
                 ShardDirectory.Entry shard = entries.get(i);
-                ShardDirectory.Entry target = shard.available() ? shard : available.get(i % available.size());
+                // If all others seem to be down, this shard may be the one that is stopping or cut off.
+                boolean replaced = shard.draining() || (!shard.available() && !available.getLast().equals(self));
+                ShardDirectory.Entry target = replaced ? available.get(i % available.size()) : shard;
                 send(shard.id(), nextEventId(), node(target.urls().getFirst()), backupOf(target, available));
             }
         }

@@ -205,10 +205,13 @@ final class OpenWireHandshake {
         }
     }
 
-    /** Sends one address of each available shard, and returns whether there is a choice. */
+    /**
+     * Sends one address of each shard, and returns whether there is a choice. An update replaces the previous one, so it
+     * includes the shards that seem to be down: this shard may be the one that is stopping or cut off.
+     */
     boolean announceShards(boolean rebalance) {
         List<String> urls = shards.entries(connection.transport().entryPoint().tls()).stream()
-                .filter(ShardDirectory.Entry::available)
+                .filter(shard -> rebalance ? shard.available() : !shard.draining())
                 .flatMap(shard -> shard.urls().stream().limit(1))
                 .map(url -> (url.tls() ? "ssl://" : "tcp://") + new HostPort(url.host(), url.port()))
                 .toList();

@@ -37,11 +37,13 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 import tools.jackson.databind.node.JsonNodeFactory;
 
 /** Clients that know one shard. A message stays on its producer's shard, which shows where a client is connected. */
 @Tag("full")
+@Timeout(value = 180, threadMode = Timeout.ThreadMode.SEPARATE_THREAD) // a client without a shard waits for ever
 class ShardClientsTest {
     private ShardedBrokers shards;
     private int queues;
@@ -106,6 +108,23 @@ class ShardClientsTest {
         send(connections.getLast(), declare()); // HornetQ learns its backup with the login
 
         shards.stop("b");
+
+        assertSendTo(connections, "a", "c");
+    }
+
+    @Test
+    void shouldRememberTheShardsThatWereDown() throws Exception {
+        List<Connection> connections = failoverClientsOn("b");
+        String queue = declare();
+        shards.stop("a");
+        shards.stop("c");
+        for (Connection connection : connections) {
+            send(connection, queue); // the responses follow the announcements
+        }
+
+        shards.stop("b");
+        shards.start("a");
+        shards.start("c");
 
         assertSendTo(connections, "a", "c");
     }
