@@ -78,6 +78,10 @@ final class InterestWatch implements BridgeOperations.Watch, SessionBridgeOperat
     }
 
     private int scanNodes(Map<InterestKey, BridgeInterest> found) {
+        if (spec.maxHops() == 1) {
+            rescan.stop(); // every other node is at least one hop away already
+            return 0;
+        }
         List<BridgeInterest> nodes = host.replyRoutes().nodes();
         nodes.forEach(node -> add(found, node, node.key()));
         return nodes.size();

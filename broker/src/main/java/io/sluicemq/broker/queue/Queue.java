@@ -26,7 +26,6 @@ import io.sluicemq.broker.queue.enqueue.OverflowPolicyHandler;
 import io.sluicemq.broker.queue.entry.CommittedMessage;
 import io.sluicemq.broker.queue.entry.QueueConsumer;
 import io.sluicemq.broker.queue.entry.QueueEntry;
-import io.sluicemq.broker.queue.expiry.QueueExpiryTimer;
 import io.sluicemq.broker.queue.options.QueueOptions;
 import io.sluicemq.broker.queue.paging.PageOutBudget;
 import io.sluicemq.broker.queue.slowconsumer.SubscriptionKind;
@@ -290,8 +289,14 @@ public final class Queue {
         requireNonNull(parts.lastValues).findRetained(bindingKey, from, callback);
     }
 
-    public QueueExpiryTimer expiryTimer() {
-        return parts.expiryTimer;
+    /** Returns whether the queue has been unused for its {@code x-expires} period or auto-delete delay. */
+    public boolean hasExpired() {
+        return parts.expiryTimer.hasElapsed();
+    }
+
+    /** Deletes a queue that {@linkplain #hasExpired has expired}. */
+    public void removeExpired() {
+        parts.expiryTimer.removeQueue();
     }
 
     /** Restarts the {@code x-expires} timer. */

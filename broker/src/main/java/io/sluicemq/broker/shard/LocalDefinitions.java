@@ -223,7 +223,7 @@ final class LocalDefinitions {
             BrokerError error = queue.isRemoved() ? null : check(command, queue);
             boolean deletes = error == null && !command.has(Command.CHECK);
             if (deletes && command.has(Command.IF_EXPIRED)) {
-                queue.expiryTimer().removeQueue();
+                queue.removeExpired();
             } else if (deletes) {
                 queue.remove();
             }
@@ -238,7 +238,7 @@ final class LocalDefinitions {
 
     private @Nullable BrokerError check(Command command, Queue queue) {
         if (command.has(Command.IF_UNUSED) && queue.consumers().hasClients()
-                || command.has(Command.IF_EXPIRED) && !queue.expiryTimer().hasElapsed()) {
+                || command.has(Command.IF_EXPIRED) && !queue.hasExpired()) {
             return new BrokerError.InUse(Kind.QUEUE, queue.name(), host.name());
         }
         // An unsettled message may be on its way to another partition, which has already been found empty.

@@ -111,12 +111,14 @@ final class SimulatedShardNetwork implements ShardNetwork {
         }
     }
 
-    /** Passes the next frame of some connections to the home loop; returns whether there was any. */
+    /** Passes the next frames of some connections to the home loop; returns whether there was any. */
     boolean transmit(double probability) {
         boolean worked = false;
         for (Connection each : connections.values()) {
             if (!each.inTransit.isEmpty() && simulation.random.nextDouble() < probability) {
-                home.execute(each.inTransit.poll());
+                do {
+                    home.execute(each.inTransit.poll());
+                } while (!each.inTransit.isEmpty() && (probability == 1 || simulation.random.nextInt(64) > 0));
                 worked = true;
             }
         }
