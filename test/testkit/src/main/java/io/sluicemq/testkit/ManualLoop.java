@@ -5,7 +5,7 @@ import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
 import java.util.ArrayDeque;
 import java.util.Comparator;
-import java.util.PriorityQueue;
+import java.util.TreeSet;
 import java.util.function.Supplier;
 
 /**
@@ -22,7 +22,7 @@ public final class ManualLoop implements Loop {
     private final int index;
     private final DeferredLoopWork iteration;
     private final ArrayDeque<Runnable> tasks = new ArrayDeque<>();
-    private final PriorityQueue<ManualTimer> timers = new PriorityQueue<>(
+    private final TreeSet<ManualTimer> timers = new TreeSet<>(
             Comparator.<ManualTimer>comparingLong(timer -> timer.deadline).thenComparingLong(timer -> timer.number));
     private boolean endRequested;
     private long timersScheduled;
@@ -127,8 +127,8 @@ public final class ManualLoop implements Loop {
         loops.enter(this, () -> {
             int waiting = tasks.size();
             long scheduled = timersScheduled;
-            while (nextDeadline() <= nanoTime() && timers.peek().number < scheduled) {
-                loops.failures().runGuarded(timers.poll().task);
+            while (nextDeadline() <= nanoTime() && timers.first().number < scheduled) {
+                loops.failures().runGuarded(timers.removeFirst().task);
             }
             for (int i = 0; i < waiting; i++) {
                 loops.failures().runGuarded(tasks.poll());
@@ -157,8 +157,7 @@ public final class ManualLoop implements Loop {
     }
 
     long nextDeadline() {
-        ManualTimer next = timers.peek();
-        return next == null ? Long.MAX_VALUE : next.deadline;
+        return timers.isEmpty() ? Long.MAX_VALUE : timers.first().deadline;
     }
 
     private void end() {
