@@ -34,7 +34,8 @@ class CliDocsIT {
 
     /** Local commands, which are documented on other pages. */
     private static final Set<String> ELSEWHERE =
-            Set.of("serve", "reload", "cluster", "shard", "backup", "journal", "config", "aot-cache", "bench", "user", "group",
+            Set.of("serve", "reload", "cluster", "shard", "backup", "journal", "config", "aot-cache", "bench", "user",
+                    "group",
                     "auth", "help",
                     "version", "context", "import");
 
