@@ -43,6 +43,7 @@ public final class ShardMesh implements ShardNetwork, Protocol {
     static final long MAX_PENDING_BYTES = 32L << 20;
 
     private static final Logger LOG = LoggerFactory.getLogger(ShardMesh.class);
+    private static final long ABSENCE_LOG_NANOS = TimeUnit.SECONDS.toNanos(10);
     private static final long MIN_RETRY_NANOS = TimeUnit.MILLISECONDS.toNanos(50);
     private static final long MAX_RETRY_NANOS = TimeUnit.SECONDS.toNanos(1);
     private static final int MAX_LOGGED_REASONS = 16;
@@ -143,6 +144,8 @@ public final class ShardMesh implements ShardNetwork, Protocol {
                 peers.put(peer.name, peer);
                 if (peer.dialed) {
                     peer.dial();
+                } else {
+                    home.schedule(ABSENCE_LOG_NANOS, peer::logIfAbsent);
                 }
             }
         }
@@ -316,6 +319,13 @@ public final class ShardMesh implements ShardNetwork, Protocol {
                     ? "connecting"
                     : "it has not connected; check that it runs, and that its list has the URLs of shard "
                             + list().self();
+        }
+
+        /** A shard that does not list this one never dials, so no refusal would tell the operator. */
+        void logIfAbsent() {
+            if (peers.get(name) == this && session == null) {
+                onFailed(reason);
+            }
         }
 
         void dial() {
