@@ -89,13 +89,16 @@ class ClientRelayIT {
 
     @Test
     void shouldConnectAgainIfTheLeaderDropsAWaitingClient() throws Exception {
-        try (ServerSocket leader = new ServerSocket(0, 1, InetAddress.getLoopbackAddress());
-                var _ = connect(follower)) {
+        try (ServerSocket leader = new ServerSocket(0, 1, InetAddress.getLoopbackAddress())) {
             leader.setSoTimeout(30_000);
             announce("a", leader.getLocalPort());
-            leader.accept().close();
-            try (Socket second = leader.accept()) {
-                assertThat(second.getInputStream().readNBytes(3)).asString().isEqualTo("SMR");
+            // An announcement that reached the client later would start an attempt of its own.
+            loops.all().forEach(loop -> CompletableFuture.runAsync(() -> {}, loop::execute).join());
+            try (var _ = connect(follower)) {
+                leader.accept().close();
+                try (Socket second = leader.accept()) {
+                    assertThat(second.getInputStream().readNBytes(3)).asString().isEqualTo("SMR");
+                }
             }
         }
     }
