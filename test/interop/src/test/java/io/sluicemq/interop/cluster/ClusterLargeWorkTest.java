@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.rabbitmq.client.Channel;
 import com.rabbitmq.client.Connection;
+import com.rabbitmq.client.ConnectionFactory;
 import com.rabbitmq.client.MessageProperties;
 import java.nio.file.Path;
 import java.util.List;
@@ -35,7 +36,9 @@ class ClusterLargeWorkTest {
         cluster.startAll();
         String large = "0123456789".repeat(600_000);
         List<String> spooled = IntStream.range(0, 200).mapToObj(i -> i + "x".repeat(20_000)).toList();
-        Connection connection = cluster.connect("a");
+        ConnectionFactory factory = new ConnectionFactory();
+        factory.getClientProperties().put("product", "other"); // channel.flow would block the only thread of this test
+        Connection connection = cluster.connect(factory, cluster.port("a"));
         Channel blocked = connection.createChannel();
         blocked.queueDeclare("spooled", true, false, false, null);
         blocked.confirmSelect();
