@@ -38,6 +38,9 @@ public final class HomeSimulation extends SimulatedBrokers {
     final TransferLedger ledger;
     /** The prepared XA branches that must commit. */
     final Set<XaId> committing = new HashSet<>();
+
+    /** A client on another shard can find a branch, and roll it back, before its owner has decided. */
+    final Set<XaId> rollingBack = new HashSet<>();
     /** The shard that has the consumer of {@link #ROVING}, or -1. */
     int rovingShard = -1;
     int branches;

@@ -198,7 +198,7 @@ final class HomeWorkload extends SimulatedSession {
             xa.acknowledge(xid, batch.stream().map(Held::delivery).toList(), _ -> false);
             xa.end(xid, XaSession.EndMode.SUCCESS, _ -> xa.prepare(xid, result -> {
                 preparing = false;
-                if (result.isOk() && random.nextBoolean()) {
+                if (result.isOk() && random.nextBoolean() && !simulation.rollingBack.contains(xid)) {
                     simulation.committing.add(xid);
                     committed.run();
                 }
@@ -212,6 +212,7 @@ final class HomeWorkload extends SimulatedSession {
                 if (simulation.committing.contains(xid)) {
                     xa.commit(xid, false, _ -> {});
                 } else {
+                    simulation.rollingBack.add(xid);
                     xa.rollback(xid, _ -> {});
                 }
             }
