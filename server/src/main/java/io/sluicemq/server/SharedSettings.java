@@ -79,7 +79,7 @@ final class SharedSettings {
     /** Whether the state came from the cluster or from the owner of the shards. */
     private volatile boolean replicated;
 
-    /** What a follower, which has no control connections, knows of a drain of its shard. */
+    /** The drain state of the shard on a follower, which has no control connections. */
     private volatile boolean draining;
 
     SharedSettings(BrokerRuntime runtime, ReloadableConfig.LoadedConfig started) {

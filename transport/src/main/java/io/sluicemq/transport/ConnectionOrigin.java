@@ -10,7 +10,7 @@ import java.net.InetAddress;
 import java.net.InetSocketAddress;
 
 /**
- * Who is at the other end of a connection: first as the socket reports it, then as a proxy or TLS refines it.
+ * The origin of a connection: first as the socket reports it, then as a proxy or TLS refines it.
  *
  * @param name the two addresses, starting with that of the side that connected
  */

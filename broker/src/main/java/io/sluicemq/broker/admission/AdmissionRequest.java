@@ -232,12 +232,12 @@ public abstract class AdmissionRequest {
     }
 
     /** Returns null unless the request may exceed limits. */
-    protected @Nullable Overdraft overdraft() {
+    protected @Nullable CapacityOverdraft overdraft() {
         return null;
     }
 
     private boolean overdraw(CapacityAccount account, CapacityAccount full, long bytes, long messages) {
-        if (!(overdraft() instanceof Overdraft overdraft) || policy(full) == AddressFullPolicy.DROP) {
+        if (!(overdraft() instanceof CapacityOverdraft overdraft) || policy(full) == AddressFullPolicy.DROP) {
             return false;
         }
         account.addUnreserved(bytes, messages);

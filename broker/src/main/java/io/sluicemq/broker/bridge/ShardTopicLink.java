@@ -10,8 +10,8 @@ import io.sluicemq.api.message.Message;
 import io.sluicemq.api.producer.Producer;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
+import io.sluicemq.broker.admission.CapacityOverdraft;
 import io.sluicemq.broker.admission.MulticastAccounts;
-import io.sluicemq.broker.admission.Overdraft;
 import io.sluicemq.broker.admission.credit.CreditReservation;
 import io.sluicemq.broker.capacity.CapacityAccount;
 import io.sluicemq.broker.capacity.CapacityRequest;
@@ -164,7 +164,7 @@ final class ShardTopicLink implements InboundStream, SessionBridgeOperations.Res
         });
     }
 
-    private final class Publish extends Completion implements Overdraft {
+    private final class Publish extends Completion implements CapacityOverdraft {
 
         private final Completion transfer;
 

@@ -7,9 +7,9 @@ import io.sluicemq.api.message.Message;
 import io.sluicemq.api.producer.Producer;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.admission.AdmissionController;
+import io.sluicemq.broker.admission.CapacityOverdraft;
 import io.sluicemq.broker.admission.MessageAdmissionRequest;
 import io.sluicemq.broker.admission.MulticastAccounts;
-import io.sluicemq.broker.admission.Overdraft;
 import io.sluicemq.broker.admission.PublishDeferrer;
 import io.sluicemq.broker.admission.credit.CreditReservation;
 import io.sluicemq.broker.capacity.BodyCharge;
@@ -279,8 +279,8 @@ final class PublishHandler {
         }
 
         @Override
-        protected @Nullable Overdraft overdraft() {
-            return completion instanceof Overdraft overdraft ? overdraft : null;
+        protected @Nullable CapacityOverdraft overdraft() {
+            return completion instanceof CapacityOverdraft overdraft ? overdraft : null;
         }
 
         @Override

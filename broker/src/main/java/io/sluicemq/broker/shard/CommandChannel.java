@@ -71,7 +71,7 @@ final class CommandChannel {
     }
 
     /** Sends a command, unless the shard is unavailable. */
-    void ask(String shard, Command command, Callback<Long> result) {
+    void ask(String shard, DefinitionCommand command, Callback<Long> result) {
         if (unavailable(shard) instanceof BrokerError error) {
             result.onFailure(error);
         } else {
@@ -80,7 +80,7 @@ final class CommandChannel {
     }
 
     /** Asks all other shards. The result is the sum of theirs, or the first error. */
-    void askAll(Command command, Tally results) {
+    void askAll(DefinitionCommand command, ResultAggregator results) {
         network.list().peers().forEach(peer -> ask(peer.name(), command, results.add()));
     }
 
@@ -92,7 +92,7 @@ final class CommandChannel {
         boolean waits = !overdue.containsKey(shard);
         Batch batch = open.computeIfAbsent(shard, Batch::new);
         batch.body.add(command);
-        batch.results.add(waits ? result : Tally.IGNORE);
+        batch.results.add(waits ? result : ResultAggregator.IGNORE);
         batch.bytes += command.length;
         if (batch.bytes >= BATCH_BYTES) {
             batch.send();
@@ -141,7 +141,7 @@ final class CommandChannel {
             List<?> values = ArgumentCodec.decodeList(response);
             for (int i = 0; i < results.size(); i++) {
                 if (values.get(i) instanceof List<?> error) {
-                    results.get(i).onFailure(Command.errorOf(error, host.name()));
+                    results.get(i).onFailure(DefinitionCommand.errorOf(error, host.name()));
                 } else {
                     results.get(i).onSuccess((Long) values.get(i));
                 }

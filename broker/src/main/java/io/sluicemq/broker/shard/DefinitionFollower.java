@@ -12,7 +12,7 @@ import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.journal.TopologyRecord;
 import io.sluicemq.broker.routing.Address;
-import io.sluicemq.broker.shard.Command.Type;
+import io.sluicemq.broker.shard.DefinitionCommand.Type;
 import io.sluicemq.broker.vhost.DeletionLog;
 import io.sluicemq.broker.vhost.VirtualHost;
 import java.util.HashSet;
@@ -81,7 +81,7 @@ final class DefinitionFollower {
         retry = loop.schedule(TimeUnit.MILLISECONDS.toNanos(delayMillis), () -> {
             String owner = network.list().owner();
             if (!network.list().isOwner() && !host.isDeleted() && network.unavailable(owner) == null) {
-                requests.ask(owner, Command.of(Type.SYNC, "").withNumber(log.mark()), Callback.of(_ -> {},
+                requests.ask(owner, DefinitionCommand.of(Type.SYNC, "").withNumber(log.mark()), Callback.of(_ -> {},
                         _ -> sync(Math.clamp(2 * delayMillis, FIRST_RETRY_MILLIS, MAX_RETRY_MILLIS))));
             }
         });
@@ -99,9 +99,9 @@ final class DefinitionFollower {
     }
 
     /** Offers a definition that this shard has made by itself. Without the owner, the next catch-up does that. */
-    void offer(Command command) {
+    void offer(DefinitionCommand command) {
         if (following && !applying) {
-            requests.push(network.list().owner(), command.encode(), Tally.IGNORE);
+            requests.push(network.list().owner(), command.encode(), ResultAggregator.IGNORE);
         }
     }
 
@@ -111,7 +111,7 @@ final class DefinitionFollower {
         }
     }
 
-    void onPush(Command command, Callback<Long> result) {
+    void onPush(DefinitionCommand command, Callback<Long> result) {
         following |= command.type() == Type.BEGIN;
         if (following) {
             local.inOrder(next -> apply(command, next, result));
@@ -120,7 +120,7 @@ final class DefinitionFollower {
         }
     }
 
-    private void apply(Command command, Runnable next, Callback<Long> result) {
+    private void apply(DefinitionCommand command, Runnable next, Callback<Long> result) {
         switch (command.type()) {
             case BEGIN -> {
                 known = new HashSet<>();
@@ -140,9 +140,9 @@ final class DefinitionFollower {
         next.run();
     }
 
-    private void define(Command command, Callback<Long> result) {
+    private void define(DefinitionCommand command, Callback<Long> result) {
         if (known != null) {
-            known.add(Definitions.keyOf(command));
+            known.add(DefinitionMapper.keyOf(command));
         } else if (command.type() == Type.DECLARE && command.records().getFirst() instanceof TopologyRecord.Bound) {
             topology.onBindingPushed(command.name());
         }
@@ -158,25 +158,26 @@ final class DefinitionFollower {
         Set<Object> ofOwner = requireNonNull(known);
         known = null;
         log.update(mark, false);
-        local.all().stream().filter(each -> !ofOwner.contains(Definitions.keyOf(each))).forEach(this::offer);
-        offer(Command.of(Type.END, ""));
+        local.all().stream().filter(each -> !ofOwner.contains(DefinitionMapper.keyOf(each))).forEach(this::offer);
+        offer(DefinitionCommand.of(Type.END, ""));
         topology.onCaughtUp();
         host.home().whenDurable(() -> result.onSuccess(0L));
     }
 
     /** A resource for which a condition does not hold stays, and the next catch-up gives it back to the others. */
-    private void delete(Command command, Runnable next, Callback<Long> callback) {
+    private void delete(DefinitionCommand command, Runnable next, Callback<Long> callback) {
         Runnable decided = () -> {
             log.update(command.number(), log.hasServedAlone());
             next.run();
         };
-        boolean missed = command.has(Command.CATCH_UP);
-        Tally result = new Tally();
+        boolean missed = command.has(DefinitionCommand.CATCH_UP);
+        ResultAggregator result = new ResultAggregator();
         Callback<Long> done = result.add();
         if (command.type() == Type.DELETE_QUEUE) {
             // Clients may have sent messages here that were meant for the new queue.
-            boolean keeps = command.has(Command.REDECLARED) && (topology.isCaughtUp() || log.hasServedAlone());
-            local.deleteQueue(keeps ? command.with(Command.IF_EMPTY) : command, decided, done);
+            boolean keeps =
+                    command.has(DefinitionCommand.REDECLARED) && (topology.isCaughtUp() || log.hasServedAlone());
+            local.deleteQueue(keeps ? command.with(DefinitionCommand.IF_EMPTY) : command, decided, done);
         } else {
             if (command.type() == Type.UNBIND || command.type() == Type.DELETE_EXCHANGE) {
                 local.remove(command, done);

@@ -10,7 +10,7 @@ import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.eventloop.CrossLoopCallback;
 import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.routing.Exchange;
-import io.sluicemq.broker.shard.Command.Type;
+import io.sluicemq.broker.shard.DefinitionCommand.Type;
 import io.sluicemq.broker.vhost.DeletionLog;
 import io.sluicemq.broker.vhost.VirtualHost;
 import java.util.ArrayList;
@@ -53,8 +53,8 @@ final class DefinitionOwner {
     /** The shards that have connected and whose catch-up a change waits for, as it would for a push. */
     private final Map<String, Callback<Long>> joining = new HashMap<>();
 
-    private final Tally catchUps = new Tally();
-    private Tally lastPush = new Tally();
+    private final ResultAggregator catchUps = new ResultAggregator();
+    private ResultAggregator lastPush = new ResultAggregator();
 
     DefinitionOwner(VirtualHost host, ShardNetwork network, LocalDefinitions local, CommandChannel queries) {
         this.host = host;
@@ -65,7 +65,7 @@ final class DefinitionOwner {
         this.pushes = new CommandChannel(
                 host, network, DefinitionService.PUSHES, ReplicatedTopology.SHARD_TIMEOUT_SECONDS, shard -> {
                     if (followers.remove(shard)) {
-                        queries.ask(shard, Command.of(Type.RESYNC, ""), Tally.IGNORE);
+                        queries.ask(shard, DefinitionCommand.of(Type.RESYNC, ""), ResultAggregator.IGNORE);
                     }
                 });
     }
@@ -93,21 +93,21 @@ final class DefinitionOwner {
     void catchUp(String shard, long mark) {
         followers.add(shard);
         log.update(log.mark() == 0 ? Math.max(mark, log.nextNumber()) : mark, false);
-        List<Command> commands = new ArrayList<>(List.of(Command.of(Type.BEGIN, "")));
+        List<DefinitionCommand> commands = new ArrayList<>(List.of(DefinitionCommand.of(Type.BEGIN, "")));
         // What a broker had before it became a shard is not what these deletions meant.
         for (byte[] each : mark == 0 ? List.<byte[]>of() : log.after(mark)) {
-            Command deletion = Command.decode(each).with(Command.CATCH_UP);
+            DefinitionCommand deletion = DefinitionCommand.decode(each).with(DefinitionCommand.CATCH_UP);
             if (deletion.type() == Type.DELETE_QUEUE && local.partition(deletion.name()) != null) {
-                commands.add(deletion.with(Command.REDECLARED));
+                commands.add(deletion.with(DefinitionCommand.REDECLARED));
             } else if (deletion.type() != Type.UNBIND
-                    || !host.topology().wouldChange(Definitions.bindingOf(deletion), false)) {
+                    || !host.topology().wouldChange(DefinitionMapper.bindingOf(deletion), false)) {
                 commands.add(deletion);
             }
         }
         commands.addAll(local.all());
-        commands.forEach(command -> pushes.push(shard, command.encode(), Tally.IGNORE));
+        commands.forEach(command -> pushes.push(shard, command.encode(), ResultAggregator.IGNORE));
         long last = log.mark();
-        pushes.push(shard, Command.of(Type.END, "").withNumber(last).encode(), Callback.of(_ -> {
+        pushes.push(shard, DefinitionCommand.of(Type.END, "").withNumber(last).encode(), Callback.of(_ -> {
             marks.merge(shard, last, Math::max);
             trim();
             onJoined(shard);
@@ -119,8 +119,8 @@ final class DefinitionOwner {
     }
 
     /** Pushes a definition or a numbered deletion. */
-    Tally push(Command command) {
-        Tally results = new Tally();
+    ResultAggregator push(DefinitionCommand command) {
+        ResultAggregator results = new ResultAggregator();
         byte[] bytes = command.encode();
         for (String shard : List.copyOf(followers)) {
             Callback<Long> result = results.add();
@@ -133,12 +133,12 @@ final class DefinitionOwner {
         return results;
     }
 
-    Tally pushDeletion(Command command) {
-        Command numbered = command.withNumber(log.nextNumber());
+    ResultAggregator pushDeletion(DefinitionCommand command) {
+        DefinitionCommand numbered = command.withNumber(log.nextNumber());
         log.add(numbered.number(), numbered.encode());
-        deleted.remove(Definitions.keyOf(command));
-        deleted.put(Definitions.keyOf(command), numbered.number());
-        Tally results = push(numbered);
+        deleted.remove(DefinitionMapper.keyOf(command));
+        deleted.put(DefinitionMapper.keyOf(command), numbered.number());
+        ResultAggregator results = push(numbered);
         results.then(this::trim);
         return results;
     }
@@ -157,7 +157,7 @@ final class DefinitionOwner {
 
     /** Followers apply the pushes in order, so the last push stands for all. */
     void whenReplicated(Runnable task) {
-        Tally push = lastPush;
+        ResultAggregator push = lastPush;
         catchUps.then(() -> push.then(task));
     }
 
@@ -171,7 +171,7 @@ final class DefinitionOwner {
     }
 
     /** Carries out a change of any shard, and succeeds when the followers have applied it. */
-    void execute(Command command, Callback<Long> callback) {
+    void execute(DefinitionCommand command, Callback<Long> callback) {
         Callback<Long> result =
                 Callback.of(count -> whenReplicated(() -> callback.onSuccess(count)), callback::onFailure);
         whenDecided(command.name(), () -> {
@@ -179,8 +179,9 @@ final class DefinitionOwner {
                 case DELETE_QUEUE, DELETE_EXCHANGE -> delete(command, result);
                 case DELETE_ADDRESS -> host.topology().deleteAddress(command.name(), local.responseTo(result));
                 case UNBIND -> {
-                    BindingSpec binding = Definitions.bindingOf(command);
-                    if (!Definitions.isLocal(host.table(), binding) && host.topology().wouldChange(binding, false)) {
+                    BindingSpec binding = DefinitionMapper.bindingOf(command);
+                    if (!DefinitionMapper.isLocal(host.table(), binding)
+                            && host.topology().wouldChange(binding, false)) {
                         pushDeletion(command);
                     }
                     local.remove(command, result);
@@ -199,11 +200,11 @@ final class DefinitionOwner {
     }
 
     /** Checks the conditions on all shards first. Each shard checks them again when it applies the deletion. */
-    private void delete(Command command, Callback<Long> result) {
+    private void delete(DefinitionCommand command, Callback<Long> result) {
         String name = command.name();
         boolean isQueue = command.type() == Type.DELETE_QUEUE;
         // The sender means a resource that is gone, and not a newer one with its name.
-        if (deleted.getOrDefault(Definitions.keyOf(command), 0L) > command.number()
+        if (deleted.getOrDefault(DefinitionMapper.keyOf(command), 0L) > command.number()
                 || (isQueue ? local.partition(name) : host.table().exchange(name)) == null) {
             new CrossLoopCallback<>(host.home().loop, result)
                     .complete(host.home().loop, isQueue ? host.noQueue(name) : null, 0L);
@@ -220,7 +221,7 @@ final class DefinitionOwner {
                 deleteQueue(command, decided, result);
             } else {
                 Exchange<QueueProxy> before = host.table().exchange(name);
-                Tally removal = new Tally();
+                ResultAggregator removal = new ResultAggregator();
                 local.remove(command, removal.add());
                 if (before != null && host.table().exchange(name) == null) {
                     pushDeletion(command);
@@ -229,20 +230,20 @@ final class DefinitionOwner {
                 removal.report(result);
             }
         };
-        if (!command.has(Command.CONDITIONS)) {
+        if (!command.has(DefinitionCommand.CONDITIONS)) {
             carryOut.run();
             return;
         }
-        Command check = command.with(Command.CHECK);
+        DefinitionCommand check = command.with(DefinitionCommand.CHECK);
         check(check, Callback.of(_ -> {
-            Tally others = new Tally();
+            ResultAggregator others = new ResultAggregator();
             queries.askAll(check, others);
             others.report(Callback.of(_ -> carryOut.run(), refused));
         }, refused));
     }
 
     /** Checks the conditions of a deletion on this shard, which need not be the owner. */
-    void check(Command command, Callback<Long> result) {
+    void check(DefinitionCommand command, Callback<Long> result) {
         if (command.type() == Type.DELETE_QUEUE) {
             local.deleteQueue(command, () -> {}, result);
         } else {
@@ -250,13 +251,13 @@ final class DefinitionOwner {
         }
     }
 
-    private void deleteQueue(Command command, Runnable decided, Callback<Long> result) {
-        Tally messages = new Tally();
+    private void deleteQueue(DefinitionCommand command, Runnable decided, Callback<Long> result) {
+        ResultAggregator messages = new ResultAggregator();
         QueueProxy queue = local.partition(command.name());
         // The push must precede that of a new queue with the name, which a rule may create right after the removal.
         removals.put(queue, () -> {
             Callback<Long> elsewhere = messages.add();
-            Tally others = pushDeletion(command);
+            ResultAggregator others = pushDeletion(command);
             others.then(() -> elsewhere.onSuccess(others.sum()));
         });
         local.deleteQueue(command, () -> {

@@ -66,7 +66,8 @@ public final class DefinitionService implements ShardNetwork.Listener {
             return CompletableFuture.failedFuture(
                     new ShardRequestException("it has no virtual host '" + fields.getFirst() + "'"));
         }
-        List<Command> commands = fields.stream().skip(1).map(each -> Command.decode((byte[]) each)).toList();
+        List<DefinitionCommand> commands =
+                fields.stream().skip(1).map(each -> DefinitionCommand.decode((byte[]) each)).toList();
         CompletableFuture<byte[]> response = new CompletableFuture<>();
         runOn(host, topology -> {
             Object[] results = new Object[commands.size()];
@@ -78,7 +79,8 @@ public final class DefinitionService implements ShardNetwork.Listener {
                     results[index] = value;
                     all.succeed(host.home().loop);
                 };
-                Callback<Long> result = Callback.of(store::accept, error -> store.accept(Command.fieldsOf(error)));
+                Callback<Long> result =
+                        Callback.of(store::accept, error -> store.accept(DefinitionCommand.fieldsOf(error)));
                 all.addPending();
                 if (push) {
                     topology.onPush(shard, commands.get(i), result);

@@ -19,7 +19,7 @@ import io.sluicemq.broker.queue.Queue;
 import io.sluicemq.broker.queue.QueueGauges;
 import io.sluicemq.broker.queue.options.QueueOptions;
 import io.sluicemq.broker.routing.Exchange;
-import io.sluicemq.broker.shard.Command.Type;
+import io.sluicemq.broker.shard.DefinitionCommand.Type;
 import io.sluicemq.broker.vhost.BrokerQueueOwner;
 import io.sluicemq.broker.vhost.QueueOwner;
 import io.sluicemq.broker.vhost.QueueRedeclarationCheck;
@@ -92,11 +92,11 @@ final class LocalDefinitions {
     }
 
     /** Returns all shared definitions, for a catch-up. */
-    List<Command> all() {
-        List<Command> all = Definitions.all(host.table());
-        paused.forEach(queue -> all.add(Command.of(Type.PAUSE, queue.spec().name())));
-        consumed.forEach(queue -> all.add(Command.of(Type.CONSUMED, queue.spec().name())));
-        all.replaceAll(each -> each.with(Command.EXISTING | Command.CATCH_UP));
+    List<DefinitionCommand> all() {
+        List<DefinitionCommand> all = DefinitionMapper.all(host.table());
+        paused.forEach(queue -> all.add(DefinitionCommand.of(Type.PAUSE, queue.spec().name())));
+        consumed.forEach(queue -> all.add(DefinitionCommand.of(Type.CONSUMED, queue.spec().name())));
+        all.replaceAll(each -> each.with(DefinitionCommand.EXISTING | DefinitionCommand.CATCH_UP));
         return all;
     }
 
@@ -111,13 +111,14 @@ final class LocalDefinitions {
     }
 
     /** Applies a {@code DECLARE}, {@code PAUSE} or {@code CONSUMED}. The table has changed when this returns. */
-    void define(Command command, Callback<Long> callback) {
-        Callback<Long> result = !command.has(Command.EXISTING) ? callback : Callback.of(callback::onSuccess, error -> {
-            LogEvent.SHARD_DEFINITION_CONFLICT.log(LOG, conflicts, loop.nanoTime(),
-                    "Another shard's definition of '{}' in virtual host '{}' is not in effect on this shard: {}",
-                    command.name(), host.name(), error);
-            callback.onFailure(error);
-        });
+    void define(DefinitionCommand command, Callback<Long> callback) {
+        Callback<Long> result =
+                !command.has(DefinitionCommand.EXISTING) ? callback : Callback.of(callback::onSuccess, error -> {
+                    LogEvent.SHARD_DEFINITION_CONFLICT.log(LOG, conflicts, loop.nanoTime(),
+                            "Another shard's definition of '{}' in virtual host '{}' is not in effect here: {}",
+                            command.name(), host.name(), error);
+                    callback.onFailure(error);
+                });
         if (command.type() == Type.DECLARE) {
             declare(command, result);
         } else if (!(partition(command.name()) instanceof QueueProxy queue)) {
@@ -127,13 +128,13 @@ final class LocalDefinitions {
         } else {
             if (consumed.add(queue)) {
                 queue.run(loop, queue.queue().consumers()::markConsumed);
-                topology.onConsumed(queue, command.has(Command.CATCH_UP));
+                topology.onConsumed(queue, command.has(DefinitionCommand.CATCH_UP));
             }
             result.onSuccess(0L);
         }
     }
 
-    private void declare(Command command, Callback<Long> result) {
+    private void declare(DefinitionCommand command, Callback<Long> result) {
         TopologyWriter writer = host.topology();
         QueueOwner session = declarer(command);
         switch (command.records().getFirst()) {
@@ -142,18 +143,18 @@ final class LocalDefinitions {
             case TopologyRecord.ExchangeDeclared exchange ->
                 writer.declareExchange(session, exchange.toSpec(), responseTo(result));
             case TopologyRecord.QueueDeclared queue -> declareQueue(command, queue, result);
-            case TopologyRecord.Bound bound when !Definitions.isLocal(host.table(), bound.toSpec()) ->
+            case TopologyRecord.Bound bound when !DefinitionMapper.isLocal(host.table(), bound.toSpec()) ->
                 writer.bind(session, bound.toSpec(), responseTo(result));
             default -> result.onFailure(new BrokerError.Locked(command.name(), host.name()));
         }
     }
 
-    private void declareQueue(Command command, TopologyRecord.QueueDeclared record, Callback<Long> result) {
+    private void declareQueue(DefinitionCommand command, TopologyRecord.QueueDeclared record, Callback<Long> result) {
         QueueSpec spec = new QueueSpec(record.name(), record.durable(), false, record.autoDelete(), record.arguments());
         QueueProxy existing = host.table().queue(spec.name());
         if (existing != null && !existing.isShared()) {
             result.onFailure(new BrokerError.Locked(spec.name(), host.name()));
-        } else if (existing != null && command.has(Command.EXISTING)) {
+        } else if (existing != null && command.has(DefinitionCommand.EXISTING)) {
             // Unlike a client's declaration, this must not restart the expiry timer.
             responseTo(result).complete(loop, QueueRedeclarationCheck.mismatch(existing.spec(), spec, host.name()), 0L);
         } else {
@@ -170,34 +171,35 @@ final class LocalDefinitions {
     }
 
     /** Returns the session in whose name a command runs. The shard of the client has authorized it. */
-    QueueOwner declarer(Command command) {
+    QueueOwner declarer(DefinitionCommand command) {
         UserPrincipal user = UserPrincipal.named(
                 command.records().getFirst() instanceof TopologyRecord.QueueDeclared queue
                         && queue.declaredBy() instanceof String name ? name : BrokerQueueOwner.USER,
                 UserAccess.ALL);
         user.usage().queues().limit(command.number());
-        return new BrokerQueueOwner(host, "another shard", user, command.has(Command.EXISTING));
+        return new BrokerQueueOwner(host, "another shard", user, command.has(DefinitionCommand.EXISTING));
     }
 
     void pause(QueueProxy queue, boolean pause, Callback<Long> result) {
         if (!pause) {
             paused.remove(queue);
         } else if (paused.add(queue)) {
-            topology.onDefined(Command.of(Type.PAUSE, queue.spec().name()));
+            topology.onDefined(DefinitionCommand.of(Type.PAUSE, queue.spec().name()));
         }
         queue.run(loop, () -> queue.pause(pause, this.<@Nullable Void>responseTo(result)));
     }
 
     /** Removes a binding or an exchange, or only checks the condition. The table has changed when this returns. */
-    void remove(Command command, Callback<Long> result) {
+    void remove(DefinitionCommand command, Callback<Long> result) {
         Exchange<QueueProxy> exchange = host.table().exchange(command.name());
-        if (command.type() == Type.UNBIND && !Definitions.isLocal(host.table(), Definitions.bindingOf(command))) {
-            host.topology().unbind(declarer(command), Definitions.bindingOf(command), responseTo(result));
+        if (command.type() == Type.UNBIND
+                && !DefinitionMapper.isLocal(host.table(), DefinitionMapper.bindingOf(command))) {
+            host.topology().unbind(declarer(command), DefinitionMapper.bindingOf(command), responseTo(result));
         } else if (command.type() == Type.UNBIND || exchange == null) {
             result.onSuccess(0L);
-        } else if (command.has(Command.IF_UNUSED) && Definitions.isUsed(exchange)) {
+        } else if (command.has(DefinitionCommand.IF_UNUSED) && DefinitionMapper.isUsed(exchange)) {
             result.onFailure(new BrokerError.InUse(Kind.EXCHANGE, command.name(), host.name()));
-        } else if (command.has(Command.CHECK)) {
+        } else if (command.has(DefinitionCommand.CHECK)) {
             result.onSuccess(0L);
         } else {
             host.topology().deleteExchange(command.name(), false, responseTo(result));
@@ -210,7 +212,7 @@ final class LocalDefinitions {
      * @param decided runs when the routing table shows the outcome
      * @param result receives the number of ready messages when the deletion is durable
      */
-    void deleteQueue(Command command, Runnable decided, Callback<Long> result) {
+    void deleteQueue(DefinitionCommand command, Runnable decided, Callback<Long> result) {
         if (!(partition(command.name()) instanceof QueueProxy proxy)) {
             decided.run();
             result.onSuccess(0L);
@@ -221,8 +223,8 @@ final class LocalDefinitions {
             Queue queue = proxy.queue();
             long messages = queue.gauges().ready();
             BrokerError error = queue.isRemoved() ? null : check(command, queue);
-            boolean deletes = error == null && !command.has(Command.CHECK);
-            if (deletes && command.has(Command.IF_EXPIRED)) {
+            boolean deletes = error == null && !command.has(DefinitionCommand.CHECK);
+            if (deletes && command.has(DefinitionCommand.IF_EXPIRED)) {
                 queue.removeExpired();
             } else if (deletes) {
                 queue.remove();
@@ -236,16 +238,18 @@ final class LocalDefinitions {
         });
     }
 
-    private @Nullable BrokerError check(Command command, Queue queue) {
-        if (command.has(Command.IF_UNUSED) && queue.consumers().hasClients()
-                || command.has(Command.IF_EXPIRED) && !queue.hasExpired()) {
+    private @Nullable BrokerError check(DefinitionCommand command, Queue queue) {
+        if (command.has(DefinitionCommand.IF_UNUSED) && queue.consumers().hasClients()
+                || command.has(DefinitionCommand.IF_EXPIRED) && !queue.hasExpired()) {
             return new BrokerError.InUse(Kind.QUEUE, queue.name(), host.name());
         }
         // An unsettled message may be on its way to another partition, which has already been found empty.
         QueueGauges gauges = queue.gauges();
         boolean empty = gauges.ready() + gauges.delayed() + gauges.pendingDeadLetters() + gauges.unsettled() == 0
                 && !queue.hasPrepared();
-        return command.has(Command.IF_EMPTY) && !empty ? new BrokerError.NotEmpty(queue.name(), host.name()) : null;
+        return command.has(DefinitionCommand.IF_EMPTY) && !empty
+                ? new BrokerError.NotEmpty(queue.name(), host.name())
+                : null;
     }
 
     void purge(String name, Callback<Long> result) {

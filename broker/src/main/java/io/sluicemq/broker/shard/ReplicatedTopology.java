@@ -23,7 +23,7 @@ import io.sluicemq.broker.routing.Address;
 import io.sluicemq.broker.routing.Binding;
 import io.sluicemq.broker.routing.Exchange;
 import io.sluicemq.broker.routing.RoutingTable;
-import io.sluicemq.broker.shard.Command.Type;
+import io.sluicemq.broker.shard.DefinitionCommand.Type;
 import io.sluicemq.broker.vhost.QueueOwner;
 import io.sluicemq.broker.vhost.SharedTopology;
 import io.sluicemq.broker.vhost.TopologyListener;
@@ -71,7 +71,7 @@ final class ReplicatedTopology implements SharedTopology, TopologyListener {
     private final Map<String, Integer> unsettled = new HashMap<>();
 
     /** The automatic deletions that wait for a shard, each with the test whether its resource still exists. */
-    private final Map<Command, BooleanSupplier> postponed = new LinkedHashMap<>();
+    private final Map<DefinitionCommand, BooleanSupplier> postponed = new LinkedHashMap<>();
 
     private final SnapshotRef<Boolean> caughtUp = new SnapshotRef<>(false);
     private final List<Runnable> awaitingCatchUp = new ArrayList<>();
@@ -164,7 +164,7 @@ final class ReplicatedTopology implements SharedTopology, TopologyListener {
 
     // ---- commands of other shards
 
-    void onPush(String shard, Command command, Callback<Long> result) {
+    void onPush(String shard, DefinitionCommand command, Callback<Long> result) {
         if (shard.equals(network.list().owner())) {
             follower.onPush(command, result);
         } else {
@@ -172,8 +172,8 @@ final class ReplicatedTopology implements SharedTopology, TopologyListener {
         }
     }
 
-    void onRequest(String shard, Command command, Callback<Long> result) {
-        if (command.has(Command.CHECK)) {
+    void onRequest(String shard, DefinitionCommand command, Callback<Long> result) {
+        if (command.has(DefinitionCommand.CHECK)) {
             owner.check(command, result);
         } else if (command.type() == Type.PURGE) {
             local.purge(command.name(), result);
@@ -192,7 +192,7 @@ final class ReplicatedTopology implements SharedTopology, TopologyListener {
         }
     }
 
-    private void onRequestToOwner(String shard, Command command, Callback<Long> result) {
+    private void onRequestToOwner(String shard, DefinitionCommand command, Callback<Long> result) {
         if (!isOwner() || network.unavailable(shard) != null) {
             result.onFailure(new BrokerError.Unavailable(
                     "shard '" + network.list().self() + "' is not ready to act as the owner of the definitions"));
@@ -210,13 +210,13 @@ final class ReplicatedTopology implements SharedTopology, TopologyListener {
     // ---- changes of this shard's clients
 
     /** Has the owner carry out a command. The result follows the pushes that the command caused. */
-    private void submit(Command command, Callback<Long> result) {
+    private void submit(DefinitionCommand command, Callback<Long> result) {
         if (isOwner()) {
             owner.execute(command, result);
             return;
         }
         unsettled.merge(command.name(), 1, Integer::sum);
-        Tally response = new Tally();
+        ResultAggregator response = new ResultAggregator();
         requests.ask(network.list().owner(), command, response.add());
         response.then(() -> local.inOrder(next -> {
             settle(command.name());
@@ -239,8 +239,8 @@ final class ReplicatedTopology implements SharedTopology, TopologyListener {
         return Callback.of(_ -> response.done(loop, value), error -> response.failed(loop, error));
     }
 
-    private Command deletion(Type type, String name) {
-        return Command.of(type, name).withNumber(host.deletionLog().mark());
+    private DefinitionCommand deletion(Type type, String name) {
+        return DefinitionCommand.of(type, name).withNumber(host.deletionLog().mark());
     }
 
     /**
@@ -250,7 +250,7 @@ final class ReplicatedTopology implements SharedTopology, TopologyListener {
      * @param declare declares on this shard. Without a change, it only finds the result or the error.
      * @param value the result if the resource has been deleted again meanwhile
      */
-    private <T extends @Nullable Object> void declare(Command command, BooleanSupplier changes,
+    private <T extends @Nullable Object> void declare(DefinitionCommand command, BooleanSupplier changes,
             Consumer<CrossLoopCallback<T>> declare, CrossLoopCallback<T> response, T value) {
         if (isOwner()) {
             owner.whenDecided(command.name(), () -> declare.accept(new CrossLoopCallback<>(loop, Callback.of(
@@ -275,13 +275,14 @@ final class ReplicatedTopology implements SharedTopology, TopologyListener {
         }
     }
 
-    private boolean isUnsettled(Command command) {
+    private boolean isUnsettled(DefinitionCommand command) {
         return unsettled.containsKey(command.name());
     }
 
     /** Submits a removal, unless this shard can tell that it changes nothing. */
     private void remove(
-            Command command, boolean changes, Runnable unchanged, CrossLoopCallback<@Nullable Void> response) {
+            DefinitionCommand command, boolean changes, Runnable unchanged,
+            CrossLoopCallback<@Nullable Void> response) {
         if (changes || isUnsettled(command) && requests.unavailable(network.list().owner()) == null) {
             submit(command, replyWith(response, null));
         } else {
@@ -291,7 +292,7 @@ final class ReplicatedTopology implements SharedTopology, TopologyListener {
 
     @Override
     public void declareAddress(QueueOwner session, AddressSpec spec, CrossLoopCallback<@Nullable Void> response) {
-        this.<@Nullable Void>declare(Definitions.of(spec), () -> writer.addresses().wouldChange(spec),
+        this.<@Nullable Void>declare(DefinitionMapper.of(spec), () -> writer.addresses().wouldChange(spec),
                 each -> writer.declareAddress(session, spec, each), response, null);
     }
 
@@ -303,36 +304,36 @@ final class ReplicatedTopology implements SharedTopology, TopologyListener {
 
     @Override
     public void declareExchange(QueueOwner session, ExchangeSpec spec, CrossLoopCallback<@Nullable Void> response) {
-        this.<@Nullable Void>declare(Definitions.of(spec), () -> writer.wouldChange(spec),
+        this.<@Nullable Void>declare(DefinitionMapper.of(spec), () -> writer.wouldChange(spec),
                 each -> writer.declareExchange(session, spec, each), response, null);
     }
 
     @Override
     public void deleteExchange(String name, boolean ifUnused, CrossLoopCallback<@Nullable Void> response) {
-        if (Definitions.isLocal(host.table(), name) || RoutingTable.isPredeclared(name)) {
+        if (DefinitionMapper.isLocal(host.table(), name) || RoutingTable.isPredeclared(name)) {
             writer.deleteExchange(name, ifUnused, response);
         } else {
-            remove(deletion(Type.DELETE_EXCHANGE, name).with(ifUnused ? Command.IF_UNUSED : 0),
+            remove(deletion(Type.DELETE_EXCHANGE, name).with(ifUnused ? DefinitionCommand.IF_UNUSED : 0),
                     host.table().exchange(name) != null, () -> response.done(loop, null), response);
         }
     }
 
     @Override
     public void bind(QueueOwner session, BindingSpec spec, CrossLoopCallback<@Nullable Void> response) {
-        if (Definitions.isLocal(host.table(), spec)) {
+        if (DefinitionMapper.isLocal(host.table(), spec)) {
             writer.bind(session, spec, response);
         } else {
-            this.<@Nullable Void>declare(Definitions.of(Type.DECLARE, spec), () -> writer.wouldChange(spec, true),
+            this.<@Nullable Void>declare(DefinitionMapper.of(Type.DECLARE, spec), () -> writer.wouldChange(spec, true),
                     each -> writer.bind(session, spec, each), response, null);
         }
     }
 
     @Override
     public void unbind(QueueOwner session, BindingSpec spec, CrossLoopCallback<@Nullable Void> response) {
-        if (Definitions.isLocal(host.table(), spec)) {
+        if (DefinitionMapper.isLocal(host.table(), spec)) {
             writer.unbind(session, spec, response);
         } else {
-            remove(Definitions.of(Type.UNBIND, spec), writer.wouldChange(spec, false),
+            remove(DefinitionMapper.of(Type.UNBIND, spec), writer.wouldChange(spec, false),
                     () -> writer.unbind(session, spec, response), response);
         }
     }
@@ -347,14 +348,14 @@ final class ReplicatedTopology implements SharedTopology, TopologyListener {
             writer.declareQueue(session, spec, ownership, options, bound, response);
             return;
         }
-        TopologyRecord queue = Definitions.record(spec, session.principal().id(), ownership);
+        TopologyRecord queue = DefinitionMapper.record(spec, session.principal().id(), ownership);
         BindingSpec binding =
-                bound != null && bound.appliesTo(spec) && !Definitions.isLocal(host.table(), bound.exchange())
+                bound != null && bound.appliesTo(spec) && !DefinitionMapper.isLocal(host.table(), bound.exchange())
                         ? bound.binding(name)
                         : null;
-        Command command = binding == null
-                ? Command.of(Type.DECLARE, name, queue)
-                : Command.of(Type.DECLARE, name, queue, Definitions.record(binding));
+        DefinitionCommand command = binding == null
+                ? DefinitionCommand.of(Type.DECLARE, name, queue)
+                : DefinitionCommand.of(Type.DECLARE, name, queue, DefinitionMapper.record(binding));
         declare(command.withNumber(session.principal().usage().queues().limit()),
                 () -> host.table().queue(name) == null
                         ? host.table().clashOf(spec) == null
@@ -365,7 +366,7 @@ final class ReplicatedTopology implements SharedTopology, TopologyListener {
 
     @Override
     public void deleteQueue(QueueProxy queue, boolean ifUnused, boolean ifEmpty, CrossLoopCallback<Long> response) {
-        int conditions = (ifUnused ? Command.IF_UNUSED : 0) | (ifEmpty ? Command.IF_EMPTY : 0);
+        int conditions = (ifUnused ? DefinitionCommand.IF_UNUSED : 0) | (ifEmpty ? DefinitionCommand.IF_EMPTY : 0);
         if (exists(queue)) {
             submit(deletion(Type.DELETE_QUEUE, queue.spec().name()).with(conditions), forward(response));
         } else {
@@ -387,21 +388,21 @@ final class ReplicatedTopology implements SharedTopology, TopologyListener {
             response.failed(loop, error);
             return;
         }
-        Tally messages = new Tally();
+        ResultAggregator messages = new ResultAggregator();
         local.purge(queue.spec().name(), messages.add());
-        requests.askAll(Command.of(Type.PURGE, queue.spec().name()), messages);
+        requests.askAll(DefinitionCommand.of(Type.PURGE, queue.spec().name()), messages);
         messages.report(forward(response));
     }
 
     @Override
     public void pauseQueue(QueueProxy queue, boolean paused, CrossLoopCallback<@Nullable Void> response) {
-        submit(Command.of(paused ? Type.PAUSE : Type.RESUME, queue.spec().name()), replyWith(response, null));
+        submit(DefinitionCommand.of(paused ? Type.PAUSE : Type.RESUME, queue.spec().name()), replyWith(response, null));
     }
 
     @Override
     public void isHeldElsewhere(String clientId, Consumer<Boolean> result) {
-        Tally holders = new Tally();
-        queries.askAll(Command.of(Type.FIND_CLIENT, clientId), holders);
+        ResultAggregator holders = new ResultAggregator();
+        queries.askAll(DefinitionCommand.of(Type.FIND_CLIENT, clientId), holders);
         holders.then(() -> result.accept(holders.sum() > 0));
     }
 
@@ -414,15 +415,15 @@ final class ReplicatedTopology implements SharedTopology, TopologyListener {
 
     @Override
     public void deleteWhenUnused(QueueProxy queue, boolean expired) {
-        deleteAutomatically(unusedQueue(queue).with(expired ? Command.IF_EXPIRED : 0), () -> exists(queue));
+        deleteAutomatically(unusedQueue(queue).with(expired ? DefinitionCommand.IF_EXPIRED : 0), () -> exists(queue));
     }
 
-    private static Command unusedQueue(QueueProxy queue) {
-        return Command.of(Type.DELETE_QUEUE, queue.spec().name()).with(Command.IF_UNUSED);
+    private static DefinitionCommand unusedQueue(QueueProxy queue) {
+        return DefinitionCommand.of(Type.DELETE_QUEUE, queue.spec().name()).with(DefinitionCommand.IF_UNUSED);
     }
 
     /** A shard that still uses the resource refuses, and asks for the deletion itself when that use ends. */
-    private void deleteAutomatically(Command command, BooleanSupplier exists) {
+    private void deleteAutomatically(DefinitionCommand command, BooleanSupplier exists) {
         if (host.isDeleted() || !exists.getAsBoolean()) {
             return;
         }
@@ -437,7 +438,7 @@ final class ReplicatedTopology implements SharedTopology, TopologyListener {
         }));
     }
 
-    private void postpone(Command command, BooleanSupplier exists) {
+    private void postpone(DefinitionCommand command, BooleanSupplier exists) {
         if (postponed.isEmpty()) {
             loop.schedule(RETRY_NANOS, this::retryDeletions);
         }
@@ -445,7 +446,7 @@ final class ReplicatedTopology implements SharedTopology, TopologyListener {
     }
 
     private void retryDeletions() {
-        Map<Command, BooleanSupplier> due = new LinkedHashMap<>(postponed);
+        Map<DefinitionCommand, BooleanSupplier> due = new LinkedHashMap<>(postponed);
         postponed.clear();
         boolean waits = queries.anyUnavailable() != null && !host.isDeleted();
         due.entrySet().removeIf(each -> !each.getValue().getAsBoolean());
@@ -455,13 +456,13 @@ final class ReplicatedTopology implements SharedTopology, TopologyListener {
     @Override
     public void onFirstConsumer(QueueProxy queue) {
         if (exists(queue)) {
-            local.define(Command.of(Type.CONSUMED, queue.spec().name()), Tally.IGNORE);
+            local.define(DefinitionCommand.of(Type.CONSUMED, queue.spec().name()), ResultAggregator.IGNORE);
         }
     }
 
     /** @param inCatchUp whether this shard may have had the last consumer before it was restarted */
     void onConsumed(QueueProxy queue, boolean inCatchUp) {
-        onDefined(Command.of(Type.CONSUMED, queue.spec().name()));
+        onDefined(DefinitionCommand.of(Type.CONSUMED, queue.spec().name()));
         if (inCatchUp && !queue.spec().durable()) {
             postpone(unusedQueue(queue), () -> exists(queue));
         }
@@ -469,18 +470,18 @@ final class ReplicatedTopology implements SharedTopology, TopologyListener {
 
     // ---- changes to this shard's table, whatever has made them
 
-    void onDefined(Command definition) {
+    void onDefined(DefinitionCommand definition) {
         if (isOwner()) {
-            owner.push(definition.with(Command.EXISTING));
+            owner.push(definition.with(DefinitionCommand.EXISTING));
         } else {
-            follower.offer(definition.with(Command.EXISTING));
+            follower.offer(definition.with(DefinitionCommand.EXISTING));
         }
     }
 
     @Override
     public void onQueueAdded(QueueProxy queue) {
         if (queue.isShared()) {
-            onDefined(Definitions.of(queue));
+            onDefined(DefinitionMapper.of(queue));
         }
     }
 
@@ -496,17 +497,17 @@ final class ReplicatedTopology implements SharedTopology, TopologyListener {
 
     @Override
     public void onExchangeDeclared(String name) {
-        if (!Definitions.isLocal(host.table(), name)) {
-            onDefined(Definitions.of(requireNonNull(host.table().exchange(name)).spec().toDeclaration()));
+        if (!DefinitionMapper.isLocal(host.table(), name)) {
+            onDefined(DefinitionMapper.of(requireNonNull(host.table().exchange(name)).spec().toDeclaration()));
         }
     }
 
     @Override
     public void onAddressDeclared(String name, Set<RoutingType> types) {
         if (!types.isEmpty()) {
-            onDefined(Definitions.of(new AddressSpec(name, types)));
+            onDefined(DefinitionMapper.of(new AddressSpec(name, types)));
         } else if (isOwner() && !host.isDeleted()) {
-            owner.pushDeletion(Command.of(Type.DELETE_ADDRESS, name));
+            owner.pushDeletion(DefinitionCommand.of(Type.DELETE_ADDRESS, name));
         }
     }
 
@@ -514,17 +515,17 @@ final class ReplicatedTopology implements SharedTopology, TopologyListener {
     public void onBindingChanged(Binding binding, RoutingTable<QueueProxy> table, boolean exists) {
         if (!exists) {
             onUnbound(binding);
-        } else if (!Definitions.isLocal(table, binding.toSpec())) {
-            onDefined(Definitions.of(Type.DECLARE, binding.toSpec()));
+        } else if (!DefinitionMapper.isLocal(table, binding.toSpec())) {
+            onDefined(DefinitionMapper.of(Type.DECLARE, binding.toSpec()));
         }
     }
 
     private void onUnbound(Binding binding) {
         String name = binding.source();
         if (host.table().exchange(name) instanceof Exchange<QueueProxy> source && source.spec().autoDelete()
-                && !Definitions.isMirrored(binding) && !Definitions.isUsed(source)) {
+                && !DefinitionMapper.isMirrored(binding) && !DefinitionMapper.isUsed(source)) {
             loop.atIterationEnd(() -> deleteAutomatically(
-                    Command.of(Type.DELETE_EXCHANGE, name).with(Command.IF_UNUSED),
+                    DefinitionCommand.of(Type.DELETE_EXCHANGE, name).with(DefinitionCommand.IF_UNUSED),
                     () -> host.table().exchange(name) instanceof Exchange<QueueProxy> now
                             && now.spec().equals(source.spec())));
         }

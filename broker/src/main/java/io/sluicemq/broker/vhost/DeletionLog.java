@@ -14,7 +14,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
 
 /**
- * What a virtual host stores about the deletions of shared definitions. The owner numbers them, and keeps each until
+ * The stored log of the deletions of shared definitions. The owner numbers them, and keeps each until
  * all shards have applied it. Every shard keeps the number of the last one that it has applied, its mark. Owned by the
  * host's home loop.
  */

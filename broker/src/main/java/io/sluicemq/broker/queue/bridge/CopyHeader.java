@@ -4,7 +4,7 @@ import java.util.List;
 import java.util.stream.Stream;
 
 /**
- * What the home says about a copy. It travels in place of the message's path.
+ * The metadata that the home sends with a copy. It travels in place of the message's path.
  *
  * @param epoch the consumer's epoch at dispatch; a copy of an earlier one was recalled
  * @param number 0 for a browser's copy

@@ -12,7 +12,7 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /**
- * What the owner defines and every shard stores: the list of shards, the settings and the users. Immutable.
+ * The state that the owner defines and every shard stores: the list of shards, the settings and the users. Immutable.
  *
  * @param set identifies the shards that belong together; empty until this shard has joined its owner
  * @param settings the text of {@link StoredSettings}

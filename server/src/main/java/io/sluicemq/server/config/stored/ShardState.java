@@ -16,7 +16,7 @@ import tools.jackson.databind.PropertyNamingStrategies;
 import tools.jackson.databind.json.JsonMapper;
 
 /**
- * What a shard stores in {@value #FILE}, and shows to each shard that connects. Immutable.
+ * The identity that a shard stores in {@value #FILE}, and shows to each shard that connects. Immutable.
  *
  * <p>Each start adds a random ID to {@code starts}, and the other shards remember the latest one. An empty, restored or
  * copied data directory lacks the ID that they remember.

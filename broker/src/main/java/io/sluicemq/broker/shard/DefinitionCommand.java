@@ -16,7 +16,7 @@ import java.util.List;
  * @param number see the {@link Type}
  * @param records the definition. The declaration of a queue may be followed by its initial binding.
  */
-record Command(Type type, String name, long number, int flags, List<TopologyRecord> records) {
+record DefinitionCommand(Type type, String name, long number, int flags, List<TopologyRecord> records) {
 
     /** The names are part of the protocol between shards. */
     enum Type {
@@ -61,16 +61,16 @@ record Command(Type type, String name, long number, int flags, List<TopologyReco
     /** The owner has a newer queue with the name of the deleted one. */
     static final int REDECLARED = 64;
 
-    static Command of(Type type, String name, TopologyRecord... records) {
-        return new Command(type, name, 0, 0, List.of(records));
+    static DefinitionCommand of(Type type, String name, TopologyRecord... records) {
+        return new DefinitionCommand(type, name, 0, 0, List.of(records));
     }
 
-    Command withNumber(long value) {
-        return new Command(type, name, value, flags, records);
+    DefinitionCommand withNumber(long value) {
+        return new DefinitionCommand(type, name, value, flags, records);
     }
 
-    Command with(int added) {
-        return new Command(type, name, number, flags | added, records);
+    DefinitionCommand with(int added) {
+        return new DefinitionCommand(type, name, number, flags | added, records);
     }
 
     /** Whether any of the flags is set. */
@@ -84,7 +84,7 @@ record Command(Type type, String name, long number, int flags, List<TopologyReco
     }
 
     /** @throws RuntimeException if the bytes are not a command */
-    static Command decode(byte[] bytes) {
+    static DefinitionCommand decode(byte[] bytes) {
         List<?> fields = ArgumentCodec.decodeList(bytes);
         List<TopologyRecord> records = new ArrayList<>();
         try {
@@ -94,7 +94,7 @@ record Command(Type type, String name, long number, int flags, List<TopologyReco
         } catch (MalformedRecordException e) {
             throw new IllegalArgumentException(e.getMessage(), e);
         }
-        return new Command(Type.valueOf((String) fields.get(0)), (String) fields.get(1), (Long) fields.get(2),
+        return new DefinitionCommand(Type.valueOf((String) fields.get(0)), (String) fields.get(1), (Long) fields.get(2),
                 (Integer) fields.get(3), records);
     }
 

@@ -15,15 +15,15 @@ import io.sluicemq.broker.routing.Exchange;
 import io.sluicemq.broker.routing.RoutingArguments;
 import io.sluicemq.broker.routing.RoutingRules;
 import io.sluicemq.broker.routing.RoutingTable;
-import io.sluicemq.broker.shard.Command.Type;
+import io.sluicemq.broker.shard.DefinitionCommand.Type;
 import java.util.ArrayList;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /** Decides which exchanges and bindings are shared, and converts definitions to commands. */
-final class Definitions {
+final class DefinitionMapper {
 
-    private Definitions() {}
+    private DefinitionMapper() {}
 
     /** Whether the exchange is a temporary topic. */
     static boolean isLocal(RoutingTable<QueueProxy> table, String exchange) {
@@ -50,8 +50,8 @@ final class Definitions {
     }
 
     /** Returns the shared addresses, exchanges, queues and bindings, in an order in which they can be declared. */
-    static List<Command> all(RoutingTable<QueueProxy> table) {
-        List<Command> all = new ArrayList<>();
+    static List<DefinitionCommand> all(RoutingTable<QueueProxy> table) {
+        List<DefinitionCommand> all = new ArrayList<>();
         List<Exchange<QueueProxy>> exchanges = table.exchanges();
         exchanges.stream()
                 .filter(each -> !RoutingTable.isPredeclared(each.name()) && !isLocal(table, each.name()))
@@ -69,7 +69,7 @@ final class Definitions {
     }
 
     /** Returns a value that is equal for two commands that define the same resource. */
-    static Object keyOf(Command command) {
+    static Object keyOf(DefinitionCommand command) {
         return switch (command.records().isEmpty() ? command.type() : command.records().getFirst()) {
             case TopologyRecord.Bound bound -> List.of(bound.source(), bound.destination(), bound.toExchange(),
                     bound.routingKey(), RoutingArguments.of(bound.arguments()));
@@ -81,24 +81,24 @@ final class Definitions {
 
     // A request names the virtual host once, so its records do not.
 
-    static Command of(AddressSpec spec) {
-        return Command.of(Type.DECLARE, spec.name(), new TopologyRecord.AddressDeclared("", spec.name(),
+    static DefinitionCommand of(AddressSpec spec) {
+        return DefinitionCommand.of(Type.DECLARE, spec.name(), new TopologyRecord.AddressDeclared("", spec.name(),
                 spec.routingTypes().contains(RoutingType.ANYCAST),
                 spec.routingTypes().contains(RoutingType.MULTICAST)));
     }
 
-    static Command of(ExchangeSpec spec) {
-        return Command.of(Type.DECLARE, spec.name(), new TopologyRecord.ExchangeDeclared(
+    static DefinitionCommand of(ExchangeSpec spec) {
+        return DefinitionCommand.of(Type.DECLARE, spec.name(), new TopologyRecord.ExchangeDeclared(
                 "", spec.name(), spec.type(), spec.durable(), spec.autoDelete(), spec.internal(), spec.arguments()));
     }
 
-    static Command of(QueueProxy queue) {
-        return Command.of(
+    static DefinitionCommand of(QueueProxy queue) {
+        return DefinitionCommand.of(
                 Type.DECLARE, queue.spec().name(), record(queue.spec(), queue.declaredBy(), queue.ownership()));
     }
 
-    static Command of(Type type, BindingSpec spec) {
-        return Command.of(type, spec.destination(), record(spec));
+    static DefinitionCommand of(Type type, BindingSpec spec) {
+        return DefinitionCommand.of(type, spec.destination(), record(spec));
     }
 
     static TopologyRecord record(QueueSpec spec, @Nullable String user, Ownership ownership) {
@@ -112,7 +112,7 @@ final class Definitions {
     }
 
     /** Returns the binding that is the command's last record. */
-    static BindingSpec bindingOf(Command command) {
+    static BindingSpec bindingOf(DefinitionCommand command) {
         return ((TopologyRecord.Bound) command.records().getLast()).toSpec();
     }
 }

@@ -9,7 +9,7 @@ import org.jspecify.annotations.Nullable;
 
 /** Collects the results of several commands: their sum and the first error. */
 @LoopOwned
-final class Tally {
+final class ResultAggregator {
 
     static final Callback<Long> IGNORE = Callback.of(_ -> {}, _ -> {});
 
