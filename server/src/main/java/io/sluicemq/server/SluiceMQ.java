@@ -1,5 +1,6 @@
 package io.sluicemq.server;
 
+import io.sluicemq.api.admin.AddressView;
 import io.sluicemq.api.admin.ClusterAdmin;
 import io.sluicemq.api.admin.ServerAdmin.ListenerView;
 import io.sluicemq.api.bridge.BridgeStatus;
@@ -7,7 +8,6 @@ import io.sluicemq.api.shard.ShardMembership;
 import io.sluicemq.api.shard.ShardNetwork;
 import io.sluicemq.api.users.UserDirectory;
 import io.sluicemq.base.option.HostPort;
-import io.sluicemq.broker.capacity.AddressState;
 import io.sluicemq.broker.engine.BrokerEngine;
 import io.sluicemq.broker.metrics.BrokerCounters;
 import io.sluicemq.server.config.format.ConfigException;
@@ -174,7 +174,7 @@ public final class SluiceMQ implements AutoCloseable {
     }
 
     /** Usage, blocked producers and consumers of every address. Not an atomic snapshot. */
-    public List<AddressState> addressStates() {
+    public List<AddressView> addressStates() {
         runtime.requireRunning();
         return runtime.requireServing().await(engine -> engine.addressStates(null, null, false),
                 "collecting address states");

@@ -7,6 +7,7 @@ import org.jspecify.annotations.Nullable;
  * A snapshot of an address's usage, its blocked producers and the consumers that could free capacity.
  *
  * @param kind {@code queue}, {@code exchange}, {@code topic} or {@code virtual host}
+ * @param limits the limits without temporary slow-consumer overrides
  * @param usedBytes bytes stored or reserved
  * @param usedMessages messages stored or reserved
  * @param peakBytes the peak usage since a limit was first set

@@ -1,14 +1,14 @@
 package io.sluicemq.broker.admin;
 
+import io.sluicemq.api.admin.AddressView;
+import io.sluicemq.api.admin.AddressView.BlockedProducer;
+import io.sluicemq.api.admin.AddressView.ConsumerLag;
+import io.sluicemq.api.admin.AddressView.ConsumerUsage;
+import io.sluicemq.api.admin.AddressView.QueueUsage;
 import io.sluicemq.api.admin.BackpressureView;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.base.Loop;
 import io.sluicemq.broker.admission.MulticastAccounts;
-import io.sluicemq.broker.capacity.AddressState;
-import io.sluicemq.broker.capacity.AddressState.BlockedProducer;
-import io.sluicemq.broker.capacity.AddressState.ConsumerLag;
-import io.sluicemq.broker.capacity.AddressState.ConsumerState;
-import io.sluicemq.broker.capacity.AddressState.QueueState;
 import io.sluicemq.broker.capacity.BlockedProducerGate;
 import io.sluicemq.broker.capacity.CapacityAccount;
 import io.sluicemq.broker.capacity.CapacityRequest;
@@ -37,7 +37,6 @@ import java.util.PriorityQueue;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
-import java.util.function.Function;
 import java.util.function.Predicate;
 import java.util.function.Supplier;
 import java.util.stream.Collectors;
@@ -83,9 +82,7 @@ public record AddressStateCollector(
         }
     }
 
-    public <T> CompletableFuture<List<T>> collect(
-            AddressFilter filter,
-            Function<AddressState, T> mapper) {
+    public CompletableFuture<List<AddressView>> collect(AddressFilter filter) {
         List<CompletableFuture<List<AccountSample>>> parts = new ArrayList<>();
         parts.add(filter.name() != null
                 ? named(filter.name(), filter)
@@ -95,7 +92,7 @@ public record AddressStateCollector(
         for (VirtualHost host : hosts.values()) {
             parts.add(sharedAccounts(host, filter::includes));
         }
-        return BatchedLoopQuery.concat(parts).thenCompose(samples -> resample(samples, mapper));
+        return BatchedLoopQuery.concat(parts).thenCompose(this::resample);
     }
 
     /**
@@ -103,7 +100,7 @@ public record AddressStateCollector(
      *
      * @param withRates false to read the state as soon as possible, which leaves the consumers' rates meaningless
      */
-    CompletableFuture<List<AddressState>> collect(VirtualHost host, CapacityAccount account, boolean withRates) {
+    CompletableFuture<List<AddressView>> collect(VirtualHost host, CapacityAccount account, boolean withRates) {
         QueueProxy queue = host.table().queue(account.name());
         CompletableFuture<List<AccountSample>> found;
         if (account.kind() != CapacityAccount.Kind.QUEUE) {
@@ -113,24 +110,21 @@ public record AddressStateCollector(
         } else {
             found = CompletableFuture.completedFuture(List.of());
         }
-        List<AddressState> states = new ArrayList<>();
+        List<AddressView> states = new ArrayList<>();
         return found.thenCompose(samples -> withRates
-                ? resample(samples, Function.identity())
-                : resampleFrom(samples, 0, Function.identity(), states).thenApply(_ -> states));
+                ? resample(samples)
+                : resampleFrom(samples, 0, states).thenApply(_ -> states));
     }
 
     /** Takes the second sample after the interval, in batches to bound the work per loop iteration. */
-    private <T> CompletableFuture<List<T>> resample(
-            List<AccountSample> samples, Function<AddressState, T> mapper) {
-        List<T> results = new ArrayList<>(samples.size());
+    private CompletableFuture<List<AddressView>> resample(List<AccountSample> samples) {
+        List<AddressView> results = new ArrayList<>(samples.size());
         return afterSampleInterval(contexts[0].loop)
-                .thenCompose(ignored -> resampleFrom(samples, 0, mapper, results))
+                .thenCompose(ignored -> resampleFrom(samples, 0, results))
                 .thenApply(ignored -> Collections.unmodifiableList(results));
     }
 
-    private <T> CompletableFuture<Void> resampleFrom(
-            List<AccountSample> samples, int from, Function<AddressState, T> mapper,
-            List<T> results) {
+    private CompletableFuture<Void> resampleFrom(List<AccountSample> samples, int from, List<AddressView> results) {
         if (from == samples.size()) {
             return CompletableFuture.completedFuture(null);
         }
@@ -140,8 +134,8 @@ public record AddressStateCollector(
                         .map(sample -> state(sample, queues).thenApply(List::of))
                         .toList()))
                 .thenCompose(states -> {
-                    states.forEach(each -> results.add(mapper.apply(each)));
-                    return resampleFrom(samples, from + part.size(), mapper, results);
+                    results.addAll(states);
+                    return resampleFrom(samples, from + part.size(), results);
                 });
     }
 
@@ -178,8 +172,7 @@ public record AddressStateCollector(
                 samples.addAll(kept);
                 omitted.put(host, found.seen - kept.size());
             });
-            return resample(samples, AdminViewMapper::address)
-                    .thenApply(addresses -> new BackpressureView(addresses, omitted));
+            return resample(samples).thenApply(addresses -> new BackpressureView(addresses, omitted));
         });
     }
 
@@ -324,33 +317,34 @@ public record AddressStateCollector(
                 .toList());
     }
 
-    private CompletableFuture<Map<QueueSample, QueueState>> compare(List<AccountSample> samples) {
+    private CompletableFuture<Map<QueueSample, QueueUsage>> compare(List<AccountSample> samples) {
         Map<Loop, Set<QueueSample>> byLoop = new IdentityHashMap<>();
         samples.forEach(sample -> sample.queues().forEach(queue -> byLoop
                 .computeIfAbsent(queue.queue().loop(), loop -> Collections.newSetFromMap(new IdentityHashMap<>()))
                 .add(queue)));
-        List<CompletableFuture<List<Map.Entry<QueueSample, QueueState>>>> parts = new ArrayList<>();
+        List<CompletableFuture<List<Map.Entry<QueueSample, QueueUsage>>>> parts = new ArrayList<>();
         byLoop.forEach((loop, queues) -> parts.add(BatchedLoopQuery.query(
                 loop, List.copyOf(queues), BatchedLoopQuery.QUEUES,
                 before -> Map.entry(before, compare(before)))));
         return BatchedLoopQuery.concat(parts).thenApply(all -> {
-            Map<QueueSample, QueueState> states = new IdentityHashMap<>();
+            Map<QueueSample, QueueUsage> states = new IdentityHashMap<>();
             all.forEach(each -> states.put(each.getKey(), each.getValue()));
             return states;
         });
     }
 
-    private CompletableFuture<AddressState> state(
-            AccountSample sample, Map<QueueSample, QueueState> states) {
+    private CompletableFuture<AddressView> state(
+            AccountSample sample, Map<QueueSample, QueueUsage> states) {
         CapacityAccount account = sample.account();
-        List<QueueState> queues = sample.queues().stream().map(states::get).toList();
+        List<QueueUsage> queues = sample.queues().stream().map(states::get).toList();
         CompletableFuture<List<BlockedProducer>> waiting = BatchedLoopQuery.concat(blockedProducers(sample));
         CompletableFuture<List<long[]>> credit = account.creditHolders() == 0
                 ? CompletableFuture.completedFuture(List.of())
                 : BatchedLoopQuery.onLoops(
                         contexts, context -> sessions[context.loop.index()].credits().reservedIn(account));
-        return waiting.thenCombine(credit, (producers, reserved) -> new AddressState(
-                account.virtualHost(), account.name(), account.kind().label(), account.baseLimits(),
+        return waiting.thenCombine(credit, (producers, reserved) -> new AddressView(
+                account.virtualHost(), account.name(), account.kind().label(),
+                AdminViewMapper.limits(account.baseLimits()),
                 account.usedBytes(), account.usedMessages(), account.peakBytes(),
                 reserved.stream().mapToLong(each -> each[0]).sum(), reserved.stream().mapToLong(each -> each[1]).sum(),
                 account.droppedMessages(), account.rejectedMessages(), producers, queues,
@@ -389,23 +383,22 @@ public record AddressStateCollector(
         return "";
     }
 
-    private QueueState compare(QueueSample before) {
+    private QueueUsage compare(QueueSample before) {
         Queue queue = before.queue();
         Map<Object, Long> settledBefore = new HashMap<>();
         before.consumers().forEach(each -> settledBefore.put(each.identity(), each.settledMessages()));
         double seconds = SAMPLE_INTERVAL_NANOS / 1e9;
-        List<ConsumerState> consumers = queue.gauges().consumers().stream()
-                .map(now -> new ConsumerState(
+        List<ConsumerUsage> consumers = queue.gauges().consumers().stream()
+                .map(now -> new ConsumerUsage(
                         now.connection(), now.client(), now.tag(), now.unsettledMessages(),
                         (now.settledMessages() - settledBefore.getOrDefault(now.identity(), now.settledMessages()))
                                 / seconds,
-                        measure(now)))
+                        now.lag() == null ? -1 : now.slowMillis(), lagOf(now)))
                 .collect(Collectors.toList());
-        return new QueueState(
+        return new QueueUsage(
                 queue.name(), queue.gauges().ready(), queue.gauges().delayed(), queue.gauges().unsettled(),
-                queue.slowConsumerSettings(),
-                consumers,
-                queue.consumers().isPausedByOperator(), subscriptionOf(queue));
+                queue.consumers().isPausedByOperator(), consumers, AdminViewMapper.rule(queue.slowConsumerSettings()),
+                subscriptionOf(queue));
     }
 
     private @Nullable String subscriptionOf(Queue queue) {
@@ -415,13 +408,10 @@ public record AddressStateCollector(
                 : null;
     }
 
-    private static @Nullable ConsumerLag measure(ConsumerSample sample) {
-        SlowConsumerEvent.LagMeasurement measure = sample.lag();
-        return measure == null
-                ? null
-                : new ConsumerLag(
-                        measure.messages(), measure.bytes(), measure.oldestMillis(), measure.perSecond(),
-                        sample.slowMillis());
+    private static @Nullable ConsumerLag lagOf(ConsumerSample sample) {
+        return sample.lag() instanceof SlowConsumerEvent.LagMeasurement lag
+                ? new ConsumerLag(lag.messages(), lag.bytes(), lag.oldestMillis(), lag.perSecond())
+                : null;
     }
 
     private static CompletableFuture<Void> afterSampleInterval(Loop loop) {

@@ -7,14 +7,11 @@ import io.sluicemq.api.admin.ExchangeView;
 import io.sluicemq.api.admin.LimitsView;
 import io.sluicemq.api.admin.QueueDescriptor;
 import io.sluicemq.api.admin.QueueView;
-import io.sluicemq.api.admin.ResourceAlarmView;
-import io.sluicemq.broker.capacity.AddressState;
 import io.sluicemq.broker.capacity.BlockedProducerGate;
 import io.sluicemq.broker.capacity.CapacityAccount;
 import io.sluicemq.broker.capacity.CapacityRequest;
 import io.sluicemq.broker.eventloop.LoopContext;
 import io.sluicemq.broker.eventloop.QueueProxy;
-import io.sluicemq.broker.memory.ResourceAlarm;
 import io.sluicemq.broker.queue.Queue;
 import io.sluicemq.broker.queue.QueueGauges.ConsumerSample;
 import io.sluicemq.broker.queue.QueueStatistics;
@@ -92,49 +89,11 @@ final class AdminViewMapper {
                 sample.slowMillis());
     }
 
-    static AddressView address(AddressState state) {
-        return new AddressView(
-                state.virtualHost(), state.address(), state.kind(), limits(state.limits()), state.usedBytes(),
-                state.usedMessages(), state.peakBytes(), state.creditBytes(), state.creditMessages(),
-                state.droppedMessages(), state.refusedMessages(),
-                state.waiting().stream()
-                        .map(each -> new AddressView.BlockedProducer(
-                                each.connection(), each.client(), each.producer(), each.limit(), each.waitingMillis(),
-                                each.position(), each.parkedMessages(), each.parkedBytes(),
-                                each.awaitsResumeThreshold()))
-                        .toList(),
-                state.queues().stream().map(AdminViewMapper::holder).toList(), state.deferredMessages());
-    }
-
-    private static AddressView.QueueUsage holder(AddressState.QueueState queue) {
-        return new AddressView.QueueUsage(
-                queue.name(), queue.readyMessages(), queue.delayedMessages(), queue.unsettledMessages(), queue.paused(),
-                queue.consumers().stream()
-                        .map(each -> new AddressView.ConsumerUsage(
-                                each.connection(), each.client(), each.tag(), each.unsettledMessages(),
-                                each.settledPerSecond(),
-                                each.measure() == null ? -1 : each.measure().slowMillis(), measure(each.measure())))
-                        .toList(),
-                rule(queue.consumerRule()), queue.subscription());
-    }
-
-    private static AddressView.@Nullable SlowConsumerRule rule(@Nullable SlowConsumerSettings rule) {
+    static AddressView.@Nullable SlowConsumerRule rule(@Nullable SlowConsumerSettings rule) {
         return rule == null
                 ? null
                 : new AddressView.SlowConsumerRule(
                         rule.maxMessages(), rule.maxBytes(), rule.maxAgeMillis(), rule.minPerSecond(),
                         rule.policy().name().toLowerCase(Locale.ROOT));
-    }
-
-    private static AddressView.@Nullable ConsumerLag measure(AddressState.@Nullable ConsumerLag measure) {
-        return measure == null
-                ? null
-                : new AddressView.ConsumerLag(
-                        measure.messages(), measure.bytes(), measure.oldestMillis(), measure.perSecond());
-    }
-
-    static ResourceAlarmView alarm(ResourceAlarm alarm) {
-        return new ResourceAlarmView(
-                alarm.reason(), alarm.sinceMillis(), alarm.blocked(), alarm.memory(), alarm.disk());
     }
 }

@@ -1,5 +1,8 @@
 package io.sluicemq.broker.admin;
 
+import io.sluicemq.api.admin.AddressView;
+import io.sluicemq.api.admin.AddressView.ConsumerUsage;
+import io.sluicemq.api.admin.AddressView.QueueUsage;
 import io.sluicemq.api.admin.BrokerEvent;
 import io.sluicemq.api.blocking.BlockingEpisode.Note;
 import io.sluicemq.api.blocking.BlockingEpisode.Subject;
@@ -7,9 +10,6 @@ import io.sluicemq.api.blocking.BlockingEpisodeBuffer;
 import io.sluicemq.api.blocking.BlockingEpisodeBuffer.CauseSampler;
 import io.sluicemq.base.CountFormat;
 import io.sluicemq.base.Loop;
-import io.sluicemq.broker.capacity.AddressState;
-import io.sluicemq.broker.capacity.AddressState.ConsumerState;
-import io.sluicemq.broker.capacity.AddressState.QueueState;
 import io.sluicemq.broker.capacity.BlockedProducerGate;
 import io.sluicemq.broker.capacity.CapacityAccount;
 import io.sluicemq.broker.capacity.CapacityRequest;
@@ -102,13 +102,13 @@ public final class BlockingEpisodeRecorder implements BlockedProducerGate.Listen
                         + account.kind().label() + " '" + account.name() + "': " + account.blockedBy());
     }
 
-    private static List<String> describe(AddressState address, boolean withRates) {
+    private static List<String> describe(AddressView address, boolean withRates) {
         List<String> lines = new ArrayList<>();
         if (address.creditMessages() > 0) {
             lines.add(address.creditMessages() + " of " + address.usedMessages() + " messages and "
                     + address.creditBytes() + " of " + address.usedBytes() + " bytes reserved as producer credit");
         }
-        for (QueueState queue : address.queues().stream().limit(MAX_DESCRIBED).toList()) {
+        for (QueueUsage queue : address.queues().stream().limit(MAX_DESCRIBED).toList()) {
             int consumers = queue.consumers().size();
             lines.add(Objects.requireNonNullElse(queue.subscription(), "queue " + queue.name()) + ": "
                     + queue.readyMessages() + " ready, "
@@ -117,7 +117,7 @@ public final class BlockingEpisodeRecorder implements BlockedProducerGate.Listen
                     + (consumers == 0 ? "no consumers" : CountFormat.format(consumers, "consumer"))
                     + (queue.paused() ? "; delivery paused by an operator" : ""));
             queue.consumers().stream()
-                    .sorted(Comparator.comparing((ConsumerState each) -> !isSlow(each))
+                    .sorted(Comparator.comparing((ConsumerUsage each) -> !each.isSlow())
                             .thenComparing(each -> -each.unsettledMessages()))
                     .limit(MAX_DESCRIBED)
                     .forEach(each -> lines.add(describe(each, withRates)));
@@ -125,17 +125,13 @@ public final class BlockingEpisodeRecorder implements BlockedProducerGate.Listen
         return lines;
     }
 
-    private static String describe(ConsumerState consumer, boolean withRate) {
+    private static String describe(ConsumerUsage consumer, boolean withRate) {
         return "consumer " + consumer.tag() + " of " + consumer.client() + ": " + consumer.unsettledMessages()
                 + " unacknowledged"
                 + (withRate
                         ? String.format(Locale.ROOT, ", acknowledges %.1f per second", consumer.settledPerSecond())
                         : "")
-                + (isSlow(consumer) ? "; exceeds the slow-consumer thresholds" : "");
-    }
-
-    private static boolean isSlow(ConsumerState consumer) {
-        return consumer.measure() != null && consumer.measure().slowMillis() >= 0;
+                + (consumer.isSlow() ? "; exceeds the slow-consumer thresholds" : "");
     }
 
     // ---- alarms, which the first loop records for the whole broker

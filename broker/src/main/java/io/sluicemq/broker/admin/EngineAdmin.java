@@ -132,7 +132,7 @@ public final class EngineAdmin implements BrokerAdmin {
             }
             return new BrokerOverview(
                     counters.values(), rates, counters.messageBytes(), contexts[0].memory.budget().budgetBytes(),
-                    alarm.map(AdminViewMapper::alarm), loops);
+                    alarm, loops);
         });
     }
 
@@ -300,10 +300,9 @@ public final class EngineAdmin implements BrokerAdmin {
 
     @Override
     public CompletableFuture<List<AddressView>> addresses(
-            @Nullable String virtualHost, @Nullable String name, boolean waitingOnly) {
+            @Nullable String virtualHost, @Nullable String name, boolean blockedOnly) {
         return addresses.collect(
-                new AddressStateCollector.AddressFilter(virtualHost, name, waitingOnly),
-                AdminViewMapper::address);
+                new AddressStateCollector.AddressFilter(virtualHost, name, blockedOnly));
     }
 
     @Override
@@ -313,7 +312,7 @@ public final class EngineAdmin implements BrokerAdmin {
 
     @Override
     public CompletableFuture<Optional<ResourceAlarmView>> resourceAlarm() {
-        return contexts[0].alarms.query().thenApply(found -> found.map(AdminViewMapper::alarm));
+        return contexts[0].alarms.query();
     }
 
     @Override

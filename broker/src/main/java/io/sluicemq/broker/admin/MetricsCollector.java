@@ -6,6 +6,7 @@ import io.sluicemq.api.admin.MetricsSnapshot.AddressMetrics;
 import io.sluicemq.api.admin.MetricsSnapshot.ProtocolMetrics;
 import io.sluicemq.api.admin.QueueDescriptor;
 import io.sluicemq.api.admin.QueueView;
+import io.sluicemq.api.admin.ResourceAlarmView;
 import io.sluicemq.base.HistogramData;
 import io.sluicemq.base.SharedBudget.Share;
 import io.sluicemq.broker.admission.credit.CreditRegistry;
@@ -15,7 +16,6 @@ import io.sluicemq.broker.eventloop.BatchedLoopQuery;
 import io.sluicemq.broker.eventloop.LoopContext;
 import io.sluicemq.broker.memory.Budget;
 import io.sluicemq.broker.memory.MemoryBudget;
-import io.sluicemq.broker.memory.ResourceAlarm;
 import io.sluicemq.broker.metrics.BrokerCounters;
 import io.sluicemq.broker.queue.Queue;
 import io.sluicemq.broker.queue.slowconsumer.SlowConsumerEvent;
@@ -157,7 +157,7 @@ record MetricsCollector(Collection<VirtualHost> hosts, LoopContext[] contexts, S
     }
 
     private MetricsSnapshot sum(
-            List<LoopSample> loops, Optional<ResourceAlarm> alarm, List<QueueView> queues,
+            List<LoopSample> loops, Optional<ResourceAlarmView> alarm, List<QueueView> queues,
             List<AddressMetrics> addresses) {
         BrokerCounters counters = BrokerCounters.ZERO;
         Map<String, ProtocolMetrics> protocols = new TreeMap<>();
@@ -177,7 +177,7 @@ record MetricsCollector(Collection<VirtualHost> hosts, LoopContext[] contexts, S
                 memory.of(Budget.DUPLICATE_IDS).used() + memory.of(Budget.PRODUCER_SEQUENCES).used(),
                 memory.of(Budget.TOPOLOGY).used(), memory.of(Budget.TOPOLOGY).limit(),
                 memory.of(Budget.CONNECTIONS).used(), memory.of(Budget.CONNECTIONS).limit(), shares(),
-                alarm.map(AdminViewMapper::alarm),
+                alarm,
                 loops.getFirst().alarmNanos(), // all loops see the same alarm
                 loops.stream().map(LoopSample::view).toList(), protocols, slow, confirmNanos, blockedNanos,
                 loops.stream().mapToLong(LoopSample::creditReservations).sum(), queues, addresses);

@@ -4,10 +4,12 @@ import static java.util.Objects.requireNonNull;
 
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.Callback;
+import io.sluicemq.api.admin.AddressView;
 import io.sluicemq.api.admin.BrokerAdmin;
 import io.sluicemq.api.admin.BrokerEvent;
 import io.sluicemq.api.admin.Counter;
 import io.sluicemq.api.admin.ManagementService;
+import io.sluicemq.api.admin.ResourceAlarmView;
 import io.sluicemq.api.blocking.BlockingEpisodeBuffer;
 import io.sluicemq.api.bridge.BridgeBroker;
 import io.sluicemq.api.bridge.BridgeOperations;
@@ -32,7 +34,6 @@ import io.sluicemq.broker.admin.EngineAdmin;
 import io.sluicemq.broker.admission.credit.CreditRegistry;
 import io.sluicemq.broker.bridge.BridgeQueueRegistry;
 import io.sluicemq.broker.bridge.InDoubtQuery;
-import io.sluicemq.broker.capacity.AddressState;
 import io.sluicemq.broker.checkpoint.CheckpointCoordinator;
 import io.sluicemq.broker.checkpoint.CompactionHandler;
 import io.sluicemq.broker.config.BrokerConfig;
@@ -45,7 +46,6 @@ import io.sluicemq.broker.journal.BrokerJournal;
 import io.sluicemq.broker.journal.DuplicateIdStore;
 import io.sluicemq.broker.memory.Budget;
 import io.sluicemq.broker.memory.MemoryBudget;
-import io.sluicemq.broker.memory.ResourceAlarm;
 import io.sluicemq.broker.metrics.BrokerCounters;
 import io.sluicemq.broker.notification.EventPublisher;
 import io.sluicemq.broker.recovery.RecoveredBrokerState;
@@ -75,7 +75,6 @@ import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.BiPredicate;
 import java.util.function.Consumer;
-import java.util.function.Function;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
@@ -467,7 +466,7 @@ public final class BrokerEngine implements BridgeBroker {
     }
 
     /** Returns the active resource alarm, if any. May be called from any thread. */
-    public CompletableFuture<Optional<ResourceAlarm>> resourceAlarm() {
+    public CompletableFuture<Optional<ResourceAlarmView>> resourceAlarm() {
         return contexts[0].alarms.query();
     }
 
@@ -523,10 +522,10 @@ public final class BrokerEngine implements BridgeBroker {
      * @param name null for all addresses
      * @param blockedOnly whether to return only addresses with blocked producers
      */
-    public CompletableFuture<List<AddressState>> addressStates(
+    public CompletableFuture<List<AddressView>> addressStates(
             @Nullable String virtualHost, @Nullable String name, boolean blockedOnly) {
         return new AddressStateCollector(hosts, contexts, sessions).collect(
-                new AddressStateCollector.AddressFilter(virtualHost, name, blockedOnly), Function.identity());
+                new AddressStateCollector.AddressFilter(virtualHost, name, blockedOnly));
     }
 
     /** Runs {@code task} on the first loop once every loop has drained its parked journal writes. */

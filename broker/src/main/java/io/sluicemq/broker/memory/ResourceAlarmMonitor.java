@@ -143,10 +143,10 @@ public final class ResourceAlarmMonitor {
     }
 
     /** Returns the active alarm, if any. May be called from any thread. */
-    public CompletableFuture<Optional<ResourceAlarm>> query() {
-        CompletableFuture<Optional<ResourceAlarm>> result = new CompletableFuture<>();
+    public CompletableFuture<Optional<ResourceAlarmView>> query() {
+        CompletableFuture<Optional<ResourceAlarmView>> result = new CompletableFuture<>();
         loop.execute(() -> result.complete(Optional.ofNullable(reason())
-                .map(text -> new ResourceAlarm(
+                .map(text -> new ResourceAlarmView(
                         text, TimeUnit.NANOSECONDS.toMillis(loop.nanoTime() - sinceNanos), blockedProducers(),
                         hasMemoryAlarm(), hasDiskAlarm()))));
         return result;

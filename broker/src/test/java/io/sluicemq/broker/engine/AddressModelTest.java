@@ -15,6 +15,7 @@ import static io.sluicemq.broker.settings.AddressFullPolicy.RING;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.sluicemq.api.BrokerError;
+import io.sluicemq.api.admin.AddressView;
 import io.sluicemq.api.consumer.ConsumerTarget;
 import io.sluicemq.api.consumer.Delivery.Outcome;
 import io.sluicemq.api.message.Message;
@@ -22,7 +23,6 @@ import io.sluicemq.api.topology.AddressOperations;
 import io.sluicemq.api.topology.TopologyOperations.ExchangeSpec;
 import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
 import io.sluicemq.api.topology.TopologyOperations.QueueStatus;
-import io.sluicemq.broker.capacity.AddressState;
 import io.sluicemq.broker.capacity.CapacityAccount;
 import io.sluicemq.broker.capacity.TopicAccountRegistry;
 import io.sluicemq.broker.engine.TestBroker.RecordingCallback;
@@ -117,11 +117,11 @@ class AddressModelTest {
         publish("prices", 3).result();
         purge("a");
         assertThat(blocked.done).isFalse();
-        CompletableFuture<List<AddressState>> states = broker.engine.addressStates("/", null, true);
+        CompletableFuture<List<AddressView>> states = broker.engine.addressStates("/", null, true);
         broker.advanceMillis(300);
         assertThat(states.getNow(List.of())).singleElement().satisfies(state -> {
             assertThat(state.kind() + " " + state.address()).isEqualTo("topic audit");
-            assertThat(state.queues()).map(AddressState.QueueState::name).containsExactly("b", "a");
+            assertThat(state.queues()).map(AddressView.QueueUsage::name).containsExactly("b", "a");
         });
 
         purge("b");

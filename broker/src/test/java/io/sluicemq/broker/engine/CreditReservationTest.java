@@ -9,12 +9,12 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.sluicemq.api.BrokerError;
+import io.sluicemq.api.admin.AddressView;
 import io.sluicemq.api.admin.Counter;
 import io.sluicemq.api.consumer.Delivery.Outcome;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.session.BrokerSession;
 import io.sluicemq.api.topology.TopologyOperations.BindingSpec;
-import io.sluicemq.broker.capacity.AddressState;
 import io.sluicemq.broker.capacity.CapacityAccount;
 import io.sluicemq.broker.engine.TestBroker.RecordingCallback;
 import io.sluicemq.broker.engine.TestBroker.TestClient;
@@ -555,8 +555,8 @@ class CreditReservationTest {
 
     // ---- diagnostics
 
-    private AddressState state() {
-        CompletableFuture<List<AddressState>> states = broker.engine.addressStates("/", "q", false);
+    private AddressView state() {
+        CompletableFuture<List<AddressView>> states = broker.engine.addressStates("/", "q", false);
         broker.settle();
         passes(TimeUnit.MILLISECONDS.toNanos(250));
         return states.join().getFirst();
@@ -569,9 +569,9 @@ class CreditReservationTest {
         for (int i = 0; i < 11; i++) {
             first.publishes(sized("q"));
         }
-        assertThat(state().waiting().getFirst().awaitsResumeThreshold()).isFalse();
+        assertThat(state().blockedProducers().getFirst().awaitsResumeThreshold()).isFalse();
         first.consumes("q", 1).settles(0, Outcome.ACCEPTED);
-        assertThat(state().waiting().getFirst().awaitsResumeThreshold()).isTrue();
+        assertThat(state().blockedProducers().getFirst().awaitsResumeThreshold()).isTrue();
     }
 
     @Test
@@ -580,10 +580,10 @@ class CreditReservationTest {
         messagesLimit(4);
         TestCreditLink holder = new TestCreditLink(first, "", "q");
         assertThat(holder.asks(3, SIZE)).isEqualTo(3);
-        AddressState held = state();
+        AddressView held = state();
         assertThat(held.creditMessages()).isEqualTo(3);
         assertThat(held.creditBytes()).isEqualTo(3 * SIZE);
-        assertThat(held.waiting()).isEmpty();
+        assertThat(held.blockedProducers()).isEmpty();
         holder.closes();
         for (int i = 0; i < 4; i++) {
             first.publishes(sized("q"));
@@ -591,11 +591,11 @@ class CreditReservationTest {
         RecordingCallback<Void> ahead = first.publishesConfirmed(sized("q"));
         TestCreditLink waits = new TestCreditLink(second, "", "q");
         assertThat(waits.asks(5, SIZE)).isZero();
-        AddressState full = state();
+        AddressView full = state();
         assertThat(full.creditMessages()).isZero();
-        assertThat(full.waiting()).extracting(AddressState.BlockedProducer::producer)
+        assertThat(full.blockedProducers()).extracting(AddressView.BlockedProducer::producer)
                 .containsExactly("publisher", "credit of channel 1");
-        AddressState.BlockedProducer link = full.waiting().getLast();
+        AddressView.BlockedProducer link = full.blockedProducers().getLast();
         assertThat(link.limit()).isEqualTo("max-size-messages 4");
         assertThat(link.position()).isEqualTo(2);
         assertThat(link.parkedMessages()).isZero();

@@ -4,8 +4,8 @@ import static io.sluicemq.broker.engine.TestBroker.message;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import ch.qos.logback.classic.Level;
+import io.sluicemq.api.admin.ResourceAlarmView;
 import io.sluicemq.broker.engine.TestBroker.TestClient;
-import io.sluicemq.broker.memory.ResourceAlarm;
 import io.sluicemq.testkit.LogCapture;
 import java.util.Map;
 import java.util.Optional;
@@ -79,14 +79,14 @@ class MemoryBudgetTest {
 
         fill();
         broker.loops.advance(TimeUnit.MILLISECONDS.toNanos(250));
-        assertThat(resourceAlarm()).contains(new ResourceAlarm(
+        assertThat(resourceAlarm()).contains(new ResourceAlarmView(
                 "message memory exceeds 80% of the budget of 1 MiB", 250, "producers of the largest holders", true,
                 false));
 
         purge();
         assertThat(resourceAlarm()).isEmpty();
         fill();
-        assertThat(resourceAlarm()).map(ResourceAlarm::sinceMillis).contains(0L);
+        assertThat(resourceAlarm()).map(ResourceAlarmView::sinceMillis).contains(0L);
     }
 
     /** A protocol publishes its parked messages from within the callback, which can raise the alarm again. */
@@ -103,8 +103,8 @@ class MemoryBudgetTest {
         }
     }
 
-    private Optional<ResourceAlarm> resourceAlarm() {
-        CompletableFuture<Optional<ResourceAlarm>> found = broker.engine.resourceAlarm();
+    private Optional<ResourceAlarmView> resourceAlarm() {
+        CompletableFuture<Optional<ResourceAlarmView>> found = broker.engine.resourceAlarm();
         broker.loops.runAll();
         return found.join();
     }

@@ -6,9 +6,9 @@ import static io.sluicemq.broker.settings.AddressConfigKeys.MAX_SIZE_BYTES;
 import static io.sluicemq.broker.settings.AddressConfigKeys.MAX_SIZE_MESSAGES;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.sluicemq.api.admin.AddressView;
 import io.sluicemq.api.consumer.Delivery.Outcome;
 import io.sluicemq.api.message.Message;
-import io.sluicemq.broker.capacity.AddressState;
 import io.sluicemq.broker.engine.TestBroker.TestClient;
 import io.sluicemq.broker.engine.TestBroker.TestConsumer;
 import io.sluicemq.broker.settings.AddressFullPolicy;
@@ -44,8 +44,8 @@ class PagedExchangeTest {
         broker.settle();
     }
 
-    private AddressState exchange() {
-        CompletableFuture<List<AddressState>> states = broker.engine.addressStates("/", EXCHANGE, false);
+    private AddressView exchange() {
+        CompletableFuture<List<AddressView>> states = broker.engine.addressStates("/", EXCHANGE, false);
         broker.settle();
         broker.loops.advance(TimeUnit.SECONDS.toNanos(1));
         broker.settle();
@@ -80,7 +80,7 @@ class PagedExchangeTest {
     }
 
     private void assertNothingIsUsed() {
-        AddressState state = exchange();
+        AddressView state = exchange();
         assertThat(state.usedMessages()).isZero();
         assertThat(state.usedBytes()).isZero();
     }

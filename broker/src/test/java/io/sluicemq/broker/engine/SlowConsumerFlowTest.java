@@ -11,15 +11,15 @@ import static io.sluicemq.broker.settings.AddressConfigKeys.MAX_SIZE_MESSAGES;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.sluicemq.api.BrokerError;
+import io.sluicemq.api.admin.AddressView;
 import io.sluicemq.api.admin.Counter;
+import io.sluicemq.api.admin.LimitsView;
 import io.sluicemq.api.consumer.ConsumerSpec;
 import io.sluicemq.api.topology.TopologyOperations.BindingSpec;
-import io.sluicemq.broker.capacity.AddressState;
 import io.sluicemq.broker.engine.TestBroker.RecordingCallback;
 import io.sluicemq.broker.engine.TestBroker.TestClient;
 import io.sluicemq.broker.engine.TestBroker.TestConsumer;
 import io.sluicemq.broker.settings.AddressFullPolicy;
-import io.sluicemq.broker.settings.AddressLimits;
 import io.sluicemq.broker.settings.AddressRule;
 import io.sluicemq.broker.settings.AddressSettings;
 import io.sluicemq.broker.settings.SlowConsumerPolicy;
@@ -113,9 +113,9 @@ class SlowConsumerFlowTest {
         at.publish("q", 20);
         at.periods(2);
         RecordingCallback<Void> held = at.publishesOne("q");
-        AddressState state = at.state("q");
-        assertThat(state.limits()).as("the address limits").isEqualTo(AddressLimits.UNLIMITED);
-        assertThat(state.waiting()).singleElement().extracting(AddressState.BlockedProducer::limit).asString()
+        AddressView state = at.state("q");
+        assertThat(state.limits()).as("the address limits").isEqualTo(new LimitsView("page", -1, -1, -1));
+        assertThat(state.blockedProducers()).singleElement().extracting(AddressView.BlockedProducer::limit).asString()
                 .startsWith("consumer 'tag' of " + at.client.client + ", slow since ")
                 .endsWith("Z with message-count 20 > 10 (policy flow)");
         acceptsAtOnce(consumer);
@@ -154,7 +154,8 @@ class SlowConsumerFlowTest {
         at.publishesOne("q");
         at.client.<Void>asks(first.port::cancel).result();
         at.period();
-        assertThat(at.state("q").waiting()).singleElement().extracting(AddressState.BlockedProducer::limit).asString()
+        assertThat(at.state("q").blockedProducers()).singleElement().extracting(AddressView.BlockedProducer::limit)
+                .asString()
                 .startsWith("consumer 'second' of ");
     }
 
@@ -166,7 +167,8 @@ class SlowConsumerFlowTest {
         at.publish("amq.topic", "t", 20);
         at.periods(2);
         at.publishesOne("s");
-        assertThat(at.state("s").waiting()).singleElement().extracting(AddressState.BlockedProducer::limit).asString()
+        assertThat(at.state("s").blockedProducers()).singleElement().extracting(AddressView.BlockedProducer::limit)
+                .asString()
                 .startsWith("a consumer to attach to the offline subscription, backlogged since ")
                 .endsWith(" with message-count 20 > 10 (policy flow)");
     }

@@ -8,10 +8,10 @@ import ch.qos.logback.classic.Logger;
 import ch.qos.logback.classic.LoggerContext;
 import ch.qos.logback.classic.turbo.TurboFilter;
 import ch.qos.logback.core.spi.FilterReply;
+import io.sluicemq.api.admin.AddressView;
 import io.sluicemq.api.admin.Counter;
 import io.sluicemq.api.topology.TopologyOperations.BindingSpec;
 import io.sluicemq.api.topology.TopologyOperations.ExchangeSpec;
-import io.sluicemq.broker.capacity.AddressState;
 import io.sluicemq.broker.engine.TestBroker.TestClient;
 import io.sluicemq.broker.engine.TestBroker.TestConsumer;
 import io.sluicemq.broker.metrics.SlowConsumerReporter;
@@ -41,9 +41,9 @@ class SlowConsumerSettingsResolverTest {
         at.periods(6);
         assertThat(at.broker.counters().get(Counter.SLOW_CONSUMERS_FOUND)).isEqualTo(1);
         assertThat(at.broker.counters().get(Counter.SLOW_CONSUMERS)).isEqualTo(1);
-        AddressState.ConsumerLag measure = at.measure("q");
-        assertThat(measure.messages()).isEqualTo(20);
-        assertThat(measure.slowMillis()).isGreaterThan(20_000);
+        AddressView.ConsumerUsage sampled = at.firstConsumer("q");
+        assertThat(sampled.lag().messages()).isEqualTo(20);
+        assertThat(sampled.slowMillis()).isGreaterThan(20_000);
 
         at.client.closes();
         assertThat(at.broker.counters().get(Counter.SLOW_CONSUMERS)).isZero();
@@ -139,7 +139,8 @@ class SlowConsumerSettingsResolverTest {
         at.publish("amq.topic", "c", 5);
         at.client.<Void>asks(reply -> at.client.client.topology().deleteExchange("x", false, reply)).result();
         assertThat(at.client.depth(queue)).isEqualTo(5);
-        assertThat(at.state(queue).queues().getFirst().consumerRule()).isEqualTo(count(SlowConsumerPolicy.NOTIFY, 20));
+        assertThat(at.state(queue).queues().getFirst().rule())
+                .isEqualTo(new AddressView.SlowConsumerRule(20, -1, -1, -1, "notify"));
     }
 
     /** The failure comes from a logger that throws for one queue. */

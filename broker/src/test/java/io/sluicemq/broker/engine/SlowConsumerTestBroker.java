@@ -1,5 +1,6 @@
 package io.sluicemq.broker.engine;
 
+import io.sluicemq.api.admin.AddressView;
 import io.sluicemq.api.consumer.ConsumerSpec;
 import io.sluicemq.api.consumer.ConsumerTarget.DisconnectScope;
 import io.sluicemq.api.consumer.Delivery;
@@ -7,7 +8,6 @@ import io.sluicemq.api.consumer.Delivery.Outcome;
 import io.sluicemq.api.topology.TopologyOperations.BindingSpec;
 import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
 import io.sluicemq.api.topology.TopologyOperations.QueueStatus;
-import io.sluicemq.broker.capacity.AddressState;
 import io.sluicemq.broker.engine.TestBroker.RecordingCallback;
 import io.sluicemq.broker.engine.TestBroker.TestClient;
 import io.sluicemq.broker.engine.TestBroker.TestConsumer;
@@ -130,14 +130,14 @@ final class SlowConsumerTestBroker {
         consumer.onDelivery = (each, delivery) -> accept(each, delivery);
     }
 
-    AddressState state(String queue) {
+    AddressView state(String queue) {
         var states = broker.engine.addressStates(null, queue, false);
         broker.loops.advance(TimeUnit.MILLISECONDS.toNanos(300));
         return states.join().getFirst();
     }
 
-    AddressState.ConsumerLag measure(String queue) {
-        return state(queue).queues().getFirst().consumers().getFirst().measure();
+    AddressView.ConsumerUsage firstConsumer(String queue) {
+        return state(queue).queues().getFirst().consumers().getFirst();
     }
 
     // ---- messages and time

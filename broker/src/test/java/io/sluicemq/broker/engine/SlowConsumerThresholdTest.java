@@ -9,9 +9,9 @@ import static io.sluicemq.broker.engine.SlowConsumerTestBroker.count;
 import static io.sluicemq.broker.engine.SlowConsumerTestBroker.rule;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.sluicemq.api.admin.AddressView;
 import io.sluicemq.api.admin.Counter;
 import io.sluicemq.api.consumer.ConsumerTarget.DisconnectScope;
-import io.sluicemq.broker.capacity.AddressState;
 import io.sluicemq.broker.engine.TestBroker.TestConsumer;
 import io.sluicemq.broker.metrics.BrokerCounters;
 import io.sluicemq.broker.settings.SlowConsumerPolicy;
@@ -168,11 +168,11 @@ class SlowConsumerThresholdTest {
         at.period();
         at.client.does(() -> acceptAll(consumer));
         at.broker.loops.advance(TimeUnit.SECONDS.toNanos(2));
-        AddressState.ConsumerLag measure = at.measure("q");
-        assertThat(measure.messages()).isEqualTo(5);
-        assertThat(measure.bytes()).isEqualTo(5 * size);
-        assertThat(measure.oldestMillis()).isBetween(7_000L, 7_500L);
-        assertThat(measure.perSecond()).isBetween(2.0, 2.5);
-        assertThat(measure.slowMillis()).isNegative();
+        AddressView.ConsumerUsage sampled = at.firstConsumer("q");
+        assertThat(sampled.lag().messages()).isEqualTo(5);
+        assertThat(sampled.lag().bytes()).isEqualTo(5 * size);
+        assertThat(sampled.lag().oldestMillis()).isBetween(7_000L, 7_500L);
+        assertThat(sampled.lag().perSecond()).isBetween(2.0, 2.5);
+        assertThat(sampled.slowMillis()).isNegative();
     }
 }

@@ -11,6 +11,7 @@ import static io.sluicemq.broker.settings.AddressFullPolicy.RING;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.sluicemq.api.BrokerError;
+import io.sluicemq.api.admin.AddressView;
 import io.sluicemq.api.consumer.Delivery;
 import io.sluicemq.api.consumer.Delivery.Outcome;
 import io.sluicemq.api.message.Message;
@@ -22,7 +23,6 @@ import io.sluicemq.api.topology.AddressOperations;
 import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
 import io.sluicemq.api.topology.TopologyOperations.QueueStatus;
 import io.sluicemq.base.WildcardPattern;
-import io.sluicemq.broker.capacity.AddressState;
 import io.sluicemq.broker.capacity.CapacityAccount;
 import io.sluicemq.broker.engine.TestBroker.RecordingCallback;
 import io.sluicemq.broker.engine.TestBroker.TestClient;
@@ -441,10 +441,10 @@ class TopicLimitTest {
     }
 
     private List<String> why() {
-        CompletableFuture<List<AddressState>> states = broker.engine.addressStates("/", null, true);
+        CompletableFuture<List<AddressView>> states = broker.engine.addressStates("/", null, true);
         broker.advanceMillis(300);
         return states.getNow(List.of()).stream()
-                .flatMap(state -> state.waiting().stream()
+                .flatMap(state -> state.blockedProducers().stream()
                         .map(producer -> state.kind() + " " + state.address() + ": " + producer.limit()))
                 .toList();
     }

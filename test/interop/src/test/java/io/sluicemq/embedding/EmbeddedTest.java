@@ -40,7 +40,7 @@ class EmbeddedTest {
                 .start();
         broker.addressSettings(List.of(AddressOptions.match("orders.#").maxSizeBytes(20 << 20)));
 
-        assertThat(broker.addressStates()).allSatisfy(state -> assertThat(state.waiting()).isEmpty());
+        assertThat(broker.addressStates()).allSatisfy(state -> assertThat(state.blockedProducers()).isEmpty());
         broker.stop();
         assertThatThrownBy(() -> broker.addressSettings(List.of())).isInstanceOf(IllegalStateException.class);
     }

@@ -1,6 +1,6 @@
 package io.sluicemq.campaign;
 
-import io.sluicemq.broker.capacity.AddressState;
+import io.sluicemq.api.admin.AddressView;
 import io.sluicemq.broker.metrics.BrokerCounters;
 import io.sluicemq.server.AddressOptions;
 import io.sluicemq.server.SluiceMQ;
@@ -57,7 +57,7 @@ public final class EmbeddedBroker implements BrokerUnderTest {
     }
 
     /** Returns the state of an address. Takes 250 ms. */
-    public AddressState address(String name) {
+    public AddressView address(String name) {
         return broker.addressStates().stream().filter(each -> each.address().equals(name)).findFirst().orElseThrow();
     }
 

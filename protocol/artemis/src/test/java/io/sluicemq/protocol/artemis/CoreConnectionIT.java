@@ -310,7 +310,7 @@ class CoreConnectionIT {
         assertThat(client.send(SMALL_QUEUE, "c")).containsExactly(OK);
 
         assertThat(broker.address(SMALL_QUEUE).deferredMessages()).isEqualTo(2);
-        assertThat(broker.address(SMALL_QUEUE).waiting()).singleElement()
+        assertThat(broker.address(SMALL_QUEUE).blockedProducers()).singleElement()
                 .satisfies(blocked -> assertThat(blocked.producer()).isEqualTo("credit of session 10"));
         CoreWireClient consumer = open(AUTO_COMMIT).consume(SMALL_QUEUE, UNLIMITED);
         consumer.acknowledgeAll();

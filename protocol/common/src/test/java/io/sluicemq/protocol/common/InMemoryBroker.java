@@ -7,6 +7,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.Callback;
+import io.sluicemq.api.admin.AddressView;
 import io.sluicemq.api.auth.Authenticator;
 import io.sluicemq.api.auth.SaslExchange;
 import io.sluicemq.api.auth.SaslStep;
@@ -15,7 +16,6 @@ import io.sluicemq.api.auth.UserPrincipal;
 import io.sluicemq.api.transport.Protocol;
 import io.sluicemq.api.transport.ProtocolEngine;
 import io.sluicemq.base.Loop;
-import io.sluicemq.broker.capacity.AddressState;
 import io.sluicemq.broker.config.BrokerConfig;
 import io.sluicemq.broker.engine.BrokerEngine;
 import io.sluicemq.broker.metrics.BrokerCounters;
@@ -86,8 +86,8 @@ public final class InMemoryBroker implements AutoCloseable {
         } while (progress);
     }
 
-    public AddressState address(String name) {
-        CompletableFuture<List<AddressState>> states = engine.addressStates(null, name, false);
+    public AddressView address(String name) {
+        CompletableFuture<List<AddressView>> states = engine.addressStates(null, name, false);
         advance(Duration.ZERO);
         advance(Duration.ofSeconds(1));
         return states.resultNow().getFirst();

@@ -8,7 +8,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 
-import io.sluicemq.broker.capacity.AddressState;
+import io.sluicemq.api.admin.AddressView;
 import io.sluicemq.broker.settings.AddressFullPolicy;
 import io.sluicemq.campaign.EmbeddedBroker;
 import io.sluicemq.interop.lab.BugReport;
@@ -250,8 +250,8 @@ class JmsFullAddressTest {
     // ---- limits
 
     /** Returns the links that are waiting for credit or have a parked message. */
-    private static Set<String> linksOf(AddressState state) {
-        return state.waiting().stream().map(each -> each.connection() + each.producer().replace("credit of ", ""))
+    private static Set<String> linksOf(AddressView state) {
+        return state.blockedProducers().stream().map(each -> each.connection() + each.producer().replace("credit of ", ""))
                 .collect(Collectors.toSet());
     }
 
@@ -299,7 +299,7 @@ class JmsFullAddressTest {
         for (BackgroundSender sending : sendings) {
             sending.shouldFinish();
         }
-        AddressState state = lab.address(queue.getQueueName());
+        AddressView state = lab.address(queue.getQueueName());
         assertThat(state.peakBytes()).isBetween(limit / 2, limit);
         assertThat(state.usedBytes()).isLessThan(limit);
     }

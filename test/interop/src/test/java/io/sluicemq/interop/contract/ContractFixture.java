@@ -185,7 +185,7 @@ final class ContractFixture {
     void awaitBlockedProducer() {
         eventually(() -> {
             if (counters().parkedMessages() == 0) {
-                assertThat(broker.server().addressStates()).anyMatch(address -> !address.waiting().isEmpty());
+                assertThat(broker.server().addressStates()).anyMatch(address -> !address.blockedProducers().isEmpty());
             }
         });
     }

@@ -4,7 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 
-import io.sluicemq.broker.capacity.AddressState;
+import io.sluicemq.api.admin.AddressView;
 import io.sluicemq.interop.contract.CoreClient;
 import jakarta.jms.BytesMessage;
 import jakarta.jms.CompletionListener;
@@ -90,10 +90,10 @@ class ProducerCreditsTest extends CoreTestBase {
     }
 
     private void awaitBlocked() {
-        await().until(() -> server.addressStates().stream().anyMatch(address -> !address.waiting().isEmpty()));
+        await().until(() -> server.addressStates().stream().anyMatch(address -> !address.blockedProducers().isEmpty()));
     }
 
-    private AddressState address(String name) {
+    private AddressView address(String name) {
         return server.addressStates().stream().filter(each -> each.address().equals(name)).findAny().orElseThrow();
     }
 
@@ -147,8 +147,8 @@ class ProducerCreditsTest extends CoreTestBase {
         }
         senders.forEach(Thread.ofPlatform().daemon()::start);
         awaitBlocked();
-        await().until(() -> address(NAME) instanceof AddressState state && state.creditMessages() == 0
-                && state.waiting().size() == producers);
+        await().until(() -> address(NAME) instanceof AddressView state && state.creditMessages() == 0
+                && state.blockedProducers().size() == producers);
 
         assertThat(sent.get() - address(NAME).usedMessages()).isLessThanOrEqualTo(producers == 1 ? 0 : producers);
         MessageConsumer consumer = consumers("queue").getFirst();

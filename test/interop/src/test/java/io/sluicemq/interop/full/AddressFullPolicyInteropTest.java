@@ -7,7 +7,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import com.rabbitmq.client.BuiltinExchangeType;
 import com.rabbitmq.client.Channel;
 import com.rabbitmq.client.MessageProperties;
-import io.sluicemq.broker.capacity.AddressState;
+import io.sluicemq.api.admin.AddressView;
 import io.sluicemq.broker.settings.AddressFullPolicy;
 import io.sluicemq.campaign.EmbeddedBroker;
 import io.sluicemq.interop.lab.AmqpCloseReason;
@@ -166,7 +166,7 @@ class AddressFullPolicyInteropTest {
         ConfirmRecorder confirms = ConfirmRecorder.on(channel);
         publish(channel, "", queue, 1, 100);
         assertThat(confirms.acked(100)).hasSize(100);
-        AddressState state = lab.address(queue);
+        AddressView state = lab.address(queue);
         List<String> kept = lab.drain(queue);
         assertThat(kept).hasSizeBetween(LIMIT, 15).containsExactly(numbers(101 - kept.size(), 100));
         assertThat(state.droppedMessages()).isEqualTo(100 - kept.size());
@@ -228,9 +228,9 @@ class AddressFullPolicyInteropTest {
         InteropFixture.until("all have come",
                 () -> lab.counters().readyMessages() + lab.counters().parkedMessages() == sender.sent()
                         && sender.sent() == 200);
-        AddressState state = lab.address(queue);
+        AddressView state = lab.address(queue);
         assertThat(state.peakBytes()).isBetween(80_000L, 100_000L);
-        assertThat(state.waiting()).extracting(AddressState.BlockedProducer::limit)
+        assertThat(state.blockedProducers()).extracting(AddressView.BlockedProducer::limit)
                 .containsExactly("page-limit-bytes 100000");
         List<Integer> numbers = lab.consume(queue).next(200 - (int) lab.counters().parkedMessages()).stream()
                 .map(each -> BackgroundPublisher.number(each.getBody())).toList();
@@ -253,7 +253,7 @@ class AddressFullPolicyInteropTest {
         publish(channel, fanout, "", 1, 25);
         assertThat(confirms.acked(20)).hasSize(20);
         lab.awaitParked(5);
-        AddressState state = lab.address(fanout);
+        AddressView state = lab.address(fanout);
         assertThat(state.kind()).isEqualTo("exchange");
         assertThat(state.usedMessages()).isEqualTo(20);
         // A message published directly to a bound queue does not count against the exchange.

@@ -14,7 +14,7 @@ import com.rabbitmq.client.ConnectionFactory;
 import com.rabbitmq.client.GetResponse;
 import com.rabbitmq.client.ShutdownSignalException;
 import com.rabbitmq.client.SocketConfigurators;
-import io.sluicemq.broker.capacity.AddressState;
+import io.sluicemq.api.admin.AddressView;
 import io.sluicemq.broker.metrics.BrokerCounters;
 import io.sluicemq.campaign.BrokerResourceCounts;
 import io.sluicemq.campaign.BrokerUnderTest;
@@ -382,7 +382,7 @@ public final class InteropFixture {
     }
 
     /** Returns an address's current usage and blocked producers. */
-    public AddressState address(String name) {
+    public AddressView address(String name) {
         return embedded().address(name);
     }
 

@@ -74,7 +74,7 @@ class ImportedConfigurationTest extends LinkedBrokers {
 
         if (policy.equals("BLOCK")) {
             eventually(() -> assertThat(node.broker.addressStates()).anySatisfy(address -> {
-                assertThat(address.waiting()).isNotEmpty();
+                assertThat(address.blockedProducers()).isNotEmpty();
                 assertThat(address.peakBytes()).isBetween(80_000L, 100_000L);
             }));
             assertThat(sent).isNotDone();

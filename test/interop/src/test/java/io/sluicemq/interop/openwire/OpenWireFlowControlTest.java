@@ -54,7 +54,7 @@ class OpenWireFlowControlTest extends OpenWireTestBase {
         Connection connection = connect("jms.producerWindowSize=" + window);
         String[] texts = InteropFixture.numbers(1, count);
         Future<?> blocked = inBackground(() -> sendAll(connection, full, mode, transacted, texts));
-        InteropFixture.until("blocked", () -> !lab.address(full).waiting().isEmpty());
+        InteropFixture.until("blocked", () -> !lab.address(full).blockedProducers().isEmpty());
 
         sendAll(connection, free, mode, transacted, texts);
 

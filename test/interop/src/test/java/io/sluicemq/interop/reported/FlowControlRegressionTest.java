@@ -253,7 +253,7 @@ class FlowControlRegressionTest {
         }
         lab.awaitParked(1 + connections);
         assertThat(lab.depth(queue)).isEqualTo(limit);
-        assertThat(lab.address(queue).waiting()).hasSize(1 + connections);
+        assertThat(lab.address(queue).blockedProducers()).hasSize(1 + connections);
 
         DeliveryRecorder mailbox = InteropFixture.consume(lab.channel(), queue, true);
 

@@ -165,7 +165,7 @@ class SlowConsumerBackpressureTest {
                 throw new IllegalStateException(e);
             }
         });
-        InteropFixture.until("a producer is blocked", () -> !broker.address(queue).waiting().isEmpty());
+        InteropFixture.until("a producer is blocked", () -> !broker.address(queue).blockedProducers().isEmpty());
         assertThat(stored()).isEqualTo(2 * THRESHOLD);
         assertThat(sending).isNotDone();
 

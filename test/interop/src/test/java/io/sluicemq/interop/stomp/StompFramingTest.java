@@ -223,7 +223,7 @@ class StompFramingTest extends StompTestBase {
         client.call("ACK", "id", expect(client, "free", "other").header("ack"));
         lab.awaitParked(3);
         assertThat(receipts.subList(2, 5)).noneMatch(CompletableFuture::isDone);
-        assertThat(lab.address(full).waiting()).singleElement().asString().contains("STOMP producer");
+        assertThat(lab.address(full).blockedProducers()).singleElement().asString().contains("STOMP producer");
         client.subscribe("full", "/queue/" + full);
         expect(client, "full", InteropFixture.numbers(1, 5));
         client.await(receipts.getLast());

@@ -2,8 +2,8 @@ package io.sluicemq.campaign.full;
 
 import com.rabbitmq.client.Channel;
 import com.rabbitmq.client.Connection;
+import io.sluicemq.api.admin.AddressView;
 import io.sluicemq.api.admin.Counter;
-import io.sluicemq.broker.capacity.AddressState;
 import io.sluicemq.broker.metrics.BrokerCounters;
 import io.sluicemq.broker.settings.AddressFullPolicy;
 import io.sluicemq.campaign.EmbeddedBroker;
@@ -46,10 +46,10 @@ final class LimitEnforcementScenario {
                 publishers.add(FullSpeedPublisher.start(broker, queue, BODY_BYTES, mode));
             }
             ConditionPoller.await("all producers are blocked", () -> {
-                AddressState state = broker.address(queue);
-                return state.waiting().size() == connections && isStalled(queue, publishers);
+                AddressView state = broker.address(queue);
+                return state.blockedProducers().size() == connections && isStalled(queue, publishers);
             });
-            AddressState state = broker.address(queue);
+            AddressView state = broker.address(queue);
             BrokerCounters counters = broker.counters();
             out.printf("%d connections x %d bytes, limit %,d, %s: peak %,d bytes, %,d parked (%,d per connection)%n",
                     connections, BODY_BYTES, LIMIT, mode.name().toLowerCase(java.util.Locale.ROOT),

@@ -1,6 +1,6 @@
 package io.sluicemq.campaign.full;
 
-import io.sluicemq.broker.capacity.AddressState;
+import io.sluicemq.api.admin.AddressView;
 import io.sluicemq.broker.settings.AddressFullPolicy;
 import io.sluicemq.campaign.EmbeddedBroker;
 import io.sluicemq.campaign.full.JmsPublisher.Mode;
@@ -57,7 +57,7 @@ final class SessionIsolationScenario {
                 publishers.add(blocked);
                 ConditionPoller.await("the producer is blocked", () -> {
                     long before = blocked.sent();
-                    return before > 0 && !broker.address("full").waiting().isEmpty() && before == blocked.sent();
+                    return before > 0 && !broker.address("full").blockedProducers().isEmpty() && before == blocked.sent();
                 });
             }
             AtomicLong taken = new AtomicLong();
@@ -67,7 +67,7 @@ final class SessionIsolationScenario {
             publishers.add(JmsPublisher.start(connection, "free", BODY_BYTES, mode));
             double rate = rates.measure(taken);
             if (withFull) {
-                AddressState state = broker.address("full");
+                AddressView state = broker.address("full");
                 peakBytes = Math.max(peakBytes, state.peakBytes());
                 peakParked = Math.max(peakParked, broker.counters().parkedMessages());
             }
