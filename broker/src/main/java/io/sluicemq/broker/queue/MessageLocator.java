@@ -9,7 +9,6 @@ import io.sluicemq.api.message.RemovalReason;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.queue.entry.QueueEntry;
 import io.sluicemq.broker.queue.index.PagedIndex;
-import io.sluicemq.broker.queue.index.ResidentMessageList;
 import io.sluicemq.broker.queue.index.ScheduledMessage;
 import io.sluicemq.broker.queue.pending.DeadLetterBacklog;
 import io.sluicemq.broker.settings.DeferralQueue;
@@ -209,12 +208,7 @@ final class MessageLocator {
     private boolean addReady(Collection<Candidate> out, int max) {
         for (int i = 0; i < max && last.major < endSequences.length; i++) {
             int level = (int) (endSequences.length - 1 - last.major);
-            long from = last.minor + 1;
-            long sequence = Math.min(
-                    queue.ready.residents(level) instanceof ResidentMessageList list
-                            ? list.firstFrom(from)
-                            : Long.MAX_VALUE,
-                    queue.ready.hasPaged(level) ? queue.ready.paged(level).firstFrom(from) : Long.MAX_VALUE);
+            long sequence = queue.ready.firstFrom(level, last.minor + 1);
             last = sequence < endSequences[level] ? keyOf(level, sequence) : new Key(last.major + 1, -1);
             if (last.minor >= 0) {
                 out.add(ready(last));
@@ -289,7 +283,7 @@ final class MessageLocator {
     }
 
     private @Nullable Location locateReady(int level, long sequence) {
-        if (!queue.ready.hasPaged(level) || !queue.ready.paged(level).contains(sequence)) {
+        if (!queue.ready.isPaged(level, sequence)) {
             return queue.ready.find(level, sequence) instanceof QueueEntry entry ? locate(entry, readyState()) : null;
         }
         PagedIndex index = queue.ready.paged(level);

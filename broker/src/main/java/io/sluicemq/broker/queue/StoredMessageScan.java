@@ -13,7 +13,6 @@ import io.sluicemq.broker.capacity.TopicRing;
 import io.sluicemq.broker.queue.context.QueueJournal;
 import io.sluicemq.broker.queue.entry.QueueEntry;
 import io.sluicemq.broker.queue.index.PagedIndex;
-import io.sluicemq.broker.queue.index.ResidentMessageList;
 import io.sluicemq.broker.queue.index.ScheduledMessage;
 import java.io.IOException;
 import java.util.ArrayDeque;
@@ -110,9 +109,7 @@ final class StoredMessageScan implements QueueJournal.MessageReadCallback {
     }
 
     private void visitReady(int level, long from, long end) {
-        long sequence = Math.min(
-                queue.ready.residents(level) instanceof ResidentMessageList list ? list.firstFrom(from) : end,
-                queue.ready.hasPaged(level) ? queue.ready.paged(level).firstFrom(from) : end);
+        long sequence = queue.ready.firstFrom(level, from);
         if (sequence < end) {
             visits.addFirst(() -> visitReady(level, sequence + 1, end));
             visit(level, sequence, null);
@@ -154,7 +151,7 @@ final class StoredMessageScan implements QueueJournal.MessageReadCallback {
             addToRing(entry.message, entry.message.charge(), level, sequence, entry.position);
             return;
         }
-        if (!queue.ready.hasPaged(level) || !queue.ready.paged(level).contains(sequence)) {
+        if (!queue.ready.isPaged(level, sequence)) {
             return;
         }
         PagedIndex index = queue.ready.paged(level);

@@ -160,7 +160,7 @@ final class SelectorScanner {
             if (entry != null && accepts.test(consumer, entry)) {
                 return entry;
             }
-            if (entry == null && ready.hasPaged(level) && ready.paged(level).contains(sequence)) {
+            if (entry == null && ready.isPaged(level, sequence)) {
                 awaitRead(consumer, level);
                 return null;
             }
@@ -342,7 +342,7 @@ final class SelectorScanner {
                     break;
                 }
                 Message read = wasRead ? messages.get(next++) : null;
-                if (ready.hasPaged(level) && ready.paged(level).contains(sequences[i])) {
+                if (ready.isPaged(level, sequences[i])) {
                     PagedIndex index = ready.paged(level);
                     Message message = index.message(sequences[i]) instanceof Message pinned ? pinned : read;
                     if (message == null) {
@@ -418,10 +418,7 @@ final class SelectorScanner {
 
         private boolean failedRecordHasNotMoved() {
             return offered < count
-                    && ready.hasPaged(level)
-                    && ready.paged(level).contains(sequences[offered])
-                    && PagedIndex.position(ready.paged(level).location(sequences[offered]))
-                            == positions[messages.size()];
+                    && ready.isPagedAt(level, sequences[offered], positions[messages.size()]);
         }
     }
 }

@@ -178,11 +178,8 @@ public final class LastValueIndex {
     }
 
     private boolean isReady(Value value) {
-        return isPaged(value.level, value.sequence) || queue.ready.find(value.level, value.sequence) != null;
-    }
-
-    private boolean isPaged(int level, long sequence) {
-        return queue.ready.hasPaged(level) && queue.ready.paged(level).contains(sequence);
+        return queue.ready.isPaged(value.level, value.sequence)
+                || queue.ready.find(value.level, value.sequence) != null;
     }
 
     private void index(Message message, int level, long sequence, long location, boolean newest) {
@@ -220,7 +217,7 @@ public final class LastValueIndex {
     }
 
     private void remove(Value value) {
-        if (isPaged(value.level, value.sequence)) {
+        if (queue.ready.isPaged(value.level, value.sequence)) {
             pager.remover().drop(value.level, value.sequence, RemovalReason.REPLACED);
         } else {
             queue.dequeue.discard(requireNonNull(queue.ready.find(value.level, value.sequence)),
@@ -242,7 +239,7 @@ public final class LastValueIndex {
             long bytes = 0;
             for (; next < range.from + sequences.length && (bytes == 0 || bytes < pager.scanBytes()); next++) {
                 PagedIndex paged = queue.ready.findPaged(level);
-                if (paged == null || !isPaged(level, next)) {
+                if (paged == null || !queue.ready.isPaged(level, next)) {
                     if (queue.ready.find(level, next) instanceof QueueEntry entry) {
                         index(entry.message, level, next, entry.position, false);
                     }
@@ -275,8 +272,7 @@ public final class LastValueIndex {
                 next = sequences[read];
                 // A read also fails if the message was removed, or moved by compaction.
                 if (failure != null
-                        && isPaged(level, next)
-                        && PagedIndex.position(queue.ready.paged(level).location(next)) == positions[read]) {
+                        && queue.ready.isPagedAt(level, next, positions[read])) {
                     pager.onReadFailed(level, next, failure);
                 }
             }

@@ -183,7 +183,7 @@ public final class OverflowPolicyHandler {
         long before = queue.ready.sizeBytes();
         if (queue.ready.find(level, sequence) instanceof QueueEntry entry) {
             queue.dequeue.discard(entry, RemovalReason.RING);
-        } else if (queue.ready.hasPaged(level) && queue.ready.paged(level).contains(sequence)) {
+        } else if (queue.ready.isPaged(level, sequence)) {
             pager.remover().drop(level, sequence, RemovalReason.RING);
         } else {
             return;

@@ -66,15 +66,14 @@ final class RetainedSearch implements QueueJournal.MessageReadCallback {
 
     /** Returns the memory that the message needs. */
     private long add(String topic, long sequence) {
-        PagedIndex index = queue.ready.findPaged(0);
-        boolean isPaged = index != null && queue.ready.hasPaged(0) && index.contains(sequence);
-        Message message = index != null && isPaged
+        PagedIndex index = queue.ready.isPaged(0, sequence) ? queue.ready.paged(0) : null;
+        Message message = index != null
                 ? index.message(sequence)
                 : queue.ready.find(0, sequence) instanceof QueueEntry entry ? entry.message : null;
         if (message != null) {
             onMessage(message);
             return message.memoryBytes();
-        } else if (index != null && isPaged) {
+        } else if (index != null) {
             paged.add(new Paged(topic, sequence, PagedIndex.position(index.location(sequence))));
             return index.bytesToRead(sequence, sequence);
         }
@@ -100,8 +99,7 @@ final class RetainedSearch implements QueueJournal.MessageReadCallback {
             while (!messages.isEmpty() && messages.getLast().routingKey().compareTo(unread.topic()) > 0) {
                 messages.removeLast().releaseBody();
             }
-            if (failure != null && queue.ready.hasPaged(0) && queue.ready.paged(0).contains(unread.sequence())
-                    && PagedIndex.position(queue.ready.paged(0).location(unread.sequence())) == unread.position()) {
+            if (failure != null && queue.ready.isPagedAt(0, unread.sequence(), unread.position())) {
                 pager.onReadFailed(0, unread.sequence(), failure);
             }
         }

@@ -139,6 +139,22 @@ public final class ReadyMessages {
         return indexes[level] != null && !indexes[level].isEmpty();
     }
 
+    public boolean isPaged(int level, long sequence) {
+        return hasPaged(level) && paged(level).contains(sequence);
+    }
+
+    /** Whether the message is still paged at this journal position. A removal or compaction makes a read of it fail. */
+    public boolean isPagedAt(int level, long sequence, long position) {
+        return isPaged(level, sequence) && PagedIndex.position(paged(level).location(sequence)) == position;
+    }
+
+    /** The lowest sequence of a resident or paged message from {@code from} on; {@code Long.MAX_VALUE} if there is none. */
+    public long firstFrom(int level, long from) {
+        return Math.min(
+                residents(level) instanceof ResidentMessageList list ? list.firstFrom(from) : Long.MAX_VALUE,
+                hasPaged(level) ? paged(level).firstFrom(from) : Long.MAX_VALUE);
+    }
+
     public int resident(int level) {
         return levels[level] == null ? 0 : levels[level].size();
     }
