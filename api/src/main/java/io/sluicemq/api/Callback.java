@@ -36,4 +36,12 @@ public interface Callback<T extends @Nullable Object> {
     static Callback<@Nullable Void> always(Runnable action) {
         return then(action, error -> action.run());
     }
+
+    /** Fails the callback if there is an error, and returns whether it did. */
+    static boolean rejectIf(@Nullable BrokerError error, Callback<?> callback) {
+        if (error != null) {
+            callback.onFailure(error);
+        }
+        return error != null;
+    }
 }

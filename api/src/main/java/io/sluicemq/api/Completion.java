@@ -76,6 +76,15 @@ public abstract class Completion implements Runnable {
         });
     }
 
+    /** Completes a pending step from the loop {@code caller}: with the error, or successfully if it is null. */
+    public final void finish(Loop caller, @Nullable BrokerError error) {
+        if (error == null) {
+            succeed(caller);
+        } else {
+            fail(caller, error);
+        }
+    }
+
     /** Lets event loops use the completion itself as a task, without allocating. Call {@link #succeed} instead. */
     @Override
     public final void run() {

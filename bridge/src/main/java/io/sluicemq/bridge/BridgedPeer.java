@@ -22,6 +22,7 @@ import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
 import io.sluicemq.base.LogEvent;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
+import io.sluicemq.base.OneShotTimer;
 import io.sluicemq.protocol.amqp10.codec.Amqp10Exception;
 import io.sluicemq.protocol.amqp10.peer.PeerConnection;
 import io.sluicemq.protocol.amqp10.peer.PeerLink;
@@ -92,7 +93,7 @@ final class BridgedPeer implements PeerConnection.Handler, RunningEntry {
     private final Listener listener;
     private final BridgedQueueNames names;
     private final ConnectionLogger log;
-    private final BridgeTimer drainTimeout;
+    private final OneShotTimer drainTimeout;
     private final SharedReceiveWindow window = new SharedReceiveWindow();
     private final TopicRoutes topics = new TopicRoutes(this);
     private final Map<RouteKey, QueueRoute> routes = new LinkedHashMap<>();
@@ -133,7 +134,7 @@ final class BridgedPeer implements PeerConnection.Handler, RunningEntry {
         this.names = new BridgedQueueNames(entry);
         this.log = new ConnectionLogger(loop, entry.label() + " with " + address, LOG,
                 (event, format, arguments) -> event.log(LOG, format, arguments));
-        this.drainTimeout = new BridgeTimer(loop);
+        this.drainTimeout = new OneShotTimer(loop);
     }
 
     // ---- state shared with routes and links

@@ -2,6 +2,7 @@ package io.sluicemq.bridge;
 
 import io.sluicemq.api.message.Message;
 import io.sluicemq.base.LoopOwned;
+import io.sluicemq.base.OneShotTimer;
 import io.sluicemq.protocol.amqp10.message.StoredMessageCodec.Content;
 import java.util.LinkedHashMap;
 import java.util.SequencedMap;
@@ -35,7 +36,7 @@ final class ContentCache {
     private static final long IDLE_NANOS = TimeUnit.SECONDS.toNanos(10);
 
     private final BridgedPeer peer;
-    private final BridgeTimer idle;
+    private final OneShotTimer idle;
     private final long maxBytes;
     /** Oldest first. An array equals only itself, and the queues of a message share its body. */
     private final SequencedMap<byte[], Long> sent = new LinkedHashMap<>();
@@ -46,7 +47,7 @@ final class ContentCache {
 
     ContentCache(BridgedPeer peer) {
         this.peer = peer;
-        this.idle = new BridgeTimer(peer.loop());
+        this.idle = new OneShotTimer(peer.loop());
         this.maxBytes =
                 Math.min(MAX_BYTES, MAX_TOTAL_BYTES / Math.max(1, peer.engine().shards().list().peers().size()));
     }

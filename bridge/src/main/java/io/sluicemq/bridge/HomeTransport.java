@@ -3,11 +3,11 @@ package io.sluicemq.bridge;
 import static java.util.Objects.requireNonNull;
 
 import io.sluicemq.api.Callback;
-import io.sluicemq.api.Completion;
 import io.sluicemq.api.bridge.BridgeQueueSpec;
 import io.sluicemq.api.bridge.HomeChannel;
 import io.sluicemq.api.consumer.ConsumerHandle;
 import io.sluicemq.api.consumer.Delivery;
+import io.sluicemq.api.consumer.PresettledDelivery;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.protocol.amqp10.message.Amqp10MessageEncoder;
@@ -115,7 +115,7 @@ final class HomeTransport implements HomeChannel.Transport {
             sender = new CopySender();
             peer.connection().attach(attach(Role.SENDER).setInitialDeliveryCount(0), sender);
         }
-        sender.unsent.add(new CopyDelivery(copy, expiresAtMillis));
+        sender.unsent.add(new PresettledDelivery(copy, expiresAtMillis));
         sender.sendPermitted();
     }
 
@@ -132,53 +132,10 @@ final class HomeTransport implements HomeChannel.Transport {
                 .setTarget(new Target().setAddress(ADDRESS));
     }
 
-    private record CopyDelivery(Message message, long expiresAtMillis) implements Delivery {
-
-        @Override
-        public String queue() {
-            return "";
-        }
-
-        @Override
-        public boolean redelivered() {
-            return false;
-        }
-
-        @Override
-        public int deliveryCount() {
-            return 0;
-        }
-
-        @Override
-        public boolean reportsDeliveryCount() {
-            return false;
-        }
-
-        @Override
-        public boolean settled() {
-            return true;
-        }
-
-        @Override
-        public long remaining() {
-            return 0;
-        }
-
-        @Override
-        public int windowBytes() {
-            return message.sizeBytes();
-        }
-
-        @Override
-        public void settle(Outcome outcome, @Nullable Completion completion) {
-            throw new IllegalStateException("a copy is pre-settled");
-        }
-    }
-
     /** The link's handler, and the source of deliveries whose limit the link sets. */
     private final class CopySender implements PeerSender.Handler, ConsumerHandle {
 
-        private final ArrayDeque<CopyDelivery> unsent = new ArrayDeque<>();
+        private final ArrayDeque<PresettledDelivery> unsent = new ArrayDeque<>();
         private @Nullable PeerSender link;
         private long limit;
         private long sent;

@@ -14,6 +14,7 @@ import io.sluicemq.api.transport.TransportConnection;
 import io.sluicemq.base.LogEvent;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
+import io.sluicemq.base.OneShotTimer;
 import io.sluicemq.protocol.amqp10.OutboundLogin;
 import java.util.HashSet;
 import java.util.List;
@@ -41,7 +42,7 @@ final class PeerDialer implements RunningEntry, OutboundConnector.ConnectHandler
     private final Loop loop;
     private final UserPrincipal user;
     private final RetryBackoff backoff;
-    private final BridgeTimer timer;
+    private final OneShotTimer timer;
     private final BridgeBlockRecorder blocks;
     private final Set<String> logged = new HashSet<>();
     private int urlIndex;
@@ -66,7 +67,7 @@ final class PeerDialer implements RunningEntry, OutboundConnector.ConnectHandler
                 UserPrincipal.named(entry.isShard() ? ShardNetwork.USER : entry.label(), UserAccess.ALL.withLink(true));
         this.backoff = new RetryBackoff(
                 entry.maxRetryInterval(), engine.environment().jitterSeed() + entry.name().hashCode());
-        this.timer = new BridgeTimer(loop);
+        this.timer = new OneShotTimer(loop);
         this.blocks = new BridgeBlockRecorder(
                 engine.environment().broker().blockingEpisodes(loop),
                 new Subject(config.virtualHost(), entry.policy().mode().kind(), entry.name()));

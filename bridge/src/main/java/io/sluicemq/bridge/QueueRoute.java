@@ -6,6 +6,7 @@ import io.sluicemq.api.bridge.BridgeStatus;
 import io.sluicemq.api.bridge.QueueDemand;
 import io.sluicemq.base.LogEvent;
 import io.sluicemq.base.LoopOwned;
+import io.sluicemq.base.OneShotTimer;
 import java.util.ArrayDeque;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
@@ -35,9 +36,9 @@ final class QueueRoute {
     private final boolean outgoing;
     private final @Nullable BridgeQueueSpec linkQueue;
     private final RetryBackoff backoff;
-    private final BridgeTimer retry;
-    private final BridgeTimer recovery;
-    private final BridgeTimer expiry;
+    private final OneShotTimer retry;
+    private final OneShotTimer recovery;
+    private final OneShotTimer expiry;
     /** Links that the peer has attached and that wait for the active one to end. */
     private final ArrayDeque<RouteLink> waiting = new ArrayDeque<>(0);
     private @Nullable RouteLink link;
@@ -65,9 +66,9 @@ final class QueueRoute {
         this.outgoing = outgoing;
         this.backoff =
                 new RetryBackoff(peer.entry().maxRetryInterval(), peer.environment().jitterSeed() + queue.hashCode());
-        this.retry = new BridgeTimer(peer.loop());
-        this.recovery = new BridgeTimer(peer.loop());
-        this.expiry = new BridgeTimer(peer.loop());
+        this.retry = new OneShotTimer(peer.loop());
+        this.recovery = new OneShotTimer(peer.loop());
+        this.expiry = new OneShotTimer(peer.loop());
         this.sinceMillis = peer.loop().currentTimeMillis();
     }
 

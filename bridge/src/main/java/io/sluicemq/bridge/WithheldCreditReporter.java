@@ -2,6 +2,7 @@ package io.sluicemq.bridge;
 
 import io.sluicemq.api.bridge.BridgeState;
 import io.sluicemq.base.LoopOwned;
+import io.sluicemq.base.OneShotTimer;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Supplier;
@@ -26,7 +27,7 @@ final class WithheldCreditReporter {
     private final Supplier<BridgeState> state;
     private final Supplier<String> blockedOn;
     private final Runnable onChanged;
-    private final BridgeTimer timer;
+    private final OneShotTimer timer;
     private BridgeState reported = BridgeState.FLOWING;
     private List<String> reasons = List.of();
     private boolean describing;
@@ -39,7 +40,7 @@ final class WithheldCreditReporter {
         this.state = state;
         this.blockedOn = blockedOn;
         this.onChanged = onChanged;
-        this.timer = new BridgeTimer(peer.loop());
+        this.timer = new OneShotTimer(peer.loop());
     }
 
     void update() {

@@ -1,5 +1,7 @@
 package io.sluicemq.broker.address;
 
+import static io.sluicemq.api.Callback.rejectIf;
+
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.BrokerError.Kind;
 import io.sluicemq.api.Callback;
@@ -282,13 +284,6 @@ final class AddressResolver {
 
     private boolean rejectIfDenied(String exchange, @Nullable String key, Callback<?> callback) {
         return rejectIf(session.producers().checkPublishAccess(exchange, key), callback);
-    }
-
-    private static boolean rejectIf(@Nullable BrokerError error, Callback<?> callback) {
-        if (error != null) {
-            callback.onFailure(error);
-        }
-        return error != null;
     }
 
     /** A queue that an earlier version created with such a name stays usable. */

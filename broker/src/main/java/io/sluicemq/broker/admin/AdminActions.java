@@ -20,10 +20,8 @@ import io.sluicemq.base.Loop;
 import io.sluicemq.broker.eventloop.LoopContext;
 import io.sluicemq.broker.eventloop.RoutingResult;
 import io.sluicemq.broker.session.ServerSession;
-import io.sluicemq.broker.session.SessionTopology;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
-import java.util.function.BiConsumer;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
@@ -131,12 +129,6 @@ record AdminActions(Broker engine, LoopContext[] contexts, AdminMessageFactory m
         public void onResourceAlarmCleared() {
             alarm = null;
         }
-    }
-
-    <T extends @Nullable Object> CompletableFuture<T> runAs(AdminCaller actor, String virtualHost,
-            BiConsumer<SessionTopology, Callback<T>> operation) {
-        return begin(actor, virtualHost,
-                action -> operation.accept(action.session().topology(), action.then(action::done)));
     }
 
     <T extends @Nullable Object> CompletableFuture<T> begin(

@@ -1,6 +1,7 @@
 package io.sluicemq.broker.admin;
 
 import io.sluicemq.api.BrokerError;
+import io.sluicemq.api.Callback;
 import io.sluicemq.api.admin.AddressDescriptor;
 import io.sluicemq.api.admin.AddressView;
 import io.sluicemq.api.admin.AdminCaller;
@@ -61,6 +62,7 @@ import io.sluicemq.broker.routing.Address;
 import io.sluicemq.broker.routing.Binding;
 import io.sluicemq.broker.routing.RoutingTable;
 import io.sluicemq.broker.session.SessionRegistry;
+import io.sluicemq.broker.session.SessionTopology;
 import io.sluicemq.broker.settings.AddressLimits;
 import io.sluicemq.broker.vhost.DeclarationPlan;
 import io.sluicemq.broker.vhost.VirtualHost;
@@ -73,6 +75,7 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.BiConsumer;
 import java.util.function.BiFunction;
 import java.util.function.Consumer;
 import java.util.function.Function;
@@ -427,60 +430,58 @@ public final class EngineAdmin implements BrokerAdmin {
 
     @Override
     public CompletableFuture<QueueStatus> declareQueue(AdminCaller actor, String virtualHost, QueueSpec spec) {
-        return audited(actor, virtualHost, spec.name(), "declared the queue",
-                actions.runAs(actor, virtualHost, (topology, callback) -> topology.declareQueue(spec, callback)));
+        return change(actor, virtualHost, spec.name(), "declared the queue",
+                (topology, callback) -> topology.declareQueue(spec, callback));
     }
 
     @Override
     public CompletableFuture<Long> deleteQueue(
             AdminCaller actor, String virtualHost, String name, boolean ifUnused, boolean ifEmpty) {
-        return audited(actor, virtualHost, name, "deleted the queue",
-                actions.runAs(actor, virtualHost,
-                        (topology, callback) -> topology.deleteQueue(name, ifUnused, ifEmpty, callback)));
+        return change(actor, virtualHost, name, "deleted the queue",
+                (topology, callback) -> topology.deleteQueue(name, ifUnused, ifEmpty, callback));
     }
 
     @Override
     public CompletableFuture<Long> purge(AdminCaller actor, String virtualHost, String queue) {
-        return audited(actor, virtualHost, queue, "purged the queue",
-                actions.runAs(actor, virtualHost, (topology, callback) -> topology.purgeQueue(queue, callback)));
+        return change(actor, virtualHost, queue, "purged the queue",
+                (topology, callback) -> topology.purgeQueue(queue, callback));
     }
 
     @Override
     public CompletableFuture<@Nullable Void> declareAddress(AdminCaller actor, String virtualHost, AddressSpec spec) {
-        return audited(actor, virtualHost, spec.name(), "declared the address",
-                actions.runAs(actor, virtualHost, (topology, callback) -> topology.declareAddress(spec, callback)));
+        return change(actor, virtualHost, spec.name(), "declared the address",
+                (topology, callback) -> topology.declareAddress(spec, callback));
     }
 
     @Override
     public CompletableFuture<@Nullable Void> deleteAddress(AdminCaller actor, String virtualHost, String name) {
-        return audited(actor, virtualHost, name, "deleted the address",
-                actions.runAs(actor, virtualHost, (topology, callback) -> topology.deleteAddress(name, callback)));
+        return change(actor, virtualHost, name, "deleted the address",
+                (topology, callback) -> topology.deleteAddress(name, callback));
     }
 
     @Override
     public CompletableFuture<@Nullable Void> declareExchange(AdminCaller actor, String virtualHost, ExchangeSpec spec) {
-        return audited(actor, virtualHost, spec.name(), "declared the exchange",
-                actions.runAs(actor, virtualHost, (topology, callback) -> topology.declareExchange(spec, callback)));
+        return change(actor, virtualHost, spec.name(), "declared the exchange",
+                (topology, callback) -> topology.declareExchange(spec, callback));
     }
 
     @Override
     public CompletableFuture<@Nullable Void> deleteExchange(AdminCaller actor, String virtualHost, String name,
             boolean ifUnused) {
-        return audited(actor, virtualHost, name, "deleted the exchange",
-                actions.runAs(actor, virtualHost,
-                        (topology, callback) -> topology.deleteExchange(name, ifUnused, callback)));
+        return change(actor, virtualHost, name, "deleted the exchange",
+                (topology, callback) -> topology.deleteExchange(name, ifUnused, callback));
     }
 
     @Override
     public CompletableFuture<@Nullable Void> bind(AdminCaller actor, String virtualHost, BindingSpec binding) {
-        return audited(actor, virtualHost, binding.destination(), "bound to exchange '" + binding.source() + "'",
-                actions.runAs(actor, virtualHost, (topology, callback) -> topology.bind(binding, callback)));
+        return change(actor, virtualHost, binding.destination(), "bound to exchange '" + binding.source() + "'",
+                (topology, callback) -> topology.bind(binding, callback));
     }
 
     @Override
     public CompletableFuture<@Nullable Void> unbind(AdminCaller actor, String virtualHost, BindingSpec binding) {
-        return audited(actor, virtualHost, binding.destination(), "unbound from exchange '" + binding.source() + "'",
-                actions.runAs(actor, virtualHost, (topology, callback) -> topology.unbind(binding, callback)));
+        return change(actor, virtualHost, binding.destination(), "unbound from exchange '" + binding.source() + "'",
+                (topology, callback) -> topology.unbind(binding, callback));
     }
 
     @Override
@@ -565,9 +566,8 @@ public final class EngineAdmin implements BrokerAdmin {
     @Override
     public CompletableFuture<@Nullable Void> pause(AdminCaller actor, String virtualHost, String queue,
             boolean paused) {
-        return audited(actor, virtualHost, queue, paused ? "paused the queue" : "resumed the queue",
-                actions.runAs(actor, virtualHost,
-                        (topology, callback) -> topology.pauseQueue(queue, paused, callback)));
+        return change(actor, virtualHost, queue, paused ? "paused the queue" : "resumed the queue",
+                (topology, callback) -> topology.pauseQueue(queue, paused, callback));
     }
 
     @Override
@@ -582,6 +582,15 @@ public final class EngineAdmin implements BrokerAdmin {
             }
             return closed;
         });
+    }
+
+    /** Runs a topology operation in a session of the caller, and audits it if it succeeds. */
+    private <T extends @Nullable Object> CompletableFuture<T> change(
+            AdminCaller actor, String virtualHost, String subject, String description,
+            BiConsumer<SessionTopology, Callback<T>> operation) {
+        return audited(actor, virtualHost, subject, description, actions.<T>begin(
+                actor, virtualHost,
+                action -> operation.accept(action.session().topology(), action.<T>then(action::done))));
     }
 
     /** Records an event and an audit log line if the action succeeds, before its caller can see the result. */

@@ -30,11 +30,7 @@ record RetainedReceiver(BridgeSession session) implements InboundStream {
         completion.addPending();
         Completion stored = Completion.of(session.loop(), error -> {
             // The queue has counted a topic over the limit as dropped. Sending it again would block all later ones.
-            if (error == null || error instanceof BrokerError.LimitReached) {
-                completion.succeed(session.loop());
-            } else {
-                completion.fail(session.loop(), error);
-            }
+            completion.finish(session.loop(), error instanceof BrokerError.LimitReached ? null : error);
         });
         session.retained().put(message, stored);
         stored.seal();

@@ -273,7 +273,7 @@ public final class CheckpointCoordinator {
         List<ByteBuffer> chunks = new ArrayList<>();
         chunks.add(chunk(1 + Long.BYTES).put(CheckpointChunkType.HIGHEST_QUEUE).putLong(host.highestQueueId()).flip());
         ByteBuffer chunk = null;
-        for (TopologyRecord record : host.topology().durableRecords()) {
+        for (TopologyRecord record : host.persistence().durableRecords()) {
             byte[] bytes = record.encode();
             if (chunk != null && chunk.remaining() < Integer.BYTES + bytes.length) {
                 chunks.add(chunk.flip());

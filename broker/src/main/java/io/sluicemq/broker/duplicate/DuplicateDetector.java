@@ -91,21 +91,14 @@ public final class DuplicateDetector {
         }
         if (completion != null) {
             var _ = original.thenAccept(
-                    stored -> context.loop.execute(() -> finish(completion, stored ? null : originalRejected())));
+                    stored -> context.loop
+                            .execute(() -> completion.finish(context.loop, stored ? null : originalRejected())));
         }
         return null;
     }
 
     static BrokerError originalRejected() {
         return new BrokerError.Unavailable("a concurrent publish with the same duplicate ID was rejected");
-    }
-
-    private void finish(Completion completion, @Nullable BrokerError error) {
-        if (error == null) {
-            completion.succeed(context.loop);
-        } else {
-            completion.fail(context.loop, error);
-        }
     }
 
     /** Holds the claim until the message is durable and enqueued. */
@@ -169,7 +162,7 @@ public final class DuplicateDetector {
         private void release(@Nullable BrokerError error) {
             cache.release(id, error == null);
             if (completion != null) {
-                finish(completion, error);
+                completion.finish(context.loop, error);
             }
         }
     }

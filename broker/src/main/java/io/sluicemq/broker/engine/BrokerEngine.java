@@ -305,7 +305,8 @@ public final class BrokerEngine implements BridgeBroker {
             }));
         }
         Map<VirtualHost, List<QueueProxy>> queues = new LinkedHashMap<>();
-        hosts.forEach((name, host) -> queues.put(host, host.topology().restore(store.recovery().of(name), accounts)));
+        hosts.forEach(
+                (name, host) -> queues.put(host, host.persistence().restore(store.recovery().of(name), accounts)));
         hosts.forEach((name, host) -> store.recovery().marks(name).forEach(host.streamMarks()::restore));
         hosts.forEach((name, host) -> host.clientSessions().restore(store.recovery().sessions(name)));
         store.recovery().duplicateIds().forEach(contexts[0].duplicateIds::restore);

@@ -18,6 +18,7 @@ import io.sluicemq.broker.metrics.LoopCounters;
 import io.sluicemq.broker.metrics.LoopMetrics;
 import io.sluicemq.broker.queue.Queue;
 import io.sluicemq.store.JournalState;
+import io.sluicemq.store.disk.RecordVersion;
 import java.util.HashMap;
 import java.util.LinkedHashSet;
 import java.util.List;
@@ -89,6 +90,11 @@ public final class LoopContext {
         return requireNonNull(journal, "the broker has no journal");
     }
 
+    /** False while a member of the cluster cannot read records of this version. True without a journal. */
+    public boolean supports(RecordVersion version) {
+        return journal == null || journal.canWrite(version);
+    }
+
     /** Runs {@code task} when this loop's changes so far are durable; immediately if there is no journal. */
     public void whenDurable(Runnable task) {
         if (journal == null) {
@@ -123,6 +129,16 @@ public final class LoopContext {
         for (SlicedTask each : slicedTasks) {
             all.addPending();
             each.then(() -> all.succeed(loop));
+        }
+        all.seal();
+    }
+
+    /** Runs the task on this loop once every loop has run the work that this loop has sent to it. */
+    public void afterAllLoops(Runnable task) {
+        Completion all = Completion.of(loop, _ -> task.run());
+        for (Loop other : loops) {
+            all.addPending();
+            loop.send(other, () -> all.succeed(other));
         }
         all.seal();
     }

@@ -92,11 +92,7 @@ public record QueueProxy(Queue queue, LoopContext home, @Nullable String declare
         }
         home.memory.holders().onEnqueued(queue);
         if (completion != null) {
-            if (error == null) {
-                completion.succeed(home.loop);
-            } else {
-                completion.fail(home.loop, error);
-            }
+            completion.finish(home.loop, error);
         }
     }
 

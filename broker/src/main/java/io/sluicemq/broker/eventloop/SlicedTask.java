@@ -1,7 +1,5 @@
 package io.sluicemq.broker.eventloop;
 
-import io.sluicemq.api.Completion;
-import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
 import java.util.ArrayDeque;
 import java.util.List;
@@ -115,19 +113,10 @@ public final class SlicedTask {
             running = !steps.isEmpty();
             if (running) {
                 here.slicedTasks.add(this);
-                continueAfterAllLoops();
+                here.afterAllLoops(() -> here.loop.execute(this::runSlice));
             } else {
                 here.slicedTasks.remove(this);
             }
         }
-    }
-
-    private void continueAfterAllLoops() {
-        Completion all = Completion.of(here.loop, _ -> here.loop.execute(this::runSlice));
-        for (Loop loop : here.loops) {
-            all.addPending();
-            here.loop.send(loop, () -> all.succeed(loop));
-        }
-        all.seal();
     }
 }

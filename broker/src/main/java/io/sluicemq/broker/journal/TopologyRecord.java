@@ -88,6 +88,12 @@ public sealed interface TopologyRecord {
             Map<String, @Nullable Object> arguments)
             implements TopologyRecord {
 
+        public static ExchangeDeclared of(String host, ExchangeSpec spec) {
+            return new ExchangeDeclared(
+                    host, spec.name(), spec.type(), spec.durable(), spec.autoDelete(), spec.internal(),
+                    spec.arguments());
+        }
+
         public ExchangeSpec toSpec() {
             return new ExchangeSpec(name, type, durable, autoDelete, internal, arguments);
         }
@@ -104,6 +110,11 @@ public sealed interface TopologyRecord {
             String routingKey,
             Map<String, @Nullable Object> arguments)
             implements TopologyRecord {
+
+        public static Bound of(String host, BindingSpec spec) {
+            return new Bound(
+                    host, spec.source(), spec.destination(), spec.toExchange(), spec.routingKey(), spec.arguments());
+        }
 
         public BindingSpec toSpec() {
             return new BindingSpec(source, destination, toExchange, routingKey, arguments);

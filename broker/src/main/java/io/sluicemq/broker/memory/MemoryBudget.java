@@ -8,6 +8,7 @@ import io.sluicemq.base.LogEvent;
 import io.sluicemq.base.LogRateLimiter;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
+import io.sluicemq.base.OneShotTimer;
 import io.sluicemq.base.SharedBudget;
 import io.sluicemq.broker.metrics.LoopCounters;
 import io.sluicemq.broker.queue.Queue;
@@ -75,7 +76,7 @@ public final class MemoryBudget {
     private boolean hasLogged;
     /** Alarms raised and cleared without being logged since the last log line. */
     private int suppressed;
-    private Loop.@Nullable Timer logTimer;
+    private final OneShotTimer logTimer;
     private boolean collectingHolders;
 
     public MemoryBudget(long budgetBytes, boolean hasJournal, Loop home) {
@@ -85,6 +86,7 @@ public final class MemoryBudget {
             shared.put(each, new SharedBudget(each.limitBytes(limits)));
         }
         this.home = home;
+        this.logTimer = new OneShotTimer(home);
     }
 
     /** Registers a loop and a live view of its queues. Call before the broker starts. */
@@ -178,9 +180,7 @@ public final class MemoryBudget {
         }
         long now = home.nanoTime();
         if (hasLogged && now - nextLogNanos < 0) {
-            if (logTimer == null) {
-                logTimer = home.schedule(nextLogNanos - now, this::logIfStillActive);
-            }
+            logTimer.start(nextLogNanos - now, this::logIfStillActive);
             return;
         }
         hasLogged = true;
@@ -203,7 +203,6 @@ public final class MemoryBudget {
     }
 
     private void logIfStillActive() {
-        logTimer = null;
         if (blocking && !alarmLogged) {
             logAlarm();
         }

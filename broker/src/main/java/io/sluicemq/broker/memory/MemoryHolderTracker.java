@@ -3,6 +3,7 @@ package io.sluicemq.broker.memory;
 import io.sluicemq.api.admin.ResourceHolderView;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
+import io.sluicemq.base.OneShotTimer;
 import io.sluicemq.broker.queue.Queue;
 import java.util.Collection;
 import java.util.IdentityHashMap;
@@ -12,7 +13,6 @@ import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
-import org.jspecify.annotations.Nullable;
 
 /**
  * During a memory alarm, marks the queues of one loop that exceed their share of the budget, which blocks their
@@ -52,13 +52,14 @@ public final class MemoryHolderTracker {
     private boolean stepsChanged;
     private long scannedShareBytes = Long.MAX_VALUE;
     private boolean alarm;
-    private Loop.@Nullable Timer scanTimer;
+    private final OneShotTimer scanTimer;
     private boolean refreshScheduled;
 
     MemoryHolderTracker(MemoryBudget budget, Loop loop, Collection<Queue> queues, Runnable pageOut) {
         this.pageOut = pageOut;
         this.budget = budget;
         this.loop = loop;
+        this.scanTimer = new OneShotTimer(loop);
         this.queues = queues;
     }
 
@@ -96,10 +97,7 @@ public final class MemoryHolderTracker {
         freeSteps = nowFreeSteps;
         if (alarm != active) {
             alarm = active;
-            if (scanTimer != null) {
-                scanTimer.cancel();
-                scanTimer = null;
-            }
+            scanTimer.cancel();
             scannedShareBytes = Long.MAX_VALUE;
             deadLetteredBytes.keySet().forEach(queue -> queue.alarm().deadLetterTarget(null));
             deadLetteredBytes.clear();
@@ -109,8 +107,8 @@ public final class MemoryHolderTracker {
     }
 
     void onUsageChanged() {
-        if (alarm && scanTimer == null) {
-            scanTimer = loop.schedule(SCAN_DELAY_NANOS + SCAN_DELAY_NANOS_PER_QUEUE * queues.size(), this::scan);
+        if (alarm && !scanTimer.isPending()) {
+            scanTimer.start(SCAN_DELAY_NANOS + SCAN_DELAY_NANOS_PER_QUEUE * queues.size(), this::scan);
         }
     }
 
@@ -149,7 +147,6 @@ public final class MemoryHolderTracker {
     }
 
     private void scan() {
-        scanTimer = null;
         long share = shareBytes();
         markQueues(share);
         if (share < scannedShareBytes) {

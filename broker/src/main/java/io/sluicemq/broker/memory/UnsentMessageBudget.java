@@ -6,6 +6,7 @@ import io.sluicemq.api.admin.Counter;
 import io.sluicemq.api.session.OutputHold;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
+import io.sluicemq.base.OneShotTimer;
 import io.sluicemq.broker.metrics.LoopCounters;
 import java.util.ArrayDeque;
 import java.util.IdentityHashMap;
@@ -78,12 +79,13 @@ public final class UnsentMessageBudget {
     private final SizeClass huge;
     private final Map<byte[], HeldContent> contents = new IdentityHashMap<>();
     private final Set<Hold> holds = new LinkedHashSet<>();
-    private boolean timerSet;
+    private final OneShotTimer timer;
 
     UnsentMessageBudget(LoopMemoryTracker memory, LoopCounters counters) {
         this.memory = memory;
         this.counters = counters;
         this.home = memory.loop;
+        this.timer = new OneShotTimer(home);
         this.moderate = new SizeClass(memory.budget().limits().unsentModerateBytes());
         this.huge = new SizeClass(memory.budget().limits().unsentHugeBytes());
     }
@@ -167,9 +169,8 @@ public final class UnsentMessageBudget {
         if (!memory.budget().isExceededByLargeMessages()) {
             startReads(huge);
         }
-        if (!timerSet && (isContended(moderate) || isContended(huge))) {
-            timerSet = true;
-            home.schedule(CHECK_INTERVAL_NANOS, this::onTimeout);
+        if (!timer.isPending() && (isContended(moderate) || isContended(huge))) {
+            timer.start(CHECK_INTERVAL_NANOS, this::onTimeout);
         }
     }
 
@@ -189,7 +190,6 @@ public final class UnsentMessageBudget {
     }
 
     private void onTimeout() {
-        timerSet = false;
         checkReceivers();
         if (!huge.waiting.isEmpty() && ++huge.checksWithoutRead >= MAX_PAGE_OUT_CHECKS) {
             startReads(huge); // on a full disk, only consumption frees memory

@@ -219,7 +219,7 @@ public final class RoutingTable<Q> {
 
     /** Returns whether every virtual host has this exchange. */
     public static boolean isPredeclared(String exchange) {
-        return PREDECLARED.stream().anyMatch(each -> each.name().equals(exchange));
+        return PREDECLARED_NAMES.contains(exchange);
     }
 
     /** Returns an unordered copy. */

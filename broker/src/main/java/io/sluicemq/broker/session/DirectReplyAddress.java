@@ -1,15 +1,14 @@
 package io.sluicemq.broker.session;
 
-import io.sluicemq.api.Completion;
 import io.sluicemq.api.admin.Counter;
 import io.sluicemq.api.consumer.ConsumerOperations.ReplyAddress;
 import io.sluicemq.api.consumer.ConsumerTarget;
 import io.sluicemq.api.consumer.Delivery;
+import io.sluicemq.api.consumer.PresettledDelivery;
 import io.sluicemq.api.message.ChunkedBody;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.queue.entry.UnsentDeliveries;
-import org.jspecify.annotations.Nullable;
 
 /** A direct reply-to address, which delivers to its consumer without a queue. Owned by the session's loop. */
 @LoopOwned
@@ -74,7 +73,7 @@ final class DirectReplyAddress implements ReplyAddress {
         }
         target.unwritten(message.sizeBytes());
         registry.context.counters.increment(Counter.DELIVERED);
-        target.consumer.deliver(new ReplyDelivery(message));
+        target.consumer.deliver(new PresettledDelivery(message, Delivery.NEVER));
     }
 
     @Override
@@ -101,49 +100,6 @@ final class DirectReplyAddress implements ReplyAddress {
             registry.context.counters.decrement(Counter.REPLY_ADDRESSES);
             session.consumers().removeReplyAddress(this);
             unwritten(-unwrittenBytes);
-        }
-    }
-
-    private record ReplyDelivery(Message message) implements Delivery {
-
-        @Override
-        public String queue() {
-            return "";
-        }
-
-        @Override
-        public long remaining() {
-            return 0;
-        }
-
-        @Override
-        public boolean redelivered() {
-            return false;
-        }
-
-        @Override
-        public int deliveryCount() {
-            return 0;
-        }
-
-        @Override
-        public boolean reportsDeliveryCount() {
-            return false;
-        }
-
-        @Override
-        public boolean settled() {
-            return true;
-        }
-
-        @Override
-        public int windowBytes() {
-            return message.sizeBytes();
-        }
-
-        @Override
-        public void settle(Outcome outcome, @Nullable Completion completion) {
-            throw new IllegalStateException("a direct reply is pre-settled and cannot be acknowledged");
         }
     }
 }

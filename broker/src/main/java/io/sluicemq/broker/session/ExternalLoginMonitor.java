@@ -1,11 +1,10 @@
 package io.sluicemq.broker.session;
 
 import io.sluicemq.api.auth.ExternalLogin;
-import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
+import io.sluicemq.base.OneShotTimer;
 import java.time.Instant;
 import java.util.concurrent.TimeUnit;
-import org.jspecify.annotations.Nullable;
 
 /** Applies the changes of an external login to its session, and closes the session when the login expires. */
 @LoopOwned
@@ -17,12 +16,13 @@ final class ExternalLoginMonitor {
     private final ServerSession session;
     private final ExternalLogin login;
     private final Runnable unwatch;
-    private Loop.@Nullable Timer timer;
+    private final OneShotTimer timer;
     private boolean closed;
 
     ExternalLoginMonitor(ServerSession session, ExternalLogin login) {
         this.session = session;
         this.login = login;
+        this.timer = new OneShotTimer(session.loop());
         this.unwatch = login.watch(() -> session.loop().execute(this::onChange));
         schedule();
     }
@@ -35,12 +35,10 @@ final class ExternalLoginMonitor {
     }
 
     private void schedule() {
-        if (timer != null) {
-            timer.cancel();
-        }
+        timer.cancel();
         if (login.expiryMillis() != ExternalLogin.NEVER) {
             long delay = Math.clamp(login.expiryMillis() - session.loop().currentTimeMillis(), 0, MAX_DELAY_MILLIS);
-            timer = session.loop().schedule(TimeUnit.MILLISECONDS.toNanos(delay), this::closeIfExpired);
+            timer.start(TimeUnit.MILLISECONDS.toNanos(delay), this::closeIfExpired);
         }
     }
 
@@ -57,8 +55,6 @@ final class ExternalLoginMonitor {
     void close() {
         closed = true;
         unwatch.run();
-        if (timer != null) {
-            timer.cancel();
-        }
+        timer.cancel();
     }
 }

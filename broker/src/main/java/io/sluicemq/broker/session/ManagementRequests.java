@@ -122,11 +122,7 @@ final class ManagementRequests {
             error = new BrokerError.NotAllowed(
                     BrokerError.Kind.ADDRESS, request.message.address(), session.virtualHost(), reason);
         }
-        if (error == null) {
-            request.done.succeed(loop);
-        } else {
-            request.done.fail(loop, error);
-        }
+        request.done.finish(loop, error);
         stored.seal();
     }
 

@@ -91,7 +91,7 @@ final class ServerResumableSession implements ResumableSession {
     public void subscribe(Subscription subscription, Callback<@Nullable Void> callback) {
         String name = ClientSession.nameOf(subscription);
         String queue = queueOf(subscription);
-        if (ServerSession.rejectIf(authorizer.bindFrom(TOPIC_EXCHANGE, subscription.key()), callback)) {
+        if (Callback.rejectIf(authorizer.bindFrom(TOPIC_EXCHANGE, subscription.key()), callback)) {
             return;
         }
         Long stored = state.values().get(name).getOrNull();
@@ -102,7 +102,7 @@ final class ServerResumableSession implements ResumableSession {
         }
         boolean shared = !subscription.group().isEmpty();
         boolean joins = shared && stored == null;
-        if (ServerSession.rejectIf(checkCapacity(name), callback)) {
+        if (Callback.rejectIf(checkCapacity(name), callback)) {
             return;
         } else if (joins) {
             onHomeLoop(registry -> registry.join(queue));
@@ -303,16 +303,10 @@ final class ServerResumableSession implements ResumableSession {
         Loop home = host.home().loop;
         // The round trip to every loop lets the next connection find the requeued deliveries in their places, and
         // keeps the will behind the publishes with QoS 0, which have no completion.
-        Completion arrived = Completion.of(context.loop, _ -> context.loop.send(home, () -> {
+        Runnable close = () -> context.loop.send(home, () -> {
             host.clientSessions().close(state, expiryMillis, denied ? null : will);
             home.send(context.loop, done);
-        }));
-        context.loop.execute(() -> context.whenAppended(() -> {
-            for (Loop other : context.loops) {
-                arrived.addPending();
-                context.loop.send(other, () -> arrived.succeed(other));
-            }
-            arrived.seal();
-        }));
+        });
+        context.loop.execute(() -> context.whenAppended(() -> context.afterAllLoops(close)));
     }
 }

@@ -265,14 +265,6 @@ public final class ServerSession implements BridgeSession, UnsentMessageBudget.R
         proxy.run(context.loop, () -> request.accept(proxy.queue(), response));
     }
 
-    /** Fails the callback and returns true if there is a rejection. */
-    static boolean rejectIf(@Nullable BrokerError rejection, Callback<?> callback) {
-        if (rejection != null) {
-            callback.onFailure(rejection);
-        }
-        return rejection != null;
-    }
-
     /** Requests a close if the user lost access. Returns the consumers to recheck, or null if there are none. */
     @Nullable
     List<ConsumerProxy> accessChanged() {

@@ -3,8 +3,8 @@ package io.sluicemq.broker.session;
 import io.sluicemq.api.message.ConnectionIdentity;
 import io.sluicemq.api.session.Broker.SessionSpec;
 import io.sluicemq.api.session.SessionListener;
-import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
+import io.sluicemq.base.OneShotTimer;
 import io.sluicemq.broker.eventloop.LoopContext;
 import io.sluicemq.broker.eventloop.RoutingResult;
 import io.sluicemq.broker.memory.ResourceAlarmMonitor;
@@ -43,7 +43,7 @@ final class SessionAlarmState {
     private long bufferedBytes;
     private boolean blocked;
     private boolean closed;
-    private Loop.@Nullable Timer transactionTimeout;
+    private final OneShotTimer transactionTimeout;
 
     SessionAlarmState(LoopContext context, SessionSpec spec, ConnectionIdentity client) {
         this.context = context;
@@ -51,6 +51,7 @@ final class SessionAlarmState {
         this.listener = spec.listener();
         this.spec = spec;
         this.client = client;
+        this.transactionTimeout = new OneShotTimer(context.loop);
         this.transactions = new SessionTransactions(context, this::refreshLater);
     }
 
@@ -106,11 +107,8 @@ final class SessionAlarmState {
             context.loop.execute(transactions::pageOut);
         }
         String reason = reason(route, needsDisk);
-        if (reason != null && transactionTimeout == null) {
-            transactionTimeout = context.loop.schedule(TRANSACTION_TIMEOUT_NANOS, () -> {
-                transactionTimeout = null; // a further alarm restarts it
-                transactions.abortHolders();
-            });
+        if (reason != null) {
+            transactionTimeout.start(TRANSACTION_TIMEOUT_NANOS, transactions::abortHolders);
         }
         if (blocked == (reason != null)) {
             return;
@@ -122,7 +120,7 @@ final class SessionAlarmState {
         } else {
             publishBlocked = false;
             needsDisk = false;
-            cancelTimeout();
+            transactionTimeout.cancel();
             listener.onResourceAlarmCleared();
         }
     }
@@ -151,17 +149,10 @@ final class SessionAlarmState {
         return (mayBePersistent && target.isJournaled()) || target.mustPark(context.journalBackpressure, false);
     }
 
-    private void cancelTimeout() {
-        if (transactionTimeout != null) {
-            transactionTimeout.cancel();
-            transactionTimeout = null;
-        }
-    }
-
     void close() {
         closed = true;
         if (blocked) {
-            cancelTimeout();
+            transactionTimeout.cancel();
             // A commit that waits for the journal outlives its session.
             context.loop.execute(transactions::abortHolders);
         }

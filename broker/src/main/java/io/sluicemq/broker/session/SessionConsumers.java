@@ -1,6 +1,6 @@
 package io.sluicemq.broker.session;
 
-import static io.sluicemq.broker.session.ServerSession.rejectIf;
+import static io.sluicemq.api.Callback.rejectIf;
 
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.Callback;

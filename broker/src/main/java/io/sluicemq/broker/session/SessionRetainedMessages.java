@@ -183,15 +183,9 @@ record SessionRetainedMessages(ServerSession session, Authorizer authorizer) imp
         }
         Loop here = session.loop();
         Loop there = queue.home().loop;
-        here.send(there, () -> {
-            // A message that another loop routed before the subscription existed may still be on its way.
-            Completion arrived = Completion.of(there, _ -> queue.queue().findRetained(
-                    bindingKey, from, batch -> there.send(here, () -> callback.accept(batch))));
-            for (Loop other : from.isEmpty() ? session.context().loops : List.<Loop>of()) {
-                arrived.addPending();
-                there.send(other, () -> arrived.succeed(other));
-            }
-            arrived.seal();
-        });
+        Runnable find = () -> queue.queue().findRetained(
+                bindingKey, from, batch -> there.send(here, () -> callback.accept(batch)));
+        // A message that another loop routed before the subscription existed may still be on its way.
+        here.send(there, from.isEmpty() ? () -> queue.home().afterAllLoops(find) : find);
     }
 }

@@ -1,6 +1,6 @@
 package io.sluicemq.broker.session;
 
-import static io.sluicemq.broker.session.ServerSession.rejectIf;
+import static io.sluicemq.api.Callback.rejectIf;
 
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.Callback;
@@ -24,10 +24,12 @@ import io.sluicemq.broker.settings.DeferralQueue;
 import io.sluicemq.broker.settings.SessionQueues;
 import io.sluicemq.broker.vhost.QueueRedeclarationCheck;
 import io.sluicemq.broker.vhost.SharedTopology;
+import io.sluicemq.broker.vhost.TopologyChanges;
 import io.sluicemq.broker.vhost.TopologyWriter;
 import io.sluicemq.broker.vhost.VirtualHost;
 import java.util.List;
 import java.util.Map;
+import java.util.function.BiConsumer;
 import org.jspecify.annotations.Nullable;
 
 /** Authorizes a session's topology requests and sends each to the loop of its virtual host or queue. */
@@ -48,29 +50,32 @@ public final class SessionTopology implements TopologyOperations {
 
     @Override
     public void declareAddress(AddressSpec address, Callback<@Nullable Void> callback) {
-        if (!rejectIf(authorizer.configureAddress(address.name()), callback)) {
-            CrossLoopCallback<@Nullable Void> response = session.crossLoop(callback);
-            host.define(context.loop, topology -> topology.declareAddress(session, address, response));
-        }
+        define(authorizer.configureAddress(address.name()), callback,
+                (topology, response) -> topology.declareAddress(session, address, response));
     }
 
     @Override
     public void deleteAddress(String name, Callback<@Nullable Void> callback) {
-        if (!rejectIf(authorizer.configureAddress(name), callback)) {
-            CrossLoopCallback<@Nullable Void> response = session.crossLoop(callback);
-            host.define(context.loop, topology -> topology.deleteAddress(name, response));
-        }
+        define(authorizer.configureAddress(name), callback,
+                (topology, response) -> topology.deleteAddress(name, response));
     }
 
     @Override
     public void declareExchange(ExchangeSpec exchange, Callback<@Nullable Void> callback) {
-        if (rejectIf(authorizer.declareExchange(exchange), callback)
-                || rejectIf(ArgumentValidator.EXCHANGE.check(exchange.name(), host.name(), exchange.arguments()),
-                        callback)) {
-            return;
+        if (!rejectIf(authorizer.declareExchange(exchange), callback)) {
+            define(ArgumentValidator.EXCHANGE.check(exchange.name(), host.name(), exchange.arguments()), callback,
+                    (topology, response) -> topology.declareExchange(session, exchange, response));
         }
-        CrossLoopCallback<@Nullable Void> response = session.crossLoop(callback);
-        host.define(context.loop, topology -> topology.declareExchange(session, exchange, response));
+    }
+
+    /** Sends a change to the virtual host's home loop, unless there is a refusal. */
+    private void define(
+            @Nullable BrokerError refusal, Callback<@Nullable Void> callback,
+            BiConsumer<TopologyChanges, CrossLoopCallback<@Nullable Void>> change) {
+        if (!rejectIf(refusal, callback)) {
+            CrossLoopCallback<@Nullable Void> response = session.crossLoop(callback);
+            host.define(context.loop, topology -> change.accept(topology, response));
+        }
     }
 
     @Override
@@ -112,31 +117,21 @@ public final class SessionTopology implements TopologyOperations {
 
     @Override
     public void deleteExchange(String name, boolean ifUnused, Callback<@Nullable Void> callback) {
-        if (rejectIf(authorizer.deleteExchange(name), callback)) {
-            return;
-        }
-        CrossLoopCallback<@Nullable Void> response = session.crossLoop(callback);
-        host.define(context.loop, topology -> topology.deleteExchange(name, ifUnused, response));
+        define(authorizer.deleteExchange(name), callback,
+                (topology, response) -> topology.deleteExchange(name, ifUnused, response));
     }
 
     @Override
     public void bind(BindingSpec binding, Callback<@Nullable Void> callback) {
-        if (rejectIf(authorizer.bind(binding), callback)
-                || rejectIf(ArgumentValidator.BINDING.check(binding.source(), host.name(), binding.arguments()),
-                        callback)) {
-            return;
+        if (!rejectIf(authorizer.bind(binding), callback)) {
+            define(ArgumentValidator.BINDING.check(binding.source(), host.name(), binding.arguments()), callback,
+                    (topology, response) -> topology.bind(session, binding, response));
         }
-        CrossLoopCallback<@Nullable Void> response = session.crossLoop(callback);
-        host.define(context.loop, topology -> topology.bind(session, binding, response));
     }
 
     @Override
     public void unbind(BindingSpec binding, Callback<@Nullable Void> callback) {
-        if (rejectIf(authorizer.bind(binding), callback)) {
-            return;
-        }
-        CrossLoopCallback<@Nullable Void> response = session.crossLoop(callback);
-        host.define(context.loop, topology -> topology.unbind(session, binding, response));
+        define(authorizer.bind(binding), callback, (topology, response) -> topology.unbind(session, binding, response));
     }
 
     @Override

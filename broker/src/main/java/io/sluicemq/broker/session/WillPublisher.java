@@ -9,6 +9,7 @@ import io.sluicemq.api.producer.PublishRefusal;
 import io.sluicemq.api.session.Broker.SessionSpec;
 import io.sluicemq.api.session.ResumableSession.Will;
 import io.sluicemq.base.LoopOwned;
+import io.sluicemq.broker.vhost.BrokerQueueOwner;
 import io.sluicemq.broker.vhost.VirtualHost;
 import java.time.Duration;
 import java.util.function.Consumer;
@@ -37,7 +38,7 @@ public final class WillPublisher implements Consumer<Will>, ServerSession.AdminL
     @Override
     public void accept(Will will) {
         if (session == null) {
-            UserPrincipal broker = UserPrincipal.named("(broker)", UserAccess.ALL);
+            UserPrincipal broker = UserPrincipal.named(BrokerQueueOwner.USER, UserAccess.ALL);
             session = registry.openUnlimited(new SessionSpec(host.name(), broker, "wills", "MQTT", "", this), host);
             session.producers().deferBlockedPublishes(MAX_BLOCKED);
         }

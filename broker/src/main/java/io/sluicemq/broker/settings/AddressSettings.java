@@ -12,6 +12,7 @@ import static io.sluicemq.broker.settings.AddressConfigKeys.PAGE_LIMIT_BYTES;
 import static io.sluicemq.broker.settings.AddressConfigKeys.SLOW_CONSUMER;
 
 import io.sluicemq.api.bridge.BridgeQueueSpec;
+import io.sluicemq.api.topology.RoutingType;
 import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
 import io.sluicemq.base.WildcardPattern;
 import io.sluicemq.broker.queue.options.QueueOptions;
@@ -38,18 +39,6 @@ import org.jspecify.annotations.Nullable;
 public final class AddressSettings {
 
     public static final AddressSettings NONE = new AddressSettings(List.of());
-
-    /** Queues are anycast addresses; topics and exchanges are multicast addresses. */
-    private enum RoutingType {
-        ANYCAST("jms.queue."),
-        MULTICAST("jms.topic.");
-
-        private final String prefix;
-
-        RoutingType(String prefix) {
-            this.prefix = prefix;
-        }
-    }
 
     /** @param type the only routing type that the pattern matches, or null for both */
     private record Entry(WildcardPattern pattern, @Nullable RoutingType type, AddressRule rule) {
@@ -130,9 +119,10 @@ public final class AddressSettings {
             }
             entries.add(new Entry(WildcardPattern.of(rule.match()), null, rule));
             for (RoutingType type : RoutingType.values()) {
-                if (rule.match().startsWith(type.prefix)) {
+                String prefix = type == RoutingType.ANYCAST ? "jms.queue." : "jms.topic.";
+                if (rule.match().startsWith(prefix)) {
                     entries.add(
-                            new Entry(WildcardPattern.of(rule.match().substring(type.prefix.length())), type, rule));
+                            new Entry(WildcardPattern.of(rule.match().substring(prefix.length())), type, rule));
                 }
             }
         }

@@ -10,8 +10,8 @@ import io.sluicemq.api.session.XaResult;
 import io.sluicemq.api.session.XaResult.Code;
 import io.sluicemq.api.session.XaSession;
 import io.sluicemq.base.LogEvent;
-import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
+import io.sluicemq.base.OneShotTimer;
 import io.sluicemq.broker.eventloop.LoopContext;
 import io.sluicemq.broker.eventloop.SlicedTask;
 import io.sluicemq.broker.journal.XaRecord;
@@ -83,11 +83,12 @@ final class XaBranch {
     private long overheadBytes;
 
     private long timeoutMillis;
-    private Loop.@Nullable Timer timer;
+    private final OneShotTimer timer;
 
     XaBranch(XaBranchRegistry registry, long number, XaId xid, String user, long startedMillis) {
         this.registry = registry;
         this.home = registry.home;
+        this.timer = new OneShotTimer(home.loop);
         this.number = number;
         this.xid = xid;
         this.user = user;
@@ -173,7 +174,7 @@ final class XaBranch {
     void setTimeout(long millis) {
         timeoutMillis = millis;
         if (state == null && failure == null) {
-            cancelTimer();
+            timer.cancel();
             if (millis > 0) {
                 schedule(millis - ageMillis(), () -> abort(Code.XA_RBTIMEOUT, "it timed out after " + millis + " ms"));
             }
@@ -181,14 +182,8 @@ final class XaBranch {
     }
 
     private void schedule(long millis, Runnable task) {
-        timer = home.loop.schedule(TimeUnit.MILLISECONDS.toNanos(Math.max(0, millis)), task);
-    }
-
-    private void cancelTimer() {
-        if (timer != null) {
-            timer.cancel();
-            timer = null;
-        }
+        timer.cancel();
+        timer.start(TimeUnit.MILLISECONDS.toNanos(Math.max(0, millis)), task);
     }
 
     /** Rolls the branch back unless it is prepared, and keeps the reason for the transaction manager. */
@@ -201,7 +196,7 @@ final class XaBranch {
             home.counters.increment(Counter.XA_TIMEOUTS);
             home.metrics.limitExceeded("XA branch " + xid + " of user '" + user + "' over its timeout");
         }
-        cancelTimer();
+        timer.cancel();
         if (busy) {
             participants.keySet().forEach(each -> each.loop.execute(each::cancelPrepare));
         } else {
@@ -265,7 +260,7 @@ final class XaBranch {
     }
 
     private void onHeld(boolean onePhase, Consumer<XaResult> reply) {
-        cancelTimer();
+        timer.cancel();
         if (failure != null) {
             discardWork(() -> {
                 if (waiting.isEmpty()) { // otherwise a rollback still needs the branch
@@ -384,7 +379,7 @@ final class XaBranch {
     }
 
     private void remove() {
-        cancelTimer();
+        timer.cancel();
         charge(-chargedBytes, true);
         registry.remove(this);
     }

@@ -81,7 +81,7 @@ public final class AddressWriter {
             home.whenDurable(() -> response.done(home.loop, null));
         } else if (before.isEmpty() && published.get().clashOf(name) instanceof String clash) {
             response.failed(home.loop, TopologyErrors.clash(Kind.ADDRESS, name, host.name(), clash));
-        } else if (!canJournal() && !(session instanceof BrokerQueueOwner)) {
+        } else if (!home.supports(RecordVersion.V2) && !(session instanceof BrokerQueueOwner)) {
             // Every leader applies the configuration again, but no client repeats its declarations.
             response.failed(home.loop, new BrokerError.Unavailable(RecordVersion.V2.refusal("declared addresses")));
         } else if (!before.isEmpty() || host.topology().charge(session, bytesOf(name), name, response)) {
@@ -110,7 +110,7 @@ public final class AddressWriter {
     }
 
     private void publish(String name, Set<RoutingType> types) {
-        if (home.journal() != null && canJournal()) {
+        if (home.journal() != null && home.supports(RecordVersion.V2)) {
             home.requireJournal().append(record(name, types));
         }
         RoutingTable<QueueProxy> before = published.get();
@@ -118,10 +118,6 @@ public final class AddressWriter {
         host.routesChanged();
         host.events.onAddressChanged(name, before);
         host.topologyListeners().forEach(listener -> listener.onAddressDeclared(name, types));
-    }
-
-    private boolean canJournal() {
-        return home.journal() == null || home.requireJournal().canWrite(RecordVersion.V2);
     }
 
     private TopologyRecord record(String name, Set<RoutingType> types) {
@@ -135,7 +131,7 @@ public final class AddressWriter {
 
     List<TopologyRecord> durableRecords() {
         return published.get().addresses().stream()
-                .filter(address -> address.isDeclared() && canJournal())
+                .filter(address -> address.isDeclared() && home.supports(RecordVersion.V2))
                 .map(address -> record(address.name(), address.declaredTypes()))
                 .toList();
     }

@@ -124,7 +124,7 @@ public final class ClientSessionRegistry {
         ClientSession found = sessions.get(request.clientId());
         String user = request.owner().principal().id();
         boolean own = found != null && found.state.user().equals(user);
-        if (host.home().journal() != null && !host.home().requireJournal().canWrite(RecordVersion.V2)) {
+        if (!host.home().supports(RecordVersion.V2)) {
             request.response().failed(loop(), new BrokerError.Unavailable(RecordVersion.V2.refusal("MQTT")));
         } else if (found != null && !own && isInUse(found)) {
             request.response().failed(loop(), denial(request));

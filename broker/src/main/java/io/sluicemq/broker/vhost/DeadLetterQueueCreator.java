@@ -32,7 +32,15 @@ final class DeadLetterQueueCreator {
     }
 
     /** Creates the missing queues, except those that are created on demand. Call on the topology's loop. */
-    void createFor(DeadLetterSettings settings) {
+    void createFor(QueueSpec queue) {
+        createFor(settingsOf(queue));
+    }
+
+    private DeadLetterSettings settingsOf(QueueSpec queue) {
+        return host.settings().ruleOf(queue).deadLetterSettings();
+    }
+
+    private void createFor(DeadLetterSettings settings) {
         for (String name : Arrays.asList(settings.deadLetterAddress(), settings.expiryAddress())) {
             if (name != null && host.isDeadLetterAddress(name)) {
                 create(name);
@@ -61,5 +69,25 @@ final class DeadLetterQueueCreator {
                         LOG, failures, loop.nanoTime(),
                         "Failed to create the dead-letter queue or divert target '{}' in virtual host '{}': {}",
                         name, host.name(), error))));
+    }
+
+    /** Creates a queue in a later task, if it is one that the first dead letter creates. Call on any loop. */
+    boolean createOnDemand(QueueSpec source, String target) {
+        if (host.isDeleted() || !host.settings().isCreatedOnDemand(source, target)) {
+            return false;
+        }
+        host.home().loop.execute(() -> host.change(host.home().loop, _ -> create(target)));
+        return true;
+    }
+
+    boolean isAnyMissing() {
+        return host.settings().deadLetterQueues().stream().anyMatch(queue -> !host.table().hasDefaultRoute(queue));
+    }
+
+    void createAll() {
+        host.table().queues().stream()
+                .map(proxy -> settingsOf(proxy.spec()))
+                .distinct()
+                .forEach(this::createFor);
     }
 }

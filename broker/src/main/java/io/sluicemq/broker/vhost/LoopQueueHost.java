@@ -48,7 +48,8 @@ public final class LoopQueueHost implements QueueHost {
                 context.loop, context.memory, context.counters, context.metrics.history, context.metrics::limitExceeded,
                 new LogRateLimiter(TimeUnit.SECONDS.toNanos(10)), context.matching, host.shares().of(Budget.TOPOLOGY),
                 host.shares().of(Budget.UNACKNOWLEDGED), context.metrics.events, host.topicConsumers);
-        this.deadLetters = new DeadLetterPublisher(host, context, host::addRouteWatchers, host::createOnDemand);
+        this.deadLetters =
+                new DeadLetterPublisher(host, context, host::addRouteWatchers, host.deadLetterQueues::createOnDemand);
     }
 
     /** Registers with the loop. Call on that loop or on the start-up thread, before the host is used. */
@@ -137,7 +138,7 @@ public final class LoopQueueHost implements QueueHost {
         } else {
             deleteFromJournal(queue);
         }
-        host.queueRemoved(context.loop, queue);
+        context.loop.send(host.home().loop, () -> host.topology().queueRemoved(queue));
     }
 
     void deleteFromJournal(Queue queue) {

@@ -24,11 +24,12 @@ import io.sluicemq.broker.eventloop.CrossLoopCallback;
 import io.sluicemq.broker.eventloop.LoopContext;
 import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.journal.TopologyRecord;
+import io.sluicemq.broker.journal.TopologyRecord.Bound;
+import io.sluicemq.broker.journal.TopologyRecord.ExchangeDeclared;
 import io.sluicemq.broker.queue.Queue;
 import io.sluicemq.broker.queue.context.QueueDefinition;
 import io.sluicemq.broker.queue.options.QueueOptions;
 import io.sluicemq.broker.recovery.RecoveredQueue;
-import io.sluicemq.broker.recovery.RecoveredVirtualHost;
 import io.sluicemq.broker.routing.Binding;
 import io.sluicemq.broker.routing.BindingFilter;
 import io.sluicemq.broker.routing.Exchange;
@@ -39,11 +40,9 @@ import io.sluicemq.broker.routing.RoutingTable;
 import io.sluicemq.broker.routing.RoutingTableUpdateResult;
 import io.sluicemq.broker.settings.QueueSettings;
 import io.sluicemq.store.disk.RecordVersion;
-import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
-import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -62,7 +61,6 @@ public final class TopologyWriter implements TopologyChanges {
     private final LoopContext home;
     private final LoopContext[] contexts;
     private final SnapshotRef<RoutingTable<QueueProxy>> published;
-    private final Supplier<String> names;
     final TopologyBudget budget;
     private final AddressWriter addresses;
     private int nextLoop;
@@ -72,13 +70,11 @@ public final class TopologyWriter implements TopologyChanges {
             LoopContext home,
             LoopContext[] contexts,
             SnapshotRef<RoutingTable<QueueProxy>> published,
-            Supplier<String> names,
             TopologyBudget budget) {
         this.host = host;
         this.home = home;
         this.contexts = contexts;
         this.published = published;
-        this.names = names;
         this.budget = budget;
         this.addresses = new AddressWriter(host, home, published);
         this.nextLoop = home.loop.index();
@@ -173,7 +169,7 @@ public final class TopologyWriter implements TopologyChanges {
         }
         var declared = routingSpec(spec).with(ownership);
         boolean newType = declared.type() == ExchangeType.CONSISTENT_HASH || declared.type() == ExchangeType.DELAYED;
-        if (newType && spec.durable() && home.journal() != null && !home.requireJournal().canWrite(RecordVersion.V2)) {
+        if (newType && spec.durable() && !home.supports(RecordVersion.V2)) {
             String reason = RecordVersion.V2.refusal(spec.type() + " exchanges");
             response.failed(home.loop, new BrokerError.Unavailable(reason));
             return;
@@ -191,15 +187,11 @@ public final class TopologyWriter implements TopologyChanges {
                     applied.table().withDefaultAlternate(spec.name(), host.policies().alternateOf(spec.name())),
                     List.of(), List.of());
         }
-        apply(outcome, spec.durable() ? declared(spec) : null, false, Kind.EXCHANGE, spec.name(), response);
+        apply(outcome, spec.durable() ? ExchangeDeclared.of(host.name(), spec) : null, false, Kind.EXCHANGE,
+                spec.name(), response);
         if (outcome instanceof RoutingTableUpdateResult.Applied) {
             host.topologyListeners().forEach(listener -> listener.onExchangeDeclared(spec.name()));
         }
-    }
-
-    private TopologyRecord declared(ExchangeSpec spec) {
-        return new TopologyRecord.ExchangeDeclared(
-                host.name(), spec.name(), spec.type(), true, spec.autoDelete(), spec.internal(), spec.arguments());
     }
 
     /** Converts a valid declaration. */
@@ -232,7 +224,7 @@ public final class TopologyWriter implements TopologyChanges {
             return;
         }
         RoutingTableUpdateResult<QueueProxy> outcome = published.get().bind(binding);
-        TopologyRecord record = isDurable(published.get(), binding) ? bound(effective) : null;
+        TopologyRecord record = isDurable(published.get(), binding) ? Bound.of(host.name(), effective) : null;
         if (outcome instanceof RoutingTableUpdateResult.Applied<QueueProxy> applied) {
             if (charge(session, TopologyBudget.bytesOf(binding, published.get()), spec.destination(), response)) {
                 home.counters.increment(Counter.BINDINGS);
@@ -279,11 +271,6 @@ public final class TopologyWriter implements TopologyChanges {
         if (outcome instanceof RoutingTableUpdateResult.Applied<QueueProxy> applied) {
             publish(applied, null);
         }
-    }
-
-    private TopologyRecord bound(BindingSpec spec) {
-        return new TopologyRecord.Bound(
-                host.name(), spec.source(), spec.destination(), spec.toExchange(), spec.routingKey(), spec.arguments());
     }
 
     /** A binding is durable if both of its ends are. */
@@ -349,10 +336,7 @@ public final class TopologyWriter implements TopologyChanges {
             for (Binding binding : applied.removedBindings()) {
                 if (isDurable(before, binding)) {
                     durable = true;
-                    append(new TopologyRecord.Unbound(new TopologyRecord.Bound(
-                            host.name(), binding.source(), binding.destination(),
-                            binding.kind() == Binding.Kind.EXCHANGE, binding.routingKey(),
-                            binding.arguments().asMap())));
+                    append(new TopologyRecord.Unbound(Bound.of(host.name(), binding.toSpec())));
                 }
             }
             for (Exchange<QueueProxy> exchange : applied.deletedExchanges()) {
@@ -426,7 +410,7 @@ public final class TopologyWriter implements TopologyChanges {
         String name = spec.name();
         if (name.isEmpty()) {
             do {
-                name = QueueSpec.GENERATED_NAME_PREFIX + names.get();
+                name = QueueSpec.GENERATED_NAME_PREFIX + host.newName();
             } while (published.get().queue(name) != null);
         }
         QueueProxy existing = published.get().queue(name);
@@ -440,7 +424,7 @@ public final class TopologyWriter implements TopologyChanges {
                 response.failed(home.loop, TopologyErrors.clash(Kind.QUEUE, name, host.name(), clash));
                 return;
             }
-            host.createDeadLetterQueues(named);
+            host.deadLetterQueues.createFor(named);
             QueueSpec stored = QueueSettings.withCreationDefaults(host.settings(), named, options, ownership);
             create(session, stored, ownership,
                     options.withArguments(named, stored.arguments(), options.redelivery(), false), bound, response);
@@ -547,7 +531,8 @@ public final class TopologyWriter implements TopologyChanges {
             home.loop.send(session.context().loop, () -> session.addOwnedQueue(proxy));
         }
         if (bound != null) {
-            bind(spec.name(), bound);
+            Binding initial = BindingFactory.of(bound.binding(spec.name()));
+            publishBinding(requireApplied(published.get().bind(initial), initial), initial);
         }
         if (host.ruleApplier().bindingOf(spec.name()) instanceof Binding binding) {
             bindUnlimited(binding);
@@ -562,23 +547,19 @@ public final class TopologyWriter implements TopologyChanges {
         }
     }
 
-    private void bind(String queue, InitialBinding bound) {
-        BindingSpec spec = bound.binding(queue);
-        Binding binding = BindingFactory.of(spec);
-        RoutingTableUpdateResult.Applied<QueueProxy> applied = requireApplied(published.get().bind(binding), binding);
-        home.counters.increment(Counter.BINDINGS);
-        publish(applied, isDurable(published.get(), binding) ? bound(spec) : null);
-        host.onBound(binding);
-    }
-
     /** Adds a binding that a rule requires, even beyond the memory limit. A queue has at most one. */
     void bindUnlimited(Binding binding) {
         if (published.get().bind(binding) instanceof RoutingTableUpdateResult.Applied<QueueProxy> applied) {
             budget.restore(TopologyBudget.bytesOf(binding, published.get()));
-            home.counters.increment(Counter.BINDINGS);
-            publish(applied, isDurable(published.get(), binding) ? bound(binding.toSpec()) : null);
-            host.onBound(binding);
+            publishBinding(applied, binding);
         }
+    }
+
+    /** Publishes a new binding whose memory has been charged. */
+    private void publishBinding(RoutingTableUpdateResult.Applied<QueueProxy> applied, Binding binding) {
+        home.counters.increment(Counter.BINDINGS);
+        publish(applied, isDurable(published.get(), binding) ? Bound.of(host.name(), binding.toSpec()) : null);
+        host.onBound(binding);
     }
 
     private static RoutingTableUpdateResult.Applied<QueueProxy> requireApplied(
@@ -589,102 +570,12 @@ public final class TopologyWriter implements TopologyChanges {
         throw new IllegalStateException("routing table did not add the new " + added + ": " + outcome);
     }
 
-    private TopologyRecord declared(QueueProxy proxy) {
+    TopologyRecord declared(QueueProxy proxy) {
         QueueSpec spec = proxy.queue().spec();
         return new TopologyRecord.QueueDeclared(
                 host.name(), proxy.queue().id(), spec.name(), spec.durable(), spec.exclusive(), spec.autoDelete(),
                 proxy.declaredBy(), spec.arguments(),
                 home.requireJournal().canWrite(RecordVersion.V2) ? proxy.ownership() : null);
-    }
-
-    // ---- checkpoints and recovery
-
-    public List<TopologyRecord> durableRecords() {
-        home.loop.assertCurrent();
-        RoutingTable<QueueProxy> table = published.get();
-        List<TopologyRecord> records = new ArrayList<>(addresses.durableRecords());
-        records.addAll(host.deletionLog().durableRecords());
-        RoutingTable<QueueProxy> defaults = RoutingTable.withDefaults();
-        for (Exchange<QueueProxy> exchange : table.exchanges()) {
-            if (exchange.spec().durable() && defaults.exchange(exchange.name()) == null) {
-                records.add(declared(exchange.spec().toDeclaration()));
-            }
-        }
-        for (QueueProxy proxy : table.queues()) {
-            if (proxy.queue().isJournaled()) {
-                records.add(declared(proxy));
-            }
-        }
-        for (Exchange<QueueProxy> exchange : table.exchanges()) {
-            for (Binding binding : exchange.bindings()) {
-                if (isDurable(table, binding)) {
-                    records.add(bound(binding.toSpec()));
-                }
-            }
-        }
-        return records;
-    }
-
-    /** Restores the topology on the start-up thread, before the loops have work. Returns the unstarted queues. */
-    public List<QueueProxy> restore(RecoveredVirtualHost recovered, MulticastAccountRecovery accounts) {
-        RoutingTable<QueueProxy> table = published.get();
-        int exchanges = 0;
-        int bindings = 0;
-        for (TopologyRecord.ExchangeDeclared each : recovered.exchanges()) {
-            var spec = routingSpec(each.toSpec());
-            if (table.declareExchange(spec) instanceof RoutingTableUpdateResult.Applied<QueueProxy> applied) {
-                table = applied.table();
-                exchanges++;
-                host.updateExchangeAccount(each.name());
-                budget.restore(HeapSizeEstimator.ofExchange(spec));
-            }
-        }
-        table = addresses.restore(host.withPolicies(table), recovered);
-        host.deletionLog().restore(recovered);
-        List<QueueProxy> restored = new ArrayList<>();
-        for (RecoveredQueue each : recovered.queues()) {
-            QueueProxy proxy = recreate(each);
-            Queue queue = proxy.queue();
-            if (table.addQueue(queue.name(), proxy) instanceof RoutingTableUpdateResult.Applied<QueueProxy> applied) {
-                table = applied.table();
-                restored.add(proxy);
-                host.usage().queues().acquire();
-                budget.restore(TopologyBudget.bytesOf(queue.spec(), queue.options()));
-                if (each.declaredBy() != null) {
-                    host.queuesByUser().acquire(each.declaredBy());
-                }
-            } else {
-                throw new IllegalStateException("journal contains duplicate queue '" + queue.name() + "'");
-            }
-        }
-        for (TopologyRecord.Bound each : recovered.bindings()) {
-            Binding binding = BindingFactory.restore(each, host.filters());
-            if (table.bind(binding) instanceof RoutingTableUpdateResult.Applied<QueueProxy> applied) {
-                table = applied.table();
-                bindings++;
-                budget.restore(TopologyBudget.bytesOf(binding, table));
-            }
-        }
-        published.publish(table);
-        accounts.rebuild(host, recovered.queues());
-        for (RecoveredQueue each : recovered.queues()) {
-            QueueProxy proxy = requireNonNull(table.queue(each.spec().name()));
-            proxy.home().loop.execute(() -> proxy.restore(each.messages()));
-        }
-        for (RecoveredQueue each : recovered.tombstones()) {
-            QueueProxy proxy = recreate(each);
-            restored.add(proxy);
-            proxy.home().loop.execute(() -> proxy.restore(each.messages()));
-        }
-        int exchangeCount = exchanges;
-        int bindingCount = bindings;
-        home.loop.execute(() -> {
-            home.counters.add(Counter.QUEUES, restored.size());
-            home.counters.add(Counter.EXCHANGES, exchangeCount);
-            home.counters.add(Counter.BINDINGS, bindingCount);
-            host.slowConsumerSettings().restored(published.get());
-        });
-        return restored;
     }
 
     private LoopContext nextContext() {
@@ -693,7 +584,7 @@ public final class TopologyWriter implements TopologyChanges {
         return context;
     }
 
-    private QueueProxy recreate(RecoveredQueue each) {
+    QueueProxy recreate(RecoveredQueue each) {
         LoopContext context = nextContext();
         QueueOptions options = each.optionsWith(host.filters());
         CapacityAccount account = host.newAccount(each.spec(), context.loop);
@@ -718,7 +609,7 @@ public final class TopologyWriter implements TopologyChanges {
             host.ruleApplier().onQueueRemoved(queue.name());
             if (host.isDeadLetterAddress(queue.name())) {
                 // Without its target, a dead letter would be held indefinitely.
-                home.loop.execute(host::createAllDeadLetterQueues);
+                home.loop.execute(host.deadLetterQueues::createAll);
             }
         }
     }

@@ -8,7 +8,6 @@ import io.sluicemq.api.bridge.BridgeQueueSpec;
 import io.sluicemq.api.message.MessageFilter;
 import io.sluicemq.api.shard.ShardNetwork;
 import io.sluicemq.api.topology.AddressOperations;
-import io.sluicemq.api.topology.DeadLetterSettings;
 import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
 import io.sluicemq.base.ConcurrentCounter;
 import io.sluicemq.base.Loop;
@@ -98,7 +97,7 @@ public final class VirtualHost implements RoutingView {
 
     private final TopicAccountRegistry topicAccounts;
     private final MulticastRecount recount;
-    private final DeadLetterQueueCreator deadLetterQueues = new DeadLetterQueueCreator(this);
+    final DeadLetterQueueCreator deadLetterQueues = new DeadLetterQueueCreator(this);
     private final RoutingRuleApplier ruleApplier = new RoutingRuleApplier(this, deadLetterQueues);
     private final SnapshotRef<RoutingRules> rules;
 
@@ -138,8 +137,7 @@ public final class VirtualHost implements RoutingView {
                 (topic, limits) -> newAccount(CapacityAccount.Kind.TOPIC, topic, null, home.loop, limits));
         this.recount = new MulticastRecount(this, home.loop);
         this.slowConsumerSettings = new SlowConsumerSettingsUpdater(home.loop, config.addressSettings(), table.get());
-        this.topology = new TopologyWriter(this, home, contexts, table, this::newName,
-                new TopologyBudget(shares.of(Budget.TOPOLOGY)));
+        this.topology = new TopologyWriter(this, home, contexts, table, new TopologyBudget(shares.of(Budget.TOPOLOGY)));
         table.get().exchanges().forEach(exchange -> updateExchangeAccount(exchange.name()));
     }
 
@@ -464,41 +462,12 @@ public final class VirtualHost implements RoutingView {
         return next;
     }
 
-    DeadLetterSettings deadLetterSettings(QueueSpec queue) {
-        return settings.get().ruleOf(queue).deadLetterSettings();
-    }
-
-    /** Creates the dead-letter and expiry queues that a queue needs. Call on the topology's loop. */
-    void createDeadLetterQueues(QueueSpec queue) {
-        deadLetterQueues.createFor(deadLetterSettings(queue));
-    }
-
-    /** Creates a queue in a later task, if it is one that the first dead letter creates. Call on any loop. */
-    boolean createOnDemand(QueueSpec source, String target) {
-        if (isDeleted() || !settings.get().isCreatedOnDemand(source, target)) {
-            return false;
-        }
-        home.loop.execute(() -> change(home.loop, _ -> deadLetterQueues.create(target)));
-        return true;
-    }
-
-    private boolean lacksDeadLetterQueues() {
-        return settings.get().deadLetterQueues().stream().anyMatch(queue -> !table.get().hasDefaultRoute(queue));
-    }
-
-    void createAllDeadLetterQueues() {
-        table.get().queues().stream()
-                .map(proxy -> deadLetterSettings(proxy.queue().spec()))
-                .distinct()
-                .forEach(deadLetterQueues::createFor);
-    }
-
     /** Starts the recovered queues once their dead-letter queues exist. Call on the start-up thread. */
     public void start(List<QueueProxy> recovered) {
         applyRoutingRules();
-        if (lacksDeadLetterQueues()) {
+        if (deadLetterQueues.isAnyMissing()) {
             home.loop.execute(() -> {
-                createAllDeadLetterQueues();
+                deadLetterQueues.createAll();
                 recovered.forEach(queue -> queue.run(home.loop, queue::start));
             });
         } else {
@@ -545,8 +514,8 @@ public final class VirtualHost implements RoutingView {
         table.get().exchanges().forEach(exchange -> updateExchangeAccount(exchange.name()));
         exchangeAccounts.get().keySet().forEach(this::updateExchangeAccount); // includes deleted exchanges
         slowConsumerSettings.settings(next, table.get());
-        if (lacksDeadLetterQueues()) {
-            createAllDeadLetterQueues();
+        if (deadLetterQueues.isAnyMissing()) {
+            deadLetterQueues.createAll();
         }
         for (QueueProxy proxy : table.get().queues()) {
             Queue queue = proxy.queue();
@@ -593,6 +562,10 @@ public final class VirtualHost implements RoutingView {
 
     public TopologyWriter topology() {
         return topology;
+    }
+
+    public TopologyPersistence persistence() {
+        return new TopologyPersistence(this, table);
     }
 
     @Override
@@ -646,10 +619,6 @@ public final class VirtualHost implements RoutingView {
         while (!postponed.isEmpty() && !journalFull) {
             postponed.pollFirst().run();
         }
-    }
-
-    void queueRemoved(Loop here, Queue queue) {
-        here.send(home.loop, () -> topology.queueRemoved(queue));
     }
 
     /** Responds through the topology's loop, so that the routing table reflects earlier removals by then. */

@@ -148,7 +148,7 @@ public final class ReadyMessages {
         return isPaged(level, sequence) && PagedIndex.position(paged(level).location(sequence)) == position;
     }
 
-    /** The lowest sequence of a resident or paged message from {@code from} on; {@code Long.MAX_VALUE} if there is none. */
+    /** The first sequence at or after {@code from}, resident or paged; {@code Long.MAX_VALUE} if there is none. */
     public long firstFrom(int level, long from) {
         return Math.min(
                 residents(level) instanceof ResidentMessageList list ? list.firstFrom(from) : Long.MAX_VALUE,

@@ -1,6 +1,5 @@
 package io.sluicemq.protocol.amqp10;
 
-import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.Callback;
 import io.sluicemq.api.Completion;
 import io.sluicemq.api.consumer.ConsumerHandle;
@@ -63,16 +62,7 @@ final class CrossConnectionDelivery extends ReloadedDelivery {
                 original().settle(outcome);
                 return;
             }
-            Completion remote = new Completion(loop) {
-                @Override
-                protected void complete(@Nullable BrokerError refusal) {
-                    if (refusal == null) {
-                        completion.succeed(loop);
-                    } else {
-                        completion.fail(loop, refusal);
-                    }
-                }
-            };
+            Completion remote = Completion.of(loop, refusal -> completion.finish(loop, refusal));
             remote.addPending();
             original().settle(outcome, remote);
             remote.seal();

@@ -251,7 +251,8 @@ class JmsFullAddressTest {
 
     /** Returns the links that are waiting for credit or have a parked message. */
     private static Set<String> linksOf(AddressView state) {
-        return state.blockedProducers().stream().map(each -> each.connection() + each.producer().replace("credit of ", ""))
+        return state.blockedProducers().stream()
+                .map(each -> each.connection() + each.producer().replace("credit of ", ""))
                 .collect(Collectors.toSet());
     }
 

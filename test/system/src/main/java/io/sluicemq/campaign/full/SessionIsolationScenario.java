@@ -57,7 +57,8 @@ final class SessionIsolationScenario {
                 publishers.add(blocked);
                 ConditionPoller.await("the producer is blocked", () -> {
                     long before = blocked.sent();
-                    return before > 0 && !broker.address("full").blockedProducers().isEmpty() && before == blocked.sent();
+                    return before > 0 && !broker.address("full").blockedProducers().isEmpty()
+                            && before == blocked.sent();
                 });
             }
             AtomicLong taken = new AtomicLong();

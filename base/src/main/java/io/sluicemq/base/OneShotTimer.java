@@ -1,22 +1,20 @@
-package io.sluicemq.bridge;
+package io.sluicemq.base;
 
-import io.sluicemq.base.Loop;
-import io.sluicemq.base.LoopOwned;
 import org.jspecify.annotations.Nullable;
 
 /** A timer that has at most one run pending. */
 @LoopOwned
-final class BridgeTimer {
+public final class OneShotTimer {
 
     private final Loop loop;
     private Loop.@Nullable Timer pending;
 
-    BridgeTimer(Loop loop) {
+    public OneShotTimer(Loop loop) {
         this.loop = loop;
     }
 
     /** Has no effect while a run is pending. */
-    void start(long delayNanos, Runnable task) {
+    public void start(long delayNanos, Runnable task) {
         if (pending == null) {
             pending = loop.schedule(delayNanos, () -> {
                 pending = null;
@@ -25,11 +23,11 @@ final class BridgeTimer {
         }
     }
 
-    boolean isPending() {
+    public boolean isPending() {
         return pending != null;
     }
 
-    void cancel() {
+    public void cancel() {
         if (pending != null) {
             pending.cancel();
             pending = null;
