@@ -15,18 +15,30 @@ import org.jspecify.annotations.Nullable;
 @LoopOwned
 public final class DeferredLoopWork {
 
+    /** Passes the batches to their loops. */
+    @FunctionalInterface
+    public interface BatchSender {
+        /** Queues each batch as a task of its loop. */
+        BatchSender QUEUED = (target, batch, _) -> target.execute(batch);
+
+        /** Has {@code batch}, which contains {@code size} items, run on {@code target} after the sender's earlier tasks. */
+        void send(Loop target, Runnable batch, int size);
+    }
+
     private final Loop loop;
     private final Runnable requestEnd;
     private final Consumer<Runnable> guard;
+    private final BatchSender sender;
     private final List<@Nullable Batch> batches = new ArrayList<>();
     private List<Runnable> hooks = new ArrayList<>();
     private List<Runnable> spareHooks = new ArrayList<>();
     private boolean endRequested;
 
     /** Creates the state for {@code loop}; {@code requestEnd} must schedule {@link #end} after the current work. */
-    public DeferredLoopWork(Loop loop, Runnable requestEnd, Consumer<Runnable> guard) {
+    public DeferredLoopWork(Loop loop, Runnable requestEnd, Consumer<Runnable> guard, BatchSender sender) {
         this.loop = loop;
         this.requestEnd = requestEnd;
+        this.sender = sender;
         this.guard = guard;
     }
 
@@ -53,7 +65,20 @@ public final class DeferredLoopWork {
 
     /** Runs the hooks, then submits each batch to its target loop. */
     public void end() {
-        endRequested = false;
+        // The batches that the hooks start are sent below, so only further hooks need another iteration.
+        endRequested = true;
+        try {
+            runHooks();
+            sendBatches();
+        } finally {
+            endRequested = false;
+        }
+        if (!hooks.isEmpty()) {
+            requestEnd();
+        }
+    }
+
+    private void runHooks() {
         List<Runnable> due = hooks;
         hooks = spareHooks;
         for (int i = 0; i < due.size(); i++) {
@@ -61,11 +86,14 @@ public final class DeferredLoopWork {
         }
         due.clear();
         spareHooks = due;
+    }
+
+    private void sendBatches() {
         for (int i = 0; i < batches.size(); i++) {
             Batch batch = batches.get(i);
             if (batch != null) {
                 batches.set(i, null);
-                batch.target.execute(batch);
+                sender.send(batch.target, batch, batch.size);
             }
         }
     }

@@ -1,8 +1,8 @@
 package io.sluicemq.base;
 
 /**
- * An event loop: the single owner of a set of connections and queues. Only its thread accesses them, so they need no
- * locks.
+ * An event loop: the single owner of a set of connections and queues. It runs on one thread at a time, so they need
+ * no locks.
  *
  * <p>Each <em>iteration</em> processes socket input, batches from other loops and due timers. Tasks passed to
  * {@link #send} are handed over at the end of the iteration, with one batch and one wake-up per target loop.

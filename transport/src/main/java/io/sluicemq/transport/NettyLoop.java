@@ -1,21 +1,14 @@
 package io.sluicemq.transport;
 
 import io.netty.channel.EventLoop;
-import io.netty.channel.IoEventLoopGroup;
-import io.netty.channel.IoHandlerFactory;
-import io.netty.channel.SingleThreadIoEventLoop;
 import io.netty.util.concurrent.EventExecutor;
-import io.netty.util.concurrent.RejectedExecutionHandlers;
 import io.netty.util.concurrent.ScheduledFuture;
 import io.sluicemq.base.DeferredLoopWork;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.TaskFailureHandler;
-import java.util.concurrent.Executor;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.TimeUnit;
-import java.util.concurrent.locks.LockSupport;
 import java.util.stream.StreamSupport;
-import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -41,8 +34,8 @@ final class NettyLoop implements Loop {
         this.index = index;
         this.eventLoop = eventLoop;
         this.failures = failures;
-        this.iteration = new DeferredLoopWork(this, this::requestEnd, this::runGuarded);
-        eventLoop.end = this::end;
+        this.iteration = new DeferredLoopWork(this, this::requestEnd, this::runGuarded, this::sendBatch);
+        eventLoop.onEnd(this::end);
     }
 
     @Override
@@ -129,16 +122,24 @@ final class NettyLoop implements Loop {
         return failures;
     }
 
-    /** Counts tasks run through {@link #execute}, an upper bound on wake-ups. Call on this loop only. */
+    /** Counts the tasks of {@link #execute} and the batches, an upper bound on wake-ups. Call on this loop only. */
     long executed() {
         return executed;
+    }
+
+    private void sendBatch(Loop target, Runnable batch, int size) {
+        NettyLoop receiver = (NettyLoop) target;
+        eventLoop.send(receiver.eventLoop, () -> {
+            receiver.executed++;
+            batch.run();
+        }, size);
     }
 
     private void requestEnd() {
         if (ending) {
             eventLoop.endAfterIo();
         } else {
-            eventLoop.execute(eventLoop.end);
+            eventLoop.endAfterTasks();
         }
     }
 
@@ -150,83 +151,6 @@ final class NettyLoop implements Loop {
             LOG.debug("Event loop {} dropped a task batch because the target loop has shut down", index);
         } finally {
             ending = false;
-        }
-    }
-
-    /** Adds read coalescing, and can defer end-of-iteration work until after the next I/O poll. */
-    static final class BatchingEventLoop extends SingleThreadIoEventLoop {
-
-        /** The maximum time spent on tasks between I/O polls. */
-        private static final long TASK_QUANTUM_MILLIS = 2;
-
-        private Runnable end = () -> {};
-        private final SocketReadCoalescer coalescer;
-        private boolean endPostponed;
-        private long taskDeadlineNanos;
-        /** The tasks that were waiting after the last I/O poll and have not run yet; negative until counted. */
-        private int earlierTasks;
-
-        BatchingEventLoop(IoEventLoopGroup group, Executor executor, IoHandlerFactory handlers,
-                SocketReadCoalescer coalescer) {
-            super(
-                    group,
-                    executor,
-                    handlers,
-                    Integer.MAX_VALUE,
-                    RejectedExecutionHandlers.reject(),
-                    TASK_QUANTUM_MILLIS);
-            this.coalescer = coalescer;
-        }
-
-        private void endAfterIo() {
-            endPostponed = true;
-        }
-
-        /** Prevents a blocking poll while end-of-iteration work is deferred. */
-        @Override
-        protected boolean hasTasks() {
-            return endPostponed || super.hasTasks();
-        }
-
-        @Override
-        protected boolean runAllTasks(long timeoutNanos) {
-            taskDeadlineNanos = System.nanoTime() + TimeUnit.MILLISECONDS.toNanos(TASK_QUANTUM_MILLIS);
-            earlierTasks = -1;
-            return super.runAllTasks(timeoutNanos);
-        }
-
-        /**
-         * Netty checks the quantum only after every 64 tasks, so work that yields by queuing its next slice would run
-         * 64 slices without an I/O poll. Earlier tasks and the final flush are exempt, so sockets cannot starve them.
-         */
-        @Override
-        protected @Nullable Runnable pollTask() {
-            if (earlierTasks < 0) {
-                earlierTasks = pendingTasks();
-            }
-            if (earlierTasks > 0) {
-                earlierTasks--;
-            } else if (peekTask() != end && System.nanoTime() - taskDeadlineNanos > 0) {
-                return null;
-            }
-            return super.pollTask();
-        }
-
-        /** May sleep before polling, to coalesce reads. Tasks and timers wait meanwhile, so delays are short. */
-        @Override
-        protected int runIo() {
-            if (!hasTasks()) {
-                long delay = coalescer.nextDelayNanos(System.nanoTime());
-                if (delay > 0) {
-                    LockSupport.parkNanos(delay);
-                }
-            }
-            int handled = super.runIo();
-            if (endPostponed) {
-                endPostponed = false;
-                execute(end);
-            }
-            return handled;
         }
     }
 }

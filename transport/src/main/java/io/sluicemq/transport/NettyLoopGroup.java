@@ -53,7 +53,7 @@ public final class NettyLoopGroup implements AutoCloseable {
         this.allocator = allocator;
         group = new BatchingGroup(count, threads, kind.handlerFactory(), maxReadDelay.toNanos());
         for (EventExecutor eventLoop : group) {
-            loops.add(new NettyLoop(loops.size(), (NettyLoop.BatchingEventLoop) eventLoop, failures));
+            loops.add(new NettyLoop(loops.size(), (BatchingEventLoop) eventLoop, failures));
         }
     }
 
@@ -165,7 +165,7 @@ public final class NettyLoopGroup implements AutoCloseable {
         protected IoEventLoop newChild(Executor executor, IoHandlerFactory handlers, Object... args) {
             var cpu = (CpuLoadMonitor) args[1];
             var coalescer = new SocketReadCoalescer((Long) args[0], cpu::isSaturated, System.nanoTime());
-            return new NettyLoop.BatchingEventLoop(this, executor, handlers, coalescer);
+            return new BatchingEventLoop(this, executor, handlers, coalescer, new LoopOwnership());
         }
     }
 }
