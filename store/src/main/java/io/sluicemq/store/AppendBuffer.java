@@ -86,6 +86,18 @@ final class AppendBuffer {
         }
     }
 
+    /** See {@link Journal#tryCopyBuffered}. The record starts at {@code recordOffset} in this buffer. */
+    boolean tryCopy(int recordOffset, int type, int offset, ByteBuffer target) {
+        int start = JournalRecordFormat.HEADER_BYTES + offset;
+        if (slot < 0 || JournalRecordFormat.type(memory, recordOffset) != type
+                || start + target.remaining() > capacity - recordOffset) {
+            return false;
+        }
+        target.put(target.position(), memory, recordOffset + start, target.remaining());
+        VarHandle.acquireFence();
+        return !reused;
+    }
+
     /** Zeroed memory, aligned so that a length can be written atomically. */
     static ByteBuffer allocate(int bytes) {
         return ByteBuffer.allocateDirect(bytes + JournalRecordFormat.ALIGNMENT)

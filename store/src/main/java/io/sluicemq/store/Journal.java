@@ -404,8 +404,26 @@ public final class Journal {
         return writer.synced();
     }
 
-    AppendBuffer oldestBuffer() {
-        return writer.oldest();
+    /**
+     * Copies a part of a committed record if it is still in the append buffers. Thread-safe, and never blocks.
+     *
+     * @param offset the offset of the part in the record's payload
+     * @param target receives as many bytes as it has remaining; its position does not change
+     * @return false if the record must be read from its segment or is not of this type; {@code target} is then undefined
+     */
+    public boolean tryCopyBuffered(long position, int type, int offset, ByteBuffer target) {
+        AppendBuffer buffer = bufferAt(position);
+        return buffer != null && buffer.tryCopy((int) (position - buffer.base), type, offset, target);
+    }
+
+    /** Returns the append buffer that contains a position, or null. It may be recycled at any time. */
+    @Nullable
+    AppendBuffer bufferAt(long position) {
+        AppendBuffer buffer = writer.oldest();
+        while (buffer != null && position - buffer.base >= buffer.claimedBytes()) {
+            buffer = buffer.next;
+        }
+        return buffer == null || position < buffer.base ? null : buffer;
     }
 
     void requestSync(long position) {

@@ -251,33 +251,28 @@ final class JournalReader implements JournalWorkerScheduler.Step {
 
     /** Reads a record from the append buffers; returns false if it has been written out in the meantime. */
     private boolean readFromMemory(long position, JournalReadRequest request) throws IOException {
-        for (AppendBuffer buffer = journal.oldestBuffer(); buffer != null; buffer = buffer.next) {
-            int offset = (int) Math.min(Integer.MAX_VALUE, position - buffer.base);
-            if (position < buffer.base || offset >= buffer.claimedBytes()) {
-                continue;
-            }
-            if (!buffer.tryRetain()) {
+        AppendBuffer buffer = journal.bufferAt(position);
+        if (buffer == null || !buffer.tryRetain()) {
+            return false;
+        }
+        int offset = (int) (position - buffer.base);
+        try (Arena arena = Arena.ofConfined()) {
+            int length = JournalRecordFormat.lengthAcquire(buffer.memory, offset);
+            if (length < JournalRecordFormat.HEADER_BYTES || length > buffer.capacity - offset) {
                 return false;
             }
-            try (Arena arena = Arena.ofConfined()) {
-                int length = JournalRecordFormat.lengthAcquire(buffer.memory, offset);
-                if (length < JournalRecordFormat.HEADER_BYTES || length > buffer.capacity - offset) {
-                    return false;
-                }
-                ByteBuffer copy = arena.allocate(length, Long.BYTES).asByteBuffer().order(ByteOrder.LITTLE_ENDIAN);
-                copy.put(0, buffer.memory, offset, length);
-                VarHandle.acquireFence();
-                if (buffer.reused
-                        || !JournalRecordFormat.isValid(copy, 0, length, position, journal.journalId(), crc)) {
-                    return false;
-                }
-                deliver(copy, 0, length, position, request);
-                return true;
-            } finally {
-                buffer.release();
+            ByteBuffer copy = arena.allocate(length, Long.BYTES).asByteBuffer().order(ByteOrder.LITTLE_ENDIAN);
+            copy.put(0, buffer.memory, offset, length);
+            VarHandle.acquireFence();
+            if (buffer.reused
+                    || !JournalRecordFormat.isValid(copy, 0, length, position, journal.journalId(), crc)) {
+                return false;
             }
+            deliver(copy, 0, length, position, request);
+            return true;
+        } finally {
+            buffer.release();
         }
-        return false;
     }
 
     private DiskFile file(JournalSegment segment) throws IOException {

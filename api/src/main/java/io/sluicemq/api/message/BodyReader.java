@@ -35,6 +35,14 @@ public interface BodyReader {
     @Nullable
     ByteBuffer read(int maxBytes);
 
+    /**
+     * Like {@link #read}, for a caller that copies the bytes at once. The buffer is valid only until the next read of any body on
+     * this loop, which spares a recently stored body the detour through a reader thread.
+     */
+    default @Nullable ByteBuffer readToCopy(int maxBytes) {
+        return read(maxBytes);
+    }
+
     /** Returns the number of bytes that have not been read. */
     int remaining();
 

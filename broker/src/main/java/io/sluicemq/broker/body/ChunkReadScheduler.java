@@ -5,6 +5,7 @@ import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.journal.BrokerJournal;
 import io.sluicemq.broker.memory.LoopMemoryTracker;
+import java.nio.ByteBuffer;
 import java.util.LinkedHashSet;
 import java.util.SequencedSet;
 import java.util.concurrent.TimeUnit;
@@ -18,6 +19,7 @@ import java.util.concurrent.TimeUnit;
 final class ChunkReadScheduler {
 
     private static final int MAX_READS = 4;
+    private static final int COPY_BUFFER_BYTES = 64 << 10;
 
     final Loop loop;
     final BrokerJournal journal;
@@ -25,6 +27,7 @@ final class ChunkReadScheduler {
     private final LoopMemoryTracker memory;
     private final SequencedSet<JournalChunkReader> waiting = new LinkedHashSet<>();
     private final SequencedSet<JournalChunkReader> buffering = new LinkedHashSet<>();
+    private final ByteBuffer copyBuffer = ByteBuffer.allocate(COPY_BUFFER_BYTES);
     private int reads;
     private long bufferedBytes;
     private boolean evictionScheduled;
@@ -38,6 +41,11 @@ final class ChunkReadScheduler {
     /** Returns whether a reader may fetch more than the chunk that it needs now. */
     boolean allowsReadAhead() {
         return bufferedBytes < memory.maxChunkReadBytes() / 2;
+    }
+
+    /** Returns the buffer that all readers of this loop share, with space for at most {@code bytes}. */
+    ByteBuffer copyBuffer(int bytes) {
+        return copyBuffer.clear().limit(Math.min(bytes, COPY_BUFFER_BYTES));
     }
 
     void request(JournalChunkReader reader) {

@@ -75,6 +75,20 @@ final class JournalChunkReader implements BodyReader {
         return piece;
     }
 
+    @Override
+    public @Nullable ByteBuffer readToCopy(int maxBytes) {
+        if (retained && remaining() > 0 && buffers.isEmpty() && !fetching && sequence.corruption() == null) {
+            int index = sequence.indexOf(offset);
+            ByteBuffer piece = scheduler.copyBuffer(Math.min(maxBytes, sequence.offset(index + 1) - offset));
+            if (scheduler.journal.tryCopyChunk(sequence.position(index), offset - sequence.offset(index), piece)) {
+                offset += piece.remaining();
+                bufferedEnd = offset;
+                return piece;
+            }
+        }
+        return read(maxBytes);
+    }
+
     private void hold(int deltaBytes) {
         heldBytes += deltaBytes;
         scheduler.onBuffered(this, deltaBytes, heldBytes);

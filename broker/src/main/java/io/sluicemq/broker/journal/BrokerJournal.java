@@ -215,6 +215,11 @@ public final class BrokerJournal implements JournalListener {
         return appended;
     }
 
+    /** Copies a chunk's data from {@code offset} on; see {@link Journal#tryCopyBuffered}. */
+    public boolean tryCopyChunk(long position, int offset, ByteBuffer target) {
+        return journal.tryCopyBuffered(position, JournalRecordType.CHUNK, ChunkSequence.PREFIX_BYTES + offset, target);
+    }
+
     public ChunkIndex chunks() {
         return journal.chunks();
     }

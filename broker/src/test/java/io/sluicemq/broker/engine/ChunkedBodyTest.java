@@ -335,6 +335,21 @@ class ChunkedBodyTest {
     }
 
     @Test
+    void shouldCopyARecentChunkWithoutAReaderThread() {
+        start(SETUP);
+        publish(to("q", false)).result();
+        Download download = open(client.gets("q").message());
+        byte[] last = new byte[10];
+
+        client.does(() -> {
+            download.reader.seek(CONTENT.length - last.length);
+            download.reader.readToCopy(last.length).get(last);
+        });
+
+        assertThat(CONTENT).endsWith(last);
+    }
+
+    @Test
     void shouldReadFromAnyOffset() {
         start(SETUP);
         publish(to("q", false)).result();

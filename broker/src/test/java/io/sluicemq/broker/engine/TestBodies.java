@@ -92,7 +92,7 @@ final class TestBodies {
         @Override
         public void onReadable() {
             while (reader.remaining() > withheldBytes) {
-                ByteBuffer piece = reader.read(Math.min(5000, reader.remaining() - withheldBytes));
+                ByteBuffer piece = reader.readToCopy(Math.min(5000, reader.remaining() - withheldBytes));
                 if (piece == null) {
                     return;
                 }

@@ -75,14 +75,14 @@ public final class OutgoingBody {
         return reader == null ? heap.remaining() : reader.remaining();
     }
 
-    /** Returns the next 1 to {@code maxBytes} bytes, which the caller must write, or null if they are being read. */
+    /** Returns the next 1 to {@code maxBytes} bytes, which the caller must write at once, or null if they are being read. */
     public @Nullable ByteBuffer next(int maxBytes) {
         ByteBuffer part;
         if (reader == null) {
             part = heap.slice(heap.position(), Math.min(maxBytes, heap.remaining()));
             heap.position(heap.position() + part.remaining());
         } else {
-            part = reader.read(maxBytes);
+            part = reader.readToCopy(maxBytes);
         }
         connection.onBodyBytesSent(Objects.requireNonNullElse(part, EMPTY).remaining());
         return part;
