@@ -47,7 +47,8 @@ import picocli.CommandLine.Spec;
 public final class BrokerComparison implements Callable<Integer> {
 
     private static final int RUN_OVERHEAD_SECONDS = 5;
-    private static final String BASELINE = "baseline-cluster";
+    private static final String BASELINE = "baseline";
+    private static final String BASELINE_CLUSTER = "baseline-cluster";
 
     @Spec
     private CommandSpec spec;
@@ -108,7 +109,8 @@ public final class BrokerComparison implements Callable<Integer> {
     @Option(
             names = "--baseline",
             paramLabel = "DIR",
-            description = "Another checkout or installation of SluiceMQ, which runs as the peer " + BASELINE + ".")
+            description = "Another checkout or installation of SluiceMQ, which runs as the peer " + BASELINE + " or "
+                    + BASELINE_CLUSTER + ".")
     private Path baseline;
 
     @Option(
@@ -205,19 +207,21 @@ public final class BrokerComparison implements Callable<Integer> {
 
     private List<BenchmarkTarget> peers(Path checkout, List<String> names) {
         checkRange("--round-trip", roundTripMillis, 0, 200);
-        if (names.contains(BASELINE) != (baseline != null)) {
+        if ((names.contains(BASELINE) || names.contains(BASELINE_CLUSTER)) != (baseline != null)) {
             throw new ParameterException(
-                    spec.commandLine(), "--baseline and the peer " + BASELINE + " need each other");
+                    spec.commandLine(), "--baseline and the peer " + BASELINE + " or " + BASELINE_CLUSTER + " need each other");
         }
-        if (roundTripMillis > 0 && !List.of(SluiceMqClusterTarget.NAME, BASELINE).containsAll(names)) {
+        if (roundTripMillis > 0 && !List.of(SluiceMqClusterTarget.NAME, BASELINE_CLUSTER).containsAll(names)) {
             throw new ParameterException(spec.commandLine(), "--round-trip applies only to clusters of SluiceMQ");
         }
         Duration delay = Duration.ofMillis(roundTripMillis);
+        Path other = baseline == null ? checkout : baseline.toAbsolutePath();
         List<BenchmarkTarget> all = List.of(
                 new SluiceMqTarget(checkout),
-                new SluiceMqTarget(checkout, true),
+                new SluiceMqTarget("sluicemq-limits", checkout, true),
+                new SluiceMqTarget(BASELINE, other, false),
                 new SluiceMqClusterTarget(SluiceMqClusterTarget.NAME, checkout, delay),
-                new SluiceMqClusterTarget(BASELINE, baseline == null ? checkout : baseline.toAbsolutePath(), delay),
+                new SluiceMqClusterTarget(BASELINE_CLUSTER, other, delay),
                 new RabbitMqTarget("rabbitmq", 1, false),
                 new RabbitMqTarget("rabbitmq-quorum", 1, true),
                 new RabbitMqTarget("rabbitmq-cluster", BenchmarkCluster.NODES, true),

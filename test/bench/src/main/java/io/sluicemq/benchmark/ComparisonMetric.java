@@ -30,12 +30,22 @@ enum ComparisonMetric {
     }
 
     String format(ScenarioResult result) {
-        double median = median(result);
-        if (median == 0) {
+        return format(median(result));
+    }
+
+    /** Appends the lowest and highest value of the rounds, unless they look the same. */
+    String formatWithRange(ScenarioResult result) {
+        String min = format(result.min(value));
+        String max = format(result.max(value));
+        return min.equals(max) ? format(result) : format(result) + " (" + min + "–" + max + ")";
+    }
+
+    private String format(double number) {
+        if (number == 0) {
             return "-";
         }
-        return this == RATE || this == MEMORY || median >= 100
-                ? ComparisonReport.number(median)
-                : ComparisonReport.decimal(median);
+        return this == RATE || this == MEMORY || number >= 100
+                ? ComparisonReport.number(number)
+                : ComparisonReport.decimal(number);
     }
 }

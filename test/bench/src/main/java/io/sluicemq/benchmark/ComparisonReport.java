@@ -100,7 +100,7 @@ final class ComparisonReport {
                 .filter(each -> OURS.contains(each.peer()) && each.hasResults())
                 .findFirst();
         List<ScenarioResult> others = results.stream()
-                .filter(each -> !each.peer().startsWith("sluicemq") && !BASELINES.contains(each.peer()))
+                .filter(each -> !each.peer().matches("(sluicemq|baseline).*") && !BASELINES.contains(each.peer()))
                 .filter(ScenarioResult::hasResults)
                 .toList();
         if (ours.isEmpty() || others.isEmpty()) {

@@ -24,22 +24,24 @@ final class SluiceMqTarget implements BenchmarkTarget {
             address-settings: [{match: "#", max-size-bytes: 1000GiB, max-size-messages: 1000000000, address-full-policy: block}]
             """;
 
+    private final String name;
     private final Path checkout;
     private final boolean limited;
     private String version = "";
 
     SluiceMqTarget(Path checkout) {
-        this(checkout, false);
+        this("sluicemq", checkout, false);
     }
 
-    SluiceMqTarget(Path checkout, boolean limited) {
+    SluiceMqTarget(String name, Path checkout, boolean limited) {
+        this.name = name;
         this.checkout = checkout;
         this.limited = limited;
     }
 
     @Override
     public String name() {
-        return limited ? "sluicemq-limits" : "sluicemq";
+        return name;
     }
 
     @Override

@@ -82,7 +82,7 @@ class ComparisonReportTest {
                 new ScenarioResult("broker-j", "9.2.1", List.of(BenchmarkMeasurement.failed("no port"))), "Second.");
 
         assertThat(Files.readString(directory.resolve("report.md")))
-                .contains("| sluicemq | 100,000 | 6.00 | 1.25 | 3.25 | 64 |\n| rabbitmq | 45,000 | 30.0 |")
+                .contains("| sluicemq | 100,000 (90,000–110,000) | 6.00 | 1.25 | 3.25 | 64 |\n| rabbitmq | 45,000 (")
                 .contains("(confirm-500.svg)", "First.", "A round of broker-j failed: no port", "- broker-j: 9.2.1")
                 .doesNotContain("Superseded.", "paced.svg");
         var bars = DocumentBuilderFactory.newInstance().newDocumentBuilder()
