@@ -8,6 +8,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.sluicemq.api.admin.Counter;
 import io.sluicemq.interop.contract.ContractSession.AckMode;
 import io.sluicemq.interop.contract.ContractSession.Receiver;
+import io.sluicemq.store.JournalOptions;
 import java.io.IOException;
 import java.io.RandomAccessFile;
 import java.nio.file.Files;
@@ -71,7 +72,9 @@ class LargeMessageContractTest {
         try (ContractBroker broker = new ContractBroker()) {
             ContractFixture fixture = new ContractFixture(broker, client);
             ContractDestination queue = fixture.queue();
-            fixture.confirmedSession().send(queue, PADDING + "damaged damaged" + PADDING, "next");
+            // The rest of the body pushes the damaged chunk out of the append buffer, from which it would be delivered intact.
+            String rest = "x".repeat(JournalOptions.defaults().bufferBytes());
+            fixture.confirmedSession().send(queue, PADDING + "damaged damaged" + rest, "next");
             corrupt(broker.server().data().orElseThrow(), "damaged");
 
             ContractConnection failing = fixture.connect().expectFailure();
