@@ -39,7 +39,7 @@ import org.slf4j.LoggerFactory;
  * over several iterations. An idle connection has no buffers. Reading stops while the engine is paused or too much
  * output is unsent. Retained input is always delivered before newer input.
  *
- * <p>Invariants: {@code input} is null or readable; {@code out} is non-null only while a flush is scheduled; the engine
+ * <p>Invariants: {@code input} is null or readable; {@code output} has a buffer only while a flush is scheduled; the engine
  * is never called re-entrantly or after {@link ProtocolEngine#closed}.
  */
 @LoopOwned
@@ -49,17 +49,6 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Tran
 
     /** More than any protocol needs to recognize its header. */
     private static final int MAX_DETECTION_BYTES = 512;
-
-    /** Output is passed to the channel in chunks of about this size, which bounds buffer growth. */
-    private static final int CHUNK_BYTES = 64 * 1024;
-
-    /** Approximate output limit per iteration, so that a fast reader cannot starve other connections. */
-    static final int MAX_ITERATION_BYTES = 512 * 1024;
-
-    /** Leaves space for one more frame after a full chunk, to avoid resizing. */
-    private static final int MAX_OUT_BYTES = CHUNK_BYTES + 16 * 1024;
-
-    private static final int MIN_OUT_BYTES = 512;
 
     /** The kernel's TCP state after the peer has half-closed the socket. */
     private static final int TCP_CLOSE_WAIT = 8;
@@ -97,12 +86,9 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Tran
     private boolean proxied;
     private @Nullable EntryPoint relay;
 
-    private @Nullable ByteBuf out;
-    private int outBytesExpected = MIN_OUT_BYTES;
+    private final OutputBuffer output = new OutputBuffer();
     private boolean flushScheduled;
     private boolean transferring;
-    /** Bytes written since the last flush. Reaching {@link #MAX_ITERATION_BYTES} schedules another flush. */
-    private long iterationBytes;
     private boolean lastWritable = true;
 
     private long receivedBytes;
@@ -412,22 +398,17 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Tran
     @Override
     public ByteBuf out() {
         loop.assertCurrent();
-        if (out != null) {
-            if (out.readableBytes() < CHUNK_BYTES) {
-                return out;
-            }
+        if (output.isFull()) {
             transfer();
         }
         scheduleFlush();
-        out = channel.alloc().directBuffer(outBytesExpected);
-        return out;
+        return output.buffer(channel.alloc());
     }
 
     @Override
     public boolean isWritable() {
         loop.assertCurrent();
-        int buffered = out == null ? 0 : out.readableBytes();
-        return iterationBytes + buffered < MAX_ITERATION_BYTES && channel.bytesBeforeUnwritable() > buffered;
+        return output.isWithinIterationLimit() && channel.bytesBeforeUnwritable() > output.bufferedBytes();
     }
 
     private void scheduleFlush() {
@@ -437,25 +418,19 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Tran
         }
     }
 
-    /** Writes and flushes the current buffer. */
+    /** Writes and flushes the buffered output. */
     private void transfer() {
-        ByteBuf bytes = requireNonNull(out);
-        out = null;
-        int length = bytes.readableBytes();
-        outBytesExpected = nextBufferSize(length);
-        if (length == 0 || lastBytesSent) {
-            bytes.release();
-        } else {
-            send(bytes);
+        ByteBuf bytes = output.take();
+        if (bytes == null) {
+            return;
         }
-    }
-
-    private void send(ByteBuf bytes) {
-        int length = bytes.readableBytes();
-        connections.written(length);
-        sentBytes += length;
-        iterationBytes += length;
-        if (iterationBytes >= MAX_ITERATION_BYTES) {
+        if (lastBytesSent) {
+            bytes.release();
+            return;
+        }
+        connections.written(bytes.readableBytes());
+        sentBytes += bytes.readableBytes();
+        if (!output.isWithinIterationLimit()) {
             scheduleFlush();
         }
         transferring = true;
@@ -464,18 +439,11 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Tran
         checkOutputLimit();
     }
 
-    private int nextBufferSize(int length) {
-        int enough = Math.max(MIN_OUT_BYTES, Math.min(MAX_OUT_BYTES, Integer.highestOneBit(length + length / 4) * 2));
-        return enough >= outBytesExpected ? enough : Math.max(enough, outBytesExpected / 2);
-    }
-
     private void flush() {
         flushScheduled = false;
-        iterationBytes = 0;
+        output.startIteration();
         try {
-            if (out != null) {
-                transfer();
-            }
+            transfer();
         } catch (RuntimeException | Error e) {
             fail(e); // a partial frame may have been sent, so the stream is unusable
             return;

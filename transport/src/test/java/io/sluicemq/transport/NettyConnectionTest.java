@@ -318,7 +318,7 @@ class NettyConnectionTest {
     void shouldLimitOutputPerIteration() {
         connect();
         receive("ECHO");
-        int[] left = {5 * NettyConnection.MAX_ITERATION_BYTES / 1000};
+        int[] left = {5 * OutputBuffer.MAX_ITERATION_BYTES / 1000};
         onFlushed = () -> {
             while (left[0] > 0 && wire.isWritable()) {
                 wire.out().writeZero(1000);
@@ -331,11 +331,11 @@ class NettyConnectionTest {
         while (loop.isReady()) {
             loop.runIteration();
             int sent = sentBytes();
-            assertThat(sent).isLessThan(NettyConnection.MAX_ITERATION_BYTES + 128 * 1024);
+            assertThat(sent).isLessThan(OutputBuffer.MAX_ITERATION_BYTES + 128 * 1024);
             all += sent;
             turns++;
         }
-        assertThat(all).isEqualTo(1 + 5 * NettyConnection.MAX_ITERATION_BYTES / 1000 * 1000);
+        assertThat(all).isEqualTo(1 + 5 * OutputBuffer.MAX_ITERATION_BYTES / 1000 * 1000);
         assertThat(turns).isGreaterThanOrEqualTo(5);
         assertThat(left[0]).isZero();
     }
