@@ -22,10 +22,12 @@ final class Amqp010HistoryClient implements HistoryClient {
     private MessageConsumer consumer;
     private volatile JMSException failure;
 
-    Amqp010HistoryClient(int port, String queue) throws JMSException, QpidException, URLSyntaxException {
+    /** @param synchronous whether each send waits for the broker; otherwise only a commit confirms a message */
+    Amqp010HistoryClient(int port, String queue, boolean synchronous)
+            throws JMSException, QpidException, URLSyntaxException {
         synchronized (FailoverJmsLibrary.QPID_VERSION_LOCK) {
-            connection = new AMQConnection("amqp://anonymous:none@/?sync_publish='all'&failover='nofailover'"
-                    + "&brokerlist='tcp://127.0.0.1:" + port + "?sasl_mechs='ANONYMOUS''");
+            connection = new AMQConnection("amqp://anonymous:none@/?" + (synchronous ? "sync_publish='all'&" : "")
+                    + "failover='nofailover'&brokerlist='tcp://127.0.0.1:" + port + "?sasl_mechs='ANONYMOUS''");
         }
         try {
             Thread owner = Thread.currentThread();

@@ -32,9 +32,19 @@ final class Amqp091HistoryClient implements HistoryClient {
 
     @Override
     public void publish(byte[] body, boolean transactional) throws IOException, InterruptedException, TimeoutException {
-        Channel channel = transactional ? transacted : confirming;
-        channel.basicPublish(EXCHANGE, queue, MessageProperties.PERSISTENT_BASIC, body);
-        boolean accepted = transactional || channel.waitForConfirms(ClusterProcesses.TIMEOUT.toMillis());
+        if (transactional) {
+            transacted.basicPublish(EXCHANGE, queue, MessageProperties.PERSISTENT_BASIC, body);
+        } else {
+            publishAll(List.of(body));
+        }
+    }
+
+    @Override
+    public void publishAll(List<byte[]> bodies) throws IOException, InterruptedException, TimeoutException {
+        for (byte[] body : bodies) {
+            confirming.basicPublish(EXCHANGE, queue, MessageProperties.PERSISTENT_BASIC, body);
+        }
+        boolean accepted = confirming.waitForConfirms(ClusterProcesses.TIMEOUT.toMillis());
         ClusterHistory.check(accepted, "a publish was rejected", queue);
     }
 

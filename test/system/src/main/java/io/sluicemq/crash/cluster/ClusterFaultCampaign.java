@@ -163,7 +163,7 @@ public final class ClusterFaultCampaign implements Callable<Integer> {
             out.printf("  all clients resumed within %.1f s, last the %s%n", (System.nanoTime() - ended) / 1e9, last);
             if (round % ROUNDS_PER_AUDIT == 0 || round == count) {
                 String auditor = cluster.awaitHealthy();
-                long confirmed = workload.audit(auditor, auditor);
+                long confirmed = workload.audit(auditor);
                 cluster.await("the journals are identical", () -> compareJournals(cluster));
                 out.printf("audit: %,d confirmed copies delivered; the journals are identical%n", confirmed);
                 workload.resumeProducers();

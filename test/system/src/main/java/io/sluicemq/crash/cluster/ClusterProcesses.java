@@ -42,7 +42,6 @@ final class ClusterProcesses implements AutoCloseable {
             io-threads: 2
             anonymous-login: true
             http: {enabled: false}
-            storage: {segment-size: 1MiB}
             """;
 
     final PartitionableNetwork network = new PartitionableNetwork();
@@ -55,6 +54,7 @@ final class ClusterProcesses implements AutoCloseable {
     final Map<String, Integer> singleBrokers = new ConcurrentHashMap<>();
 
     private final Path directory;
+    private final boolean direct;
     private final Map<String, ChildJvm> processes = new ConcurrentHashMap<>();
     private final AtomicReference<Throwable> violation = new AtomicReference<>();
 
@@ -65,14 +65,26 @@ final class ClusterProcesses implements AutoCloseable {
     private DiskFaultLibrary diskFaults;
 
     ClusterProcesses(Path directory, ClusterLayout layout, Duration electionTimeout) throws IOException {
+        this(directory, layout, electionTimeout, false);
+    }
+
+    /** Returns three nodes for a high message rate: without proxies, and with journal segments of the default size. */
+    static ClusterProcesses direct(Path directory, Duration electionTimeout) throws IOException {
+        return new ClusterProcesses(directory, ClusterLayout.THREE, electionTimeout, true);
+    }
+
+    private ClusterProcesses(Path directory, ClusterLayout layout, Duration electionTimeout, boolean direct)
+            throws IOException {
         this.directory = directory;
         this.nodes = layout.nodes();
+        this.direct = direct;
         this.firstPort = new Random()
                 .ints(10_000, 30_000)
                 .filter(first -> IntStream.range(first, first + (nodes.size() + 1) * PORTS_PER_NODE)
                         .allMatch(ClusterProcesses::isFree))
                 .findFirst()
                 .orElseThrow();
+        String settings = COMMON_SETTINGS + (direct ? "" : "storage: {segment-size: 1MiB}\n");
         String tls = "";
         if (layout == ClusterLayout.FIVE_TLS) {
             TestCertificates certificates = TestCertificates.in(directory);
@@ -80,24 +92,25 @@ final class ClusterProcesses implements AutoCloseable {
                     certificates.certificate("server"), certificates.key("server"), certificates.certificate("ca"));
         }
         for (String node : nodes) {
-            var config = new StringBuilder(COMMON_SETTINGS + """
+            var config = new StringBuilder(settings + """
                     cluster:
                       node: %s
                       election-timeout: %dms
-                      catch-up-log: 1MiB
+                      catch-up-log: %dMiB
                       nodes:
-                    """.formatted(node, electionTimeout.toMillis()));
+                    """.formatted(node, electionTimeout.toMillis(), direct ? 128 : 1));
             for (String peer : nodes) {
                 config.append("    %s: {host: 127.0.0.1, port: %d, transfer-port: %d, forward-port: %d}%n"
                         .formatted(peer, route(node, peer, 1), route(node, peer, 2), route(node, peer, 3)));
             }
             Files.writeString(config(node), config + tls);
         }
-        Files.writeString(config(REMOTE), COMMON_SETTINGS);
+        Files.writeString(config(REMOTE), settings);
     }
 
-    private int route(String from, String to, int offset) throws IOException {
-        return from.equals(to) ? port(to) + offset : network.route(from, to, port(to) + offset);
+    /** Returns the port through which one process reaches the port of another with this offset from its AMQP port. */
+    int route(String from, String to, int offset) throws IOException {
+        return direct || from.equals(to) ? port(to) + offset : network.route(from, to, port(to) + offset);
     }
 
     private static boolean isFree(int port) {

@@ -33,6 +33,14 @@ interface HistoryClient {
     /** Publishes a persistent message in the transaction, or else waits for its confirm. */
     void publish(byte[] body, boolean transactional) throws Exception;
 
+    /** Publishes persistent messages without a round trip for each, and waits until all are confirmed. */
+    default void publishAll(List<byte[]> bodies) throws Exception {
+        for (byte[] body : bodies) {
+            publish(body, true);
+        }
+        commit();
+    }
+
     /** Returns a message that the next commit acknowledges, or null after {@link #RECEIVE_MILLIS}. */
     Received receive() throws Exception;
 

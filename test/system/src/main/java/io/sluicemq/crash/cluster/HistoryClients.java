@@ -12,7 +12,7 @@ final class HistoryClients {
     static Map<String, HistoryClient.Factory> withoutFailover() {
         Map<String, HistoryClient.Factory> clients = new LinkedHashMap<>();
         clients.put("amqp091", (ports, queue, _) -> new Amqp091HistoryClient(ports.getFirst(), queue));
-        clients.put("amqp010", (ports, queue, _) -> new Amqp010HistoryClient(ports.getFirst(), queue));
+        clients.put("amqp010", (ports, queue, _) -> new Amqp010HistoryClient(ports.getFirst(), queue, true));
         clients.put("amqp10", (ports, queue, _) -> JakartaHistoryClient.amqp10(ports.getFirst(), queue));
         clients.put("core", (ports, queue, _) -> JakartaHistoryClient.core(ports.getFirst(), queue));
         clients.put("openwire", (ports, queue, _) -> JakartaHistoryClient.openWire(ports.getFirst(), queue));

@@ -320,18 +320,14 @@ final class HistoryWorkload implements AutoCloseable {
         return last.get();
     }
 
-    /**
-     * Pauses the producers, drains the queues and verifies the history. Returns the number of confirmed copies.
-     *
-     * @param holder the broker that ends up with the retained copies: a node, or the target of a bridge
-     */
-    long audit(String node, String holder) throws InterruptedException {
+    /** Pauses the producers, drains the queues and verifies the history. Returns the number of confirmed copies. */
+    long audit(String node) throws InterruptedException {
         auditing = true;
         // This message is behind any that should not be in the queue.
         awaitConfirm(node, 0);
         var confirmed = new AtomicReference<Long>();
         cluster.await("the history is complete", () -> {
-            boolean drained = onRetainedQueue(holder, this::drain);
+            boolean drained = onRetainedQueue(node, this::drain);
             synchronized (this) {
                 confirmed.set(history.verify());
             }

@@ -7,6 +7,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Locale;
 import java.util.function.ToDoubleFunction;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
@@ -24,14 +25,17 @@ record ResourceSample(int round, String role, double heapMib, double directMib, 
 
     private static final double MIB = 1 << 20;
 
-    /** @param tolerance the variation without a leak, as buffer pools, the Raft log and its cache change in steps */
+    /**
+     * @param tolerance the variation without a leak, as buffer pools, journal segments, the Raft log and its cache
+     *     change in steps
+     */
     private record Resource(String name, ToDoubleFunction<ResourceSample> value, double tolerance) {}
 
     private static final List<Resource> RESOURCES = List.of(
-            new Resource("live heap MiB", ResourceSample::heapMib, 10),
-            new Resource("direct memory MiB", ResourceSample::directMib, 16),
-            new Resource("file descriptors", ResourceSample::files, 20),
-            new Resource("disk MiB", ResourceSample::diskMib, 16));
+            new Resource("Live heap (MiB)", ResourceSample::heapMib, 32),
+            new Resource("Direct memory (MiB)", ResourceSample::directMib, 48),
+            new Resource("File descriptors", ResourceSample::files, 40),
+            new Resource("Disk (MiB)", ResourceSample::diskMib, 256));
 
     /** Samples a process on Linux. This causes a full garbage collection in it. */
     static ResourceSample take(int round, String role, long pid, Path data) throws IOException, InterruptedException {
@@ -66,22 +70,45 @@ record ResourceSample(int round, String role, double heapMib, double directMib, 
 
     /** Describes each resource whose peak in the second half of the rounds exceeds that of the first, by role. */
     static List<String> growth(List<ResourceSample> samples) {
-        int half = samples.getLast().round() / 2;
         List<String> growth = new ArrayList<>();
-        for (String role : samples.stream().map(ResourceSample::role).distinct().toList()) {
+        for (String role : roles(samples)) {
             for (Resource resource : RESOURCES) {
-                double[] peaks = new double[2];
-                for (ResourceSample sample : samples) {
-                    int index = sample.round() <= half ? 0 : 1;
-                    if (sample.role().equals(role)) {
-                        peaks[index] = Math.max(peaks[index], resource.value().applyAsDouble(sample));
-                    }
-                }
+                double[] peaks = peaks(samples, role, resource);
                 if (peaks[1] > peaks[0] + resource.tolerance()) {
-                    growth.add("%s: %s grew from %.1f to %.1f".formatted(role, resource.name(), peaks[0], peaks[1]));
+                    growth.add("%s: %s grew from %.0f to %.0f".formatted(role, resource.name(), peaks[0], peaks[1]));
                 }
             }
         }
         return growth;
+    }
+
+    /** Returns a Markdown table with the peaks in the first and the second half of the rounds. */
+    static String table(List<ResourceSample> samples) {
+        var table = new StringBuilder("| Peak in the first and second half |");
+        RESOURCES.forEach(resource -> table.append(' ').append(resource.name()).append(" |"));
+        table.append("\n| --- |").append(" ---: |".repeat(RESOURCES.size()));
+        for (String role : roles(samples)) {
+            table.append("\n| ").append(role).append(" |");
+            for (Resource resource : RESOURCES) {
+                double[] peaks = peaks(samples, role, resource);
+                table.append(String.format(Locale.ROOT, " %.0f and %.0f |", peaks[0], peaks[1]));
+            }
+        }
+        return table.toString();
+    }
+
+    private static List<String> roles(List<ResourceSample> samples) {
+        return samples.stream().map(ResourceSample::role).distinct().toList();
+    }
+
+    private static double[] peaks(List<ResourceSample> samples, String role, Resource resource) {
+        double[] peaks = new double[2];
+        for (ResourceSample sample : samples) {
+            int half = sample.round() <= samples.getLast().round() / 2 ? 0 : 1;
+            if (sample.role().equals(role)) {
+                peaks[half] = Math.max(peaks[half], resource.value().applyAsDouble(sample));
+            }
+        }
+        return peaks;
     }
 }

@@ -129,7 +129,7 @@ public final class ShardFaultCampaign implements Callable<Integer> {
         try (var processes = new ClusterProcesses(directory, ClusterLayout.THREE, Duration.ofMillis(electionMillis));
                 var workload = new HistoryWorkload(processes, profile)) {
             cluster = processes;
-            shards = new ShardProcesses(cluster);
+            shards = new ShardProcesses(cluster, 1);
             start(workload, aotCache == null ? directory.resolve("node.aot") : aotCache);
             runRounds(workload);
         } catch (AssertionError violation) {
@@ -183,7 +183,7 @@ public final class ShardFaultCampaign implements Callable<Integer> {
             workload.awaitProgress();
             if (round % ROUNDS_PER_AUDIT == 0 || round == rounds) {
                 String auditor = pick(shards.processes());
-                long confirmed = workload.audit(auditor, auditor);
+                long confirmed = workload.audit(auditor);
                 cluster.checkLogs();
                 out.printf("audit after round %d: %,d confirmed copies delivered once%n", round, confirmed);
                 workload.resumeProducers();

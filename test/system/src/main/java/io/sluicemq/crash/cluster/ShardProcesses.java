@@ -40,19 +40,23 @@ final class ShardProcesses {
     private final Map<String, Integer> proxyPorts = new HashMap<>();
     private int created;
 
-    ShardProcesses(ClusterProcesses cluster) throws IOException {
+    /** @param furtherShards the number of single brokers besides the owner */
+    ShardProcesses(ClusterProcesses cluster, int furtherShards) throws IOException {
         this.cluster = cluster;
         for (String node : cluster.nodes) {
             register(node, node);
         }
         cluster.singleBrokers.put(OWNER, 0);
         register(OWNER, ClusterProcesses.REMOTE);
-        create();
+        writeConfigs();
+        for (int i = 0; i < furtherShards; i++) {
+            create();
+        }
     }
 
     private void register(String process, String template) throws IOException {
         settings.put(process, Files.readString(cluster.config(template)));
-        proxyPorts.put(process, cluster.network.route(OTHER_SHARDS, process, cluster.port(process)));
+        proxyPorts.put(process, cluster.route(OTHER_SHARDS, process, 0));
     }
 
     private String create() throws IOException {

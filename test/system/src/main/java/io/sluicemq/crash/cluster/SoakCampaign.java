@@ -1,30 +1,42 @@
 package io.sluicemq.crash.cluster;
 
+import static io.sluicemq.crash.cluster.ClusterProcesses.REMOTE;
+import static io.sluicemq.crash.cluster.ShardProcesses.OWNER;
+
 import io.sluicemq.process.BrokerJvm;
-import io.sluicemq.testkit.ClusterHistory;
 import io.sluicemq.testkit.FileTrees;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
 import java.time.Duration;
-import java.time.Instant;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.List;
-import java.util.Random;
+import java.util.Locale;
 import java.util.concurrent.Callable;
+import java.util.concurrent.TimeUnit;
 import picocli.CommandLine;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 
-/** Looks for leaks and lost messages in a cluster and a linked broker that run for a long time under light load. */
+/** Looks for leaks and lost messages in two shards and a bridge that run for a long time under load. */
 @Command(
         name = "soak",
         mixinStandardHelpOptions = true,
+        sortOptions = false,
         showDefaultValues = true,
-        description = "Runs all protocols through a cluster and a bridge, with a failover about every three minutes.",
-        footer = {"", "Exit code: 0 on success, 1 if a message is lost or a resource grows, 2 on usage errors."})
+        description = "Runs all protocols through two shards and a bridge at half of the saturated rate, with a"
+                + " failover about every three minutes.",
+        footer = {"", "Exit code: 0 on success, 1 if a check fails, 2 on usage errors."})
 public final class SoakCampaign implements Callable<Integer> {
+
+    private enum Failover {
+        TRANSFER,
+        KILL_LEADER,
+        KILL_SINGLE_SHARD
+    }
+
     private static final int MINUTES_PER_ROUND = 3;
     private static final int MIN_ROUNDS = 4;
 
@@ -32,39 +44,76 @@ public final class SoakCampaign implements Callable<Integer> {
     private static final String SURVIVOR = "c";
 
     /** Long enough for the pauses of sampling and of a busy machine not to cause elections. */
-    private static final Duration ELECTION_TIMEOUT = Duration.ofSeconds(3);
+    private static final Duration ELECTION_TIMEOUT = Duration.ofSeconds(5);
 
-    private static final HistoryWorkload.Profile LOAD =
-            new HistoryWorkload.Profile(HistoryClients.withoutFailover(), 2_000, 40);
+    /** The second option enables the optimizing compiler, which other campaigns disable. */
+    private static final List<String> JVM_OPTIONS = List.of("-Xmx512m", "-XX:TieredStopAtLevel=4");
 
-    @Option(names = "--minutes", paramLabel = "N", description = "Duration.")
+    @Option(names = "--minutes", paramLabel = "N", description = "Duration, without warm-up and calibration.")
     private int minutes = 60;
 
+    @Option(names = "--warmup", paramLabel = "SECONDS",
+            description = "Duration of the warm-up at saturation. The calibration takes a further quarter of it.")
+    private int warmupSeconds = 120;
+
+    @Option(names = "--rate", paramLabel = "N", description = "Messages per second, instead of the calibration.")
+    private Integer rate;
+
+    @Option(names = "--min-rate-percent", paramLabel = "N",
+            description = "The share of the target rate that each half of the run must reach.")
+    private int minRatePercent = 80;
+
     private final List<ResourceSample> samples = new ArrayList<>();
+    private final List<Failover> failovers = new ArrayList<>();
+    private final List<String> failures = new ArrayList<>();
+
+    /** The progress at the start, and at the end of each completed round. */
+    private final List<Progress> progress = new ArrayList<>();
+
+    private ClusterProcesses cluster;
+    private ShardProcesses shards;
+    private SoakWorkload workload;
+    private double target;
+    private double longestRecoverySeconds;
+
+    private record Progress(long nanos, long confirmed, long acrossShards) {
+        double rateSince(Progress earlier) {
+            return (confirmed - earlier.confirmed) * 1e9 / (nanos - earlier.nanos);
+        }
+    }
 
     public static void main(String[] arguments) {
+        Locale.setDefault(Locale.ROOT);
         System.exit(new CommandLine(new SoakCampaign()).execute(arguments));
     }
 
     @Override
     public Integer call() throws IOException, InterruptedException {
-        if (minutes < 1) {
-            throw new CommandLine.ParameterException(new CommandLine(this), "--minutes must be at least 1");
+        if (minutes < 1 || warmupSeconds < 1 || (rate != null && rate < 1)) {
+            throw new CommandLine.ParameterException(
+                    new CommandLine(this), "--minutes, --warmup and --rate must be at least 1");
         }
         Path directory = Files.createTempDirectory("sluicemq-soak-");
         System.out.println("Running in " + directory);
-        try (var cluster = new ClusterProcesses(directory, ClusterLayout.THREE, ELECTION_TIMEOUT);
-                var workload = new HistoryWorkload(cluster, LOAD)) {
-            start(cluster);
-            workload.start(new Random());
-            workload.awaitProgress();
-            runRounds(cluster, workload);
+        try (var processes = ClusterProcesses.direct(directory, ELECTION_TIMEOUT);
+                var clients = new SoakWorkload(processes)) {
+            cluster = processes;
+            workload = clients;
+            start();
+            calibrate();
+            runRounds();
+            checkRates();
+            failures.addAll(ResourceSample.growth(samples));
             cluster.checkLogs();
-            List<String> growth = ResourceSample.growth(samples);
-            ClusterHistory.check(growth.isEmpty(), "resources are not flat", growth);
         } catch (AssertionError violation) {
             violation.printStackTrace(System.out);
-            System.out.println("FAILED; the data directories and logs are in " + directory);
+            failures.add(violation.getMessage());
+        }
+        if (progress.size() > 2) {
+            printTables();
+        }
+        if (!failures.isEmpty()) {
+            System.out.println("FAILED: " + failures + "; the data directories and logs are in " + directory);
             return 1;
         }
         System.out.println("Nothing confirmed was lost; heap, direct memory, file descriptors and disk stayed flat.");
@@ -72,76 +121,163 @@ public final class SoakCampaign implements Callable<Integer> {
         return 0;
     }
 
-    /** The bridge carries a copy of every message, so the audits verify the link as well. */
-    private static void start(ClusterProcesses cluster) throws IOException, InterruptedException {
-        Files.writeString(cluster.config(ClusterProcesses.REMOTE),
+    private void start() throws IOException, InterruptedException {
+        shards = new ShardProcesses(cluster, 0);
+        cluster.singleBrokers.put(REMOTE, 1);
+        Files.writeString(cluster.config(REMOTE),
                 "users: [{name: link, password: secret, link: true}]\n", StandardOpenOption.APPEND);
         String bridge = """
                 bridges:
                   - {name: soak, urls: ['amqp://127.0.0.1:%d'], user: link, password: secret, queues: [%s], forward: always}
-                """.formatted(cluster.port(ClusterProcesses.REMOTE), HistoryWorkload.RETAINED);
+                """.formatted(cluster.port(REMOTE), SoakWorkload.BRIDGED);
         for (String node : cluster.nodes) {
             Files.writeString(cluster.config(node), bridge, StandardOpenOption.APPEND);
         }
-        cluster.useCommand(BrokerJvm.uncachedCommand(ResourceSample.JVM_OPTIONS.toArray(String[]::new)));
-        cluster.start(ClusterProcesses.REMOTE);
-        cluster.startAll();
+        List<String> options = new ArrayList<>(JVM_OPTIONS);
+        options.addAll(ResourceSample.JVM_OPTIONS);
+        cluster.useCommand(BrokerJvm.uncachedCommand(options.toArray(String[]::new)));
+        cluster.start(REMOTE);
+        shards.startAll();
         cluster.initialize();
+        shards.awaitHealthy();
+        workload.start();
+        workload.awaitProgress();
     }
 
-    private void runRounds(ClusterProcesses cluster, HistoryWorkload workload)
-            throws IOException, InterruptedException {
+    /** Counts only what is both confirmed and consumed, so that a change of the backlog cannot raise the result. */
+    private void calibrate() throws InterruptedException {
+        System.out.println("Warming up for " + warmupSeconds + " s");
+        TimeUnit.SECONDS.sleep(warmupSeconds);
+        if (rate != null) {
+            target = rate;
+            return;
+        }
+        Progress before = measure();
+        long consumedBefore = workload.consumed();
+        Thread.sleep(Duration.ofSeconds(warmupSeconds).dividedBy(4));
+        workload.awaitProgress();
+        Progress after = measure();
+        double consumedRate = (workload.consumed() - consumedBefore) * 1e9 / (after.nanos() - before.nanos());
+        target = Math.min(after.rateSince(before), consumedRate) / 2;
+        System.out.printf("Saturated at %,.0f messages per second%n", 2 * target);
+    }
+
+    private Progress measure() {
+        return new Progress(System.nanoTime(), workload.confirmed(), workload.confirmedAcrossShards());
+    }
+
+    private void runRounds() throws IOException, InterruptedException {
         int rounds = Math.max(MIN_ROUNDS, minutes / MINUTES_PER_ROUND);
-        Instant start = Instant.now();
-        System.out.println("minute  broker  role      up minutes  heap MiB  direct MiB  descriptors  disk MiB");
+        long roundNanos = TimeUnit.MINUTES.toNanos(minutes) / rounds;
+        auditAndSample(0);
+        workload.pace(target);
+        progress.add(measure());
         for (int round = 1; round <= rounds; round++) {
-            String failover = round % 2 == 0 ? killLeader(cluster, workload) : transferLeadership(cluster);
-            workload.awaitProgress();
-            Instant end = start.plus(Duration.ofMinutes(minutes).multipliedBy(round).dividedBy(rounds));
-            Thread.sleep(Math.max(0, Duration.between(Instant.now(), end).toMillis()));
-            String leader = cluster.awaitHealthy();
-            long confirmed = workload.audit(leader, ClusterProcesses.REMOTE);
-            System.out.printf("Round %d of %d: %s; %,d confirmed copies delivered so far%n",
-                    round, rounds, failover, confirmed);
-            for (String node : cluster.nodes) {
-                sample(cluster, node, node.equals(leader) ? "leader" : "follower", round, start);
-            }
-            sample(cluster, ClusterProcesses.REMOTE, "linked", round, start);
             workload.resumeProducers();
+            long end = progress.getFirst().nanos() + round * roundNanos;
+            TimeUnit.NANOSECONDS.sleep(end - roundNanos * 3 / 4 - System.nanoTime());
+            double seconds = inject(plan(round, rounds));
+            TimeUnit.NANOSECONDS.sleep(end - System.nanoTime());
+            Progress reached = measure();
+            System.out.printf("%tT round %d of %d: %s, recovered in %.1f s; %,.0f of %,.0f messages per second%n",
+                    System.currentTimeMillis(), round, rounds, failovers.getLast(), seconds,
+                    reached.rateSince(progress.getLast()), target);
+            auditAndSample(round);
+            progress.add(reached);
         }
     }
 
-    private static String transferLeadership(ClusterProcesses cluster) throws InterruptedException {
-        String next = cluster.awaitHealthy().equals(SURVIVOR) ? "a" : SURVIVOR;
-        cluster.await("node " + next + " leads", () -> cluster.admin(next, "transfer", next).has("state"));
-        return "leadership transferred to " + next;
+    /** The single shard is killed only in the first half, so that a leak in it shows in the second. */
+    private static Failover plan(int round, int rounds) {
+        return round <= rounds / 2
+                ? Failover.values()[round % Failover.values().length]
+                : round % 2 == 0 ? Failover.KILL_LEADER : Failover.TRANSFER;
     }
 
-    private static String killLeader(ClusterProcesses cluster, HistoryWorkload workload)
-            throws IOException, InterruptedException {
-        String leader = cluster.awaitHealthy();
-        while (leader.equals(SURVIVOR)) {
-            transferLeadership(cluster);
-            workload.awaitProgress();
-            leader = cluster.awaitHealthy();
+    /** Returns the seconds until every client has resumed. */
+    private double inject(Failover failover) throws IOException, InterruptedException {
+        String leader = shards.awaitHealthy();
+        while (failover == Failover.KILL_LEADER && leader.equals(SURVIVOR)) {
+            inject(Failover.TRANSFER);
+            leader = shards.awaitHealthy();
         }
-        cluster.kill(leader);
-        workload.awaitConfirm(SURVIVOR, 0);
-        cluster.start(leader);
-        return "leader " + leader + " killed";
+        long start = System.nanoTime();
+        switch (failover) {
+            case TRANSFER -> {
+                String next = cluster.nodes.get((cluster.nodes.indexOf(leader) + 1) % cluster.nodes.size());
+                cluster.await("node " + next + " leads", () -> cluster.admin(next, "transfer", next).has("state"));
+            }
+            case KILL_LEADER -> cluster.kill(leader);
+            case KILL_SINGLE_SHARD -> {
+                cluster.kill(OWNER);
+                cluster.start(OWNER);
+            }
+        }
+        failovers.add(failover);
+        workload.awaitProgress();
+        double seconds = (System.nanoTime() - start) / 1e9;
+        longestRecoverySeconds = Math.max(longestRecoverySeconds, seconds);
+        shards.startAll();
+        return seconds;
     }
 
-    private void sample(ClusterProcesses cluster, String node, String role, int round, Instant start)
-            throws IOException, InterruptedException {
-        ProcessHandle process = ProcessHandle.of(cluster.process(node).pid()).orElseThrow();
-        ResourceSample sample = ResourceSample.take(round, role, process.pid(), cluster.data(node));
-        samples.add(sample);
-        System.out.printf("%6.1f  %-6s  %-8s  %10.1f  %8.1f  %10.1f  %11.0f  %8.1f%n",
-                minutesSince(start), node, role, minutesSince(process.info().startInstant().orElseThrow()),
-                sample.heapMib(), sample.directMib(), sample.files(), sample.diskMib());
+    /** The queues are empty during the samples, so that a backlog cannot look like a leak or hide one. */
+    private void auditAndSample(int round) throws InterruptedException {
+        workload.audit();
+        String leader = shards.awaitHealthy();
+        for (String node : cluster.nodes.stream().filter(node -> !node.equals(leader)).toList()) {
+            sample(round, node, "Follower");
+        }
+        sample(round, leader, "Leader");
+        sample(round, OWNER, "Single shard");
+        sample(round, REMOTE, "Target of the bridge");
     }
 
-    private static double minutesSince(Instant start) {
-        return Duration.between(start, Instant.now()).toSeconds() / 60.0;
+    private void sample(int round, String process, String role) throws InterruptedException {
+        long pid = cluster.process(process).pid();
+        // On a busy machine, jcmd can time out.
+        cluster.await(process + " is sampled",
+                () -> samples.add(ResourceSample.take(round, role, pid, cluster.data(process))));
+        ResourceSample sample = samples.getLast();
+        System.out.printf("  %-6s  %-20s  heap %5.1f MiB  direct %5.1f MiB  %4.0f descriptors  disk %4.0f MiB%n",
+                process, role, sample.heapMib(), sample.directMib(), sample.files(), sample.diskMib());
+    }
+
+    private List<Double> ratesOfHalves() {
+        Progress middle = progress.get((progress.size() - 1) / 2);
+        return List.of(middle.rateSince(progress.getFirst()), progress.getLast().rateSince(middle));
+    }
+
+    private void checkRates() {
+        for (double achieved : ratesOfHalves()) {
+            if (achieved < target * minRatePercent / 100) {
+                failures.add("a half of the run reached %,.0f of %,.0f per second".formatted(achieved, target));
+            }
+        }
+    }
+
+    /** Covers the completed rounds. Each ended with an audit, so all of their confirmed messages have arrived. */
+    private void printTables() {
+        Progress first = progress.getFirst();
+        Progress last = progress.getLast();
+        long confirmed = last.confirmed() - first.confirmed();
+        System.out.printf("%n| Soak test of %.0f minutes | |%n| --- | ---: |%n", (last.nanos() - first.nanos()) / 60e9);
+        if (rate == null) {
+            printRow("Saturated rate", "%,.0f/s", 2 * target);
+        }
+        printRow("Target rate", "%,.0f/s", target);
+        printRow("Confirmed rate in the first and second half", "%,.0f/s and %,.0f/s", ratesOfHalves().toArray());
+        printRow("Messages confirmed and delivered", "%,d", confirmed);
+        printRow("Share that crossed shards", "%.0f %%",
+                100.0 * (last.acrossShards() - first.acrossShards()) / confirmed);
+        printRow("Leadership transfers", "%d", Collections.frequency(failovers, Failover.TRANSFER));
+        printRow("Kills of the leader", "%d", Collections.frequency(failovers, Failover.KILL_LEADER));
+        printRow("Kills of the single shard", "%d", Collections.frequency(failovers, Failover.KILL_SINGLE_SHARD));
+        printRow("Longest time until every client had resumed", "%.1f s", longestRecoverySeconds);
+        System.out.printf("%n%s%n%n", ResourceSample.table(samples));
+    }
+
+    private static void printRow(String label, String format, Object... values) {
+        System.out.println("| " + label + " | " + format.formatted(values) + " |");
     }
 }

@@ -3,6 +3,9 @@ package io.sluicemq.crash.cluster;
 import io.sluicemq.clients.StompClient;
 import java.io.IOException;
 import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
 
 /** STOMP, with one transaction that is begun again after each commit or abort. */
 final class StompHistoryClient implements HistoryClient {
@@ -22,9 +25,23 @@ final class StompHistoryClient implements HistoryClient {
 
     @Override
     public void publish(byte[] body, boolean transactional) throws IOException {
-        client.await(
-                client.request("SEND", body, "destination", "/exchange/" + EXCHANGE + "/" + queue, "persistent", "true",
-                        "content-length", "" + body.length, "transaction", transactional ? NAME : null));
+        client.await(send(body, transactional));
+    }
+
+    @Override
+    public void publishAll(List<byte[]> bodies) throws IOException {
+        List<CompletableFuture<StompClient.Frame>> receipts = new ArrayList<>();
+        for (byte[] body : bodies) {
+            receipts.add(send(body, false));
+        }
+        for (CompletableFuture<StompClient.Frame> receipt : receipts) {
+            client.await(receipt);
+        }
+    }
+
+    private CompletableFuture<StompClient.Frame> send(byte[] body, boolean transactional) throws IOException {
+        return client.request("SEND", body, "destination", "/exchange/" + EXCHANGE + "/" + queue, "persistent", "true",
+                "content-length", "" + body.length, "transaction", transactional ? NAME : null);
     }
 
     @Override
