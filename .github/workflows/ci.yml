@@ -13,7 +13,7 @@ permissions:
 jobs:
   verify:
     runs-on: ubuntu-latest
-    timeout-minutes: 240
+    timeout-minutes: 360
     container:
       image: buildpack-deps:bookworm-scm
       # The full-disk tests mount a small tmpfs. The init process reaps the brokers that crash tests kill.
