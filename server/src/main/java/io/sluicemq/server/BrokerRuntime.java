@@ -437,6 +437,9 @@ final class BrokerRuntime {
             requireServing().checkpoint();
         }
         boolean stored = serving().map(EngineRuntime::close).orElse(true);
+        if (settings != null) {
+            settings.documents().close(); // the last save of the history may have outlasted its timeout
+        }
         if (data != null && stored) {
             try {
                 data.close();

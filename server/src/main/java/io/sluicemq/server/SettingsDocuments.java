@@ -42,6 +42,9 @@ final class SettingsDocuments {
     /** Null unless this node leads a cluster. */
     private volatile @Nullable Epoch epoch;
 
+    /** Guarded by this object, which also covers each write of a file. */
+    private boolean closed;
+
     SettingsDocuments(BrokerRuntime runtime) {
         this.runtime = runtime;
         this.data = runtime.config().data();
@@ -111,7 +114,7 @@ final class SettingsDocuments {
                     mirror(name, content);
                 }
             } else if (data != null) {
-                UsersFile.replace(data.resolve(name).toAbsolutePath(), text);
+                write(data.resolve(name).toAbsolutePath(), text);
             }
         } catch (EpochEndedException e) {
             throw new ClusterUnavailableException("this node lost leadership; the outcome of the change is unknown", e);
@@ -119,6 +122,18 @@ final class SettingsDocuments {
             throw new IllegalStateException("cannot update " + Objects.requireNonNull(data).resolve(name)
                     + ": " + e, e);
         }
+    }
+
+    private synchronized void write(Path file, String text) throws IOException {
+        if (closed) {
+            throw new IOException("the broker has been stopped");
+        }
+        UsersFile.replace(file, text);
+    }
+
+    /** Waits for a write that is in progress and refuses later ones, because the directory may get another owner. */
+    synchronized void close() {
+        closed = true;
     }
 
     static byte[] encode(String name, String text) {
@@ -137,7 +152,7 @@ final class SettingsDocuments {
             if (content == null || content.length == 0) {
                 Files.deleteIfExists(file);
             } else if (Files.notExists(file) || !Arrays.equals(Files.readAllBytes(file), content)) {
-                UsersFile.replace(file, new String(content, StandardCharsets.UTF_8));
+                write(file, new String(content, StandardCharsets.UTF_8));
             }
         } catch (IOException e) {
             LogEvent.SETTINGS_COPY_FAILED.log(LOG, "Cannot update the local copy {}: {}", file, e.toString());

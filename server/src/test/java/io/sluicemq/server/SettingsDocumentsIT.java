@@ -1,0 +1,23 @@
+package io.sluicemq.server;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import java.nio.file.Path;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+class SettingsDocumentsIT {
+
+    @Test
+    void shouldNotWriteToTheDataDirectoryAfterTheBrokerHasStopped(@TempDir Path data) {
+        SettingsDocuments documents;
+        try (SluiceMQ broker = SluiceMQ.builder().port(0).data(data).start()) {
+            documents = broker.settings().documents();
+            documents.put("document.json", "in time");
+        }
+
+        assertThatThrownBy(() -> documents.put("document.json", "late")).hasMessageContaining("has been stopped");
+        assertThat(data.resolve("document.json")).hasContent("in time");
+    }
+}
