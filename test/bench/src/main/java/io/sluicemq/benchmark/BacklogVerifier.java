@@ -1,7 +1,9 @@
 package io.sluicemq.benchmark;
 
 import com.rabbitmq.client.AMQP.BasicProperties;
+import com.rabbitmq.client.AMQP.Queue;
 import com.rabbitmq.client.Channel;
+import com.rabbitmq.client.Command;
 import com.rabbitmq.client.ConfirmListener;
 import com.rabbitmq.client.Connection;
 import com.rabbitmq.client.ConnectionFactory;
@@ -12,6 +14,10 @@ import io.sluicemq.bench.ConfirmWindow;
 import io.sluicemq.bench.FirstFailureRecorder;
 import java.io.IOException;
 import java.nio.ByteBuffer;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.concurrent.atomic.AtomicLong;
@@ -30,6 +36,9 @@ final class BacklogVerifier {
             new BasicProperties.Builder().deliveryMode(2).build();
     private static final int PREFETCH = 500;
     private static final int ACK_EVERY = 50;
+    private static final int MAX_CONSUMERS_PER_CHANNEL = 10_000;
+    /** Declarations on several channels share the broker's disk syncs. */
+    private static final int DECLARING_CHANNELS = 64;
     private static final long REPORT_INTERVAL_SECONDS = 5;
     private static final long STALLED_SECONDS = 15;
     private static final long MAX_MICROS = 3_600_000_000L;
@@ -68,27 +77,36 @@ final class BacklogVerifier {
     }
 
     void declare() throws BenchmarkTargetException {
-        try (Connection connection = connect()) {
-            Channel channel = connection.createChannel();
-            for (int i = 0; i < queues; i++) {
-                channel.queueDeclare(names[i], true, false, false, null);
-            }
-        } catch (IOException | ShutdownSignalException e) {
-            throw new BenchmarkTargetException("cannot declare the queues: " + FirstFailureRecorder.reason(e), e);
-        }
+        declareAll(false, "cannot declare the queues: ");
     }
 
     /** Returns the total number of ready messages. */
     long depth() throws BenchmarkTargetException {
+        return declareAll(true, "queue not found: ");
+    }
+
+    /** Returns the total number of ready messages. */
+    private long declareAll(boolean passive, String error) throws BenchmarkTargetException {
         try (Connection connection = connect()) {
-            Channel channel = connection.createChannel();
+            List<Channel> channels = new ArrayList<>();
+            while (channels.size() < Math.min(queues, DECLARING_CHANNELS)) {
+                channels.add(connection.createChannel());
+            }
             long depth = 0;
-            for (int i = 0; i < queues; i++) {
-                depth += channel.queueDeclarePassive(names[i]).getMessageCount();
+            for (int first = 0; first < queues; first += channels.size()) {
+                List<CompletableFuture<Command>> responses = new ArrayList<>();
+                for (int i = 0; i < channels.size() && first + i < queues; i++) {
+                    responses.add(channels.get(i).asyncCompletableRpc(
+                            new Queue.Declare.Builder().queue(names[first + i]).durable().passive(passive).build()));
+                }
+                for (CompletableFuture<Command> response : responses) {
+                    depth += ((Queue.DeclareOk) response.join().getMethod()).getMessageCount();
+                }
             }
             return depth;
-        } catch (IOException | ShutdownSignalException e) {
-            throw new BenchmarkTargetException("queue not found: " + FirstFailureRecorder.reason(e), e);
+        } catch (IOException | ShutdownSignalException | CompletionException e) {
+            Throwable cause = e instanceof CompletionException ? e.getCause() : e;
+            throw new BenchmarkTargetException(error + FirstFailureRecorder.reason(cause), e);
         }
     }
 
@@ -177,10 +195,18 @@ final class BacklogVerifier {
                     failure.compareAndSet(null, "the connection was lost: " + FirstFailureRecorder.reason(signal));
                 }
             });
-            Channel channel = connection.createChannel();
-            channel.basicQos(PREFETCH);
-            for (int i = 0; i < queues; i++) {
-                channel.basicConsume(names[i], false, new VerifyingConsumer(channel, i, expected, received, failure));
+            List<Channel> channels = new ArrayList<>();
+            for (int first = 0; first < queues; first += MAX_CONSUMERS_PER_CHANNEL) {
+                Channel channel = connection.createChannel();
+                channels.add(channel);
+                channel.basicQos(PREFETCH);
+                int end = Math.min(queues, first + MAX_CONSUMERS_PER_CHANNEL);
+                AtomicLong remaining = new AtomicLong(
+                        IntStream.range(first, end).mapToLong(i -> Math.ceilDiv(expected - i, queues)).sum());
+                for (int i = first; i < end; i++) {
+                    channel.basicConsume(
+                            names[i], false, new VerifyingConsumer(channel, i, remaining, received, failure));
+                }
             }
             long lastProgress = System.nanoTime();
             long last = 0;
@@ -197,7 +223,9 @@ final class BacklogVerifier {
                 }
             }
             throughput = meter.throughput(last);
-            channel.close();
+            for (Channel channel : channels) {
+                channel.close();
+            }
         } catch (IOException | TimeoutException | ShutdownSignalException e) {
             throw new BenchmarkTargetException("cannot consume: " + FirstFailureRecorder.reason(e), e);
         }
@@ -215,16 +243,17 @@ final class BacklogVerifier {
     /** Verifies one queue on the library's thread. Acknowledgements are batched across the channel. */
     private final class VerifyingConsumer extends DefaultConsumer {
         private final int queue;
-        private final long expected;
+        /** The number of messages that the channel has yet to receive. */
+        private final AtomicLong remaining;
         private final AtomicLong received;
         private final AtomicReference<String> failure;
         private long next;
 
-        VerifyingConsumer(Channel channel, int queue, long expected, AtomicLong received,
+        VerifyingConsumer(Channel channel, int queue, AtomicLong remaining, AtomicLong received,
                 AtomicReference<String> failure) {
             super(channel);
             this.queue = queue;
-            this.expected = expected;
+            this.remaining = remaining;
             this.received = received;
             this.failure = failure;
             this.next = queue;
@@ -243,11 +272,11 @@ final class BacklogVerifier {
                 return;
             }
             next += queues;
-            long count = received.getPlain() + 1;
-            if (count % ACK_EVERY == 0 || count == expected) {
+            long left = remaining.decrementAndGet();
+            if (left % ACK_EVERY == 0) {
                 getChannel().basicAck(envelope.getDeliveryTag(), true);
             }
-            received.setRelease(count);
+            received.incrementAndGet();
         }
 
         @Override

@@ -8,12 +8,16 @@ import java.io.PrintWriter;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.Collections;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Locale;
+import java.util.Map;
 import java.util.OptionalLong;
 import java.util.concurrent.Callable;
 import java.util.concurrent.TimeUnit;
 import java.util.function.LongConsumer;
+import java.util.stream.Stream;
 import picocli.CommandLine;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Model.CommandSpec;
@@ -31,12 +35,15 @@ import picocli.CommandLine.Spec;
         sortOptions = false,
         description = {
             "Fill a broker with persistent messages, kill it with SIGKILL, restart and drain",
-            "it. Verifies the messages and reports the recovery time and the drain rate."
+            "it. Verifies the messages and reports the recovery time and the drain rate.",
+            "A list for --queues or --messages gives a table. Each of its values runs with the",
+            "first value of the other option."
         },
         footer = {
             "",
             "  deep-backlog                              10 million messages of 100 bytes",
             "  deep-backlog --queues 1000                the same over 1,000 queues",
+            "  deep-backlog --queues 10,1000 --messages 1000000,10000000",
             "  deep-backlog --idle 0 --tail 256          publish 256 MiB just before the kill",
             "  deep-backlog --ready-within 2 --min-ratio 0.5"
         })
@@ -44,6 +51,7 @@ public final class DeepBacklogBenchmark implements Callable<Integer> {
 
     private static final int FLOW_PREFETCH = 500;
     private static final int FLOW_ACK_EVERY = 50;
+    private static final int MAX_FLOW_QUEUES = 1_000;
     private static final long POLL_MILLIS = 5;
 
     @Spec
@@ -54,10 +62,11 @@ public final class DeepBacklogBenchmark implements Callable<Integer> {
 
     @Option(
             names = "--messages",
+            split = ",",
             paramLabel = "N",
             description = "Number of messages (default: ${DEFAULT-VALUE}).",
             defaultValue = "10000000")
-    private long messages;
+    private List<Long> messageCounts;
 
     @Option(
             names = "--size",
@@ -68,10 +77,11 @@ public final class DeepBacklogBenchmark implements Callable<Integer> {
 
     @Option(
             names = "--queues",
+            split = ",",
             paramLabel = "N",
             description = "Number of durable queues (default: ${DEFAULT-VALUE}).",
             defaultValue = "1")
-    private int queues;
+    private List<Integer> queueCounts;
 
     @Option(
             names = "--confirm",
@@ -83,8 +93,7 @@ public final class DeepBacklogBenchmark implements Callable<Integer> {
     @Option(
             names = "--heap",
             paramLabel = "SIZE",
-            description = "Broker heap size, as for -Xmx (default: ${DEFAULT-VALUE}).",
-            defaultValue = "1g")
+            description = "Broker heap size, as for -Xmx (default: the launcher's, up to half of the memory).")
     private String heap;
 
     @Option(
@@ -143,25 +152,47 @@ public final class DeepBacklogBenchmark implements Callable<Integer> {
     /** @param seconds the startup time */
     private record Started(Process process, BenchmarkTarget.Instance running, double seconds) {}
 
+    private record Backlog(int queues, long messages) {}
+
     @Override
     public Integer call() throws InterruptedException, IOException {
         check();
-        Path checkout = Path.of(System.getProperty("sluicemq.checkout", "")).toAbsolutePath();
-        try (ProcessSandbox sandbox = new ProcessSandbox(directory)) {
-            Runtime.getRuntime().addShutdownHook(new Thread(sandbox::close, "deep-backlog-interrupt"));
-            SluiceMqTarget peer = new SluiceMqTarget(checkout);
-            peer.prepare(sandbox);
-            return run(sandbox, peer);
+        List<Backlog> byQueues = queueCounts.stream().map(each -> new Backlog(each, messageCounts.getFirst())).toList();
+        List<Backlog> byMessages =
+                messageCounts.stream().map(each -> new Backlog(queueCounts.getFirst(), each)).toList();
+        Map<Backlog, String> rows = new HashMap<>();
+        print(MachineInfo.description());
+        print(MachineInfo.disk(directory));
+        try {
+            for (Backlog backlog : Stream.concat(byQueues.stream(), byMessages.stream()).distinct().toList()) {
+                try (ProcessSandbox sandbox = new ProcessSandbox(directory)) {
+                    Runtime.getRuntime().addShutdownHook(new Thread(sandbox::close, "deep-backlog-interrupt"));
+                    rows.put(backlog, run(sandbox, backlog.queues(), backlog.messages()));
+                }
+            }
+            return CommandLine.ExitCode.OK;
         } catch (BenchmarkTargetException | BenchmarkException e) {
             PrintWriter err = spec.commandLine().getErr();
             err.println(spec.name() + ": " + e.getMessage());
             err.flush();
             return CommandLine.ExitCode.SOFTWARE;
+        } finally {
+            printTable(byQueues, rows);
+            printTable(byMessages, rows);
+        }
+    }
+
+    private void printTable(List<Backlog> backlogs, Map<Backlog, String> rows) {
+        if (backlogs.size() > 1) {
+            print("\n| Queues | Messages | Published/s | Drained/s | Live heap | Resident memory | Restart time |");
+            print("|" + " ---: |".repeat(7));
+            backlogs.stream().filter(rows::containsKey).map(rows::get).forEach(this::print);
         }
     }
 
     private void check() throws IOException {
-        if (messages < 1 || size < 16 || queues < 1 || window < 1 || idle < 0 || tail < 0 || flowSeconds < 1) {
+        if (Collections.min(messageCounts) < 1 || size < 16 || Collections.min(queueCounts) < 1 || window < 1
+                || idle < 0 || tail < 0 || flowSeconds < 1) {
             throw new ParameterException(
                     spec.commandLine(),
                     "--messages, --queues, --confirm and --flow-seconds must be 1 or more, --size 16 or more,"
@@ -172,19 +203,20 @@ public final class DeepBacklogBenchmark implements Callable<Integer> {
         }
     }
 
-    private int run(ProcessSandbox sandbox, SluiceMqTarget peer)
-            throws BenchmarkTargetException, BenchmarkException, InterruptedException,
-            IOException {
+    /** Returns a row of the table. */
+    private String run(ProcessSandbox sandbox, int queues, long messages)
+            throws BenchmarkTargetException, BenchmarkException, InterruptedException {
+        SluiceMqTarget peer = new SluiceMqTarget(Path.of(System.getProperty("sluicemq.checkout", "")).toAbsolutePath());
+        peer.prepare(sandbox);
         int port = ProcessSandbox.freePort();
         Path data = sandbox.directory().resolve("data");
         BacklogVerifier backlog = new BacklogVerifier(port, queues, size, window);
-        print(peer.details().replace(BenchmarkTarget.HEAP, "-Xmx" + heap));
-        print(MachineInfo.description());
-        print(MachineInfo.disk(directory));
+        print(String.format(Locale.ROOT, "%n%s, %s heap, %,d queues", peer.version(),
+                heap == null ? "default" : heap, queues));
         Started first = start(sandbox, peer, port, data);
         print(String.format(Locale.ROOT, "started with an empty data directory in %.2f s", first.seconds()));
 
-        BenchmarkMeasurement flow = flow(sandbox, first.running());
+        BenchmarkMeasurement flow = flow(sandbox, first.running(), Math.min(queues, MAX_FLOW_QUEUES));
         print(String.format(
                 Locale.ROOT,
                 "baseline with empty queues: %,.0f/s, %.2f µs CPU per message, p99 %.2f ms",
@@ -197,7 +229,9 @@ public final class DeepBacklogBenchmark implements Callable<Integer> {
         backlog.declare();
         OptionalLong heapBefore = LiveHeapProbe.bytes(first.process().pid(), sandbox.directory());
         print("publishing " + String.format(Locale.ROOT, "%,d", messages) + " messages of " + size + " bytes");
-        printResult("published", backlog.fill(0, messages, progress));
+        BacklogVerifier.Throughput fill = backlog.fill(0, messages, progress);
+        long resident = probe.read().rssBytes();
+        printResult("published", fill);
         print(state(messages, data, probe));
         OptionalLong heapAfter = LiveHeapProbe.bytes(first.process().pid(), sandbox.directory());
         if (heapBefore.isPresent() && heapAfter.isPresent()) {
@@ -229,10 +263,15 @@ public final class DeepBacklogBenchmark implements Callable<Integer> {
                 Locale.ROOT, "drain: %.2f × the baseline; data directory %,d MiB",
                 ratio,
                 DiskUsageProbe.mebibytes(DiskUsageProbe.bytes(data))));
-        return checkThresholds(second.seconds(), ratio);
+        checkThresholds(second.seconds(), ratio);
+        String liveHeap = heapAfter.isPresent()
+                ? String.format(Locale.ROOT, "%,d MiB", DiskUsageProbe.mebibytes(heapAfter.getAsLong()))
+                : "unknown";
+        return String.format(Locale.ROOT, "| %,d | %,d | %,.0f | %,.0f | %s | %,d MiB | %.1f s |", queues, messages,
+                fill.perSecond(), drain.perSecond(), liveHeap, DiskUsageProbe.mebibytes(resident), second.seconds());
     }
 
-    private int checkThresholds(double readySeconds, double ratio) throws BenchmarkTargetException {
+    private void checkThresholds(double readySeconds, double ratio) throws BenchmarkTargetException {
         if (readyWithin != null && readySeconds > readyWithin) {
             throw new BenchmarkTargetException("recovery took " + readySeconds + " s; the limit is " + readyWithin);
         }
@@ -240,14 +279,13 @@ public final class DeepBacklogBenchmark implements Callable<Integer> {
             throw new BenchmarkTargetException(
                     "drain rate is " + ratio + " times the baseline; the minimum is " + minRatio);
         }
-        return CommandLine.ExitCode.OK;
     }
 
     /** Measures the time from process start to the first successful login. */
     private Started start(ProcessSandbox sandbox, SluiceMqTarget peer, int port, Path data)
             throws BenchmarkTargetException, InterruptedException {
         long start = System.nanoTime();
-        Process process = peer.launch(sandbox, port, data, "-Xmx" + heap, serveOptions);
+        Process process = peer.launch(sandbox, port, data, heap == null ? "" : "-Xmx" + heap, serveOptions);
         sandbox.awaitReady(
                 peer.name(), process, SluiceMqTarget.RECOVERY_TIMEOUT, POLL_MILLIS,
                 () -> BenchmarkTarget.acceptsClients(port));
@@ -255,7 +293,7 @@ public final class DeepBacklogBenchmark implements Callable<Integer> {
         return new Started(process, new BenchmarkTarget.Instance(port, ProcessSandbox.processTree(process)), seconds);
     }
 
-    private BenchmarkMeasurement flow(ProcessSandbox sandbox, BenchmarkTarget.Instance running)
+    private BenchmarkMeasurement flow(ProcessSandbox sandbox, BenchmarkTarget.Instance running, int queues)
             throws BenchmarkTargetException, InterruptedException {
         BenchmarkDuration timing = new BenchmarkDuration(flowSeconds, flowSeconds);
         List<String> options = List.of(

@@ -103,7 +103,7 @@ final class SluiceMqTarget implements BenchmarkTarget {
     /**
      * Starts a broker without waiting. The launcher execs the JVM, so the returned process is the broker.
      *
-     * @param heap a JVM option such as {@code -Xmx1g}
+     * @param heap a JVM option such as {@code -Xmx1g}, or empty for the default heap
      * @param options additional arguments for {@code sluicemq serve}
      */
     Process launch(ProcessSandbox sandbox, int port, Path data, String heap, List<String> options)
