@@ -132,8 +132,8 @@ public enum LogEvent {
             "Make the client honour connection.blocked and channel.flow, or use confirms. See"
                     + " [flow control](../guides/flow-control.md)."),
     PRODUCER_CLOSED(3104, Level.WARN,
-            "A channel that kept publishing to a full address was closed (`uncooperative-producers: close-channel`)."
-                    + " At most one line per 10 s.",
+            "A producer kept publishing while it was blocked, so its channel was closed or its publishes were rejected"
+                    + " (`uncooperative-producers`). At most one line per 10 s.",
             "See `SMQ3103`."),
     PARKED_MESSAGES_DROPPED(3105, Level.INFO,
             "A blocked producer disconnected, and its parked, unconfirmed messages were dropped. At most one line"

@@ -1,11 +1,11 @@
 package io.sluicemq.server;
 
+import io.sluicemq.api.producer.UncooperativeProducerAction;
 import io.sluicemq.base.option.ConfigLocation;
 import io.sluicemq.base.option.ConfigProblem;
 import io.sluicemq.base.option.ConfigValues;
 import io.sluicemq.base.option.Option;
 import io.sluicemq.broker.settings.AddressConfigKeys;
-import io.sluicemq.broker.settings.AddressConfigKeys.UncooperativeProducerAction;
 import io.sluicemq.broker.settings.AddressFullPolicy;
 import java.time.Duration;
 import java.util.ArrayList;

@@ -5,7 +5,11 @@ package io.sluicemq.api.producer;
  *
  * @param address empty if a resource alarm blocks the producer, which {@code limit} then describes
  * @param limit a description of the limit reached, such as {@code max-size-bytes 1000000}, or of a slow consumer
- * @param closesChannel whether to close the channel, instead of pausing reads, if the producer keeps publishing beyond
- *     its connection's limit for parked messages
+ * @param action applies if the producer keeps publishing beyond its connection's limit for parked messages
  */
-public record BlockedReason(String address, String virtualHost, String limit, boolean closesChannel) {}
+public record BlockedReason(String address, String virtualHost, String limit, UncooperativeProducerAction action) {
+
+    public boolean closesChannel() {
+        return action == UncooperativeProducerAction.CLOSE_CHANNEL;
+    }
+}

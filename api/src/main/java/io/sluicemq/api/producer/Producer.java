@@ -123,6 +123,24 @@ public abstract class Producer {
         return false;
     }
 
+    /** Returns whether pausing its connection would also delay a consumer, or publishes that are not blocked. */
+    public boolean sharesConnection() {
+        return false;
+    }
+
+    /** Returns whether its connection is over the limit on parked publishes, and its client cannot be stopped. */
+    public boolean exceedsParkingLimit() {
+        return false;
+    }
+
+    /**
+     * Returns the error with which the broker rejects a publish that would wait behind a parked one, or null to park it
+     * too. Called only if {@link #exceedsParkingLimit}.
+     */
+    public @Nullable BrokerError refuseParking() {
+        return null;
+    }
+
     public final int parkedMessages() {
         return parkedMessages;
     }

@@ -87,6 +87,11 @@ public interface ProducerOperations {
         return false;
     }
 
+    /** Returns whether the broker can hold a publish that an alarm blocks; see {@link Producer#sharesConnection}. */
+    default boolean canParkInMemory(boolean transactional) {
+        return false;
+    }
+
     /** Returns the memory that this client's publishes may use while they are parked on disk. */
     default long parkingLimitBytes() {
         return fairShareBytes();

@@ -7,6 +7,7 @@ import io.sluicemq.api.Callback;
 import io.sluicemq.api.bridge.BridgeConsumerSpec;
 import io.sluicemq.api.bridge.BridgeQueueSpec;
 import io.sluicemq.api.message.Message;
+import io.sluicemq.api.producer.UncooperativeProducerAction;
 import io.sluicemq.api.topology.Ownership;
 import io.sluicemq.api.topology.ServiceNames;
 import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
@@ -131,7 +132,7 @@ final class BindingMirror implements TopologyListener, BridgeQueueFilter.Rule {
                         : AddressFullPolicy.BLOCK,
                 AddressLimits.DEFAULT_RESUME_THRESHOLD_PERCENT, AddressLimits.NONE,
                 arguments.get(BindingAnnouncer.TIMEOUT_NANOS) instanceof Long nanos ? nanos : AddressLimits.NONE,
-                false);
+                UncooperativeProducerAction.AUTO);
         String reason = arguments.get(BindingAnnouncer.REASON) + " on shard '"
                 + spec.link().substring(BridgeConsumerSpec.SHARD_PREFIX.length()) + "'";
         if (declare(name) instanceof QueueProxy gate) {

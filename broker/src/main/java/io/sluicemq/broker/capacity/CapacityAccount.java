@@ -467,7 +467,7 @@ public final class CapacityAccount {
     }
 
     public BlockedReason blockedReason() {
-        return new BlockedReason(name, virtualHost, blockedBy(), limits.get().closesChannel());
+        return new BlockedReason(name, virtualHost, blockedBy(), limits.get().uncooperativeProducers());
     }
 
     public BrokerError fullError() {

@@ -91,6 +91,6 @@ public final class EffectiveQueueLimits {
                 SlowConsumerSettings.lower(blockAt, SlowConsumerSettings.lower(rule.maxMessages(), ownMessages)),
                 AddressFullPolicy.BLOCK, configured.resumeThresholdPercent(), AddressLimits.NONE,
                 configured.blockTimeoutNanos(),
-                configured.closesChannel());
+                configured.uncooperativeProducers());
     }
 }

@@ -5,6 +5,7 @@ import io.sluicemq.api.Completion;
 import io.sluicemq.api.admin.Counter;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.producer.Producer;
+import io.sluicemq.api.producer.UncooperativeProducerAction;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.admission.AdmissionController;
 import io.sluicemq.broker.admission.CapacityOverdraft;
@@ -23,6 +24,7 @@ import io.sluicemq.broker.journal.BrokerJournal;
 import io.sluicemq.broker.journal.StreamCompletion;
 import io.sluicemq.broker.journal.StreamSequence;
 import io.sluicemq.broker.memory.InputBudget;
+import io.sluicemq.broker.queue.Queue;
 import java.util.List;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
@@ -57,6 +59,9 @@ final class PublishHandler {
      */
     void publish(Message message, RoutingResult route, @Nullable MulticastAccounts exchange,
             @Nullable Completion completion, @Nullable Producer producer, boolean maySpool) {
+        if (producer != null && producer.parkedMessages() > 0 && maySpool && rejectExcess(route, completion, producer)) {
+            return;
+        }
         RoutingResult deferred = admission.divert(message, route, exchange);
         if (producer != null && producer.credit() instanceof CreditReservation credit) {
             if (deferred == null) {
@@ -66,7 +71,8 @@ final class PublishHandler {
             credit.spendBlocked();
         }
         if (maySpool && producer != null
-                && (spool.mustTake(producer, route) || (deferred != null && spool.shouldTake(producer, message)))) {
+                && (spool.mustTake(producer, route, message)
+                        || (deferred != null && spool.shouldTake(producer, message)))) {
             spool.add(message, route, exchange, completion, producer, context.loop.nanoTime());
         } else if (deferred != null && !admission.mustFollow(producer == null ? this : producer, route.targets())) {
             admit(message, deferred, null, completion, producer, null, false);
@@ -75,11 +81,33 @@ final class PublishHandler {
         }
     }
 
+    /** A producer's first blocked publish for a queue always waits, so one that waits for each confirm never fails. */
+    private boolean rejectExcess(RoutingResult route, @Nullable Completion completion, Producer producer) {
+        if (!producer.exceedsParkingLimit()
+                || !(spool.covers(producer, route) || admission.mustFollow(producer, route.targets()))
+                || route.queues().stream().anyMatch(PublishHandler::prefersPause)
+                || !(producer.refuseParking() instanceof BrokerError error)) {
+            return false;
+        }
+        context.counters.increment(Counter.REFUSED_BY_POLICY);
+        if (completion == null) {
+            producer.onRejected(error);
+        } else {
+            completion.addPending();
+            completion.fail(context.loop, error);
+        }
+        return true;
+    }
+
+    private static boolean prefersPause(Queue queue) {
+        return queue.account().limits().uncooperativeProducers() == UncooperativeProducerAction.PAUSE;
+    }
+
     private void publishOnCredit(
             Message message, RoutingResult route, @Nullable MulticastAccounts exchange,
             @Nullable Completion completion, Producer producer, CreditReservation credit, boolean maySpool) {
         credit.onRouted(route);
-        if (maySpool && spool.mustTake(producer, route)) {
+        if (maySpool && spool.mustTake(producer, route, message)) {
             credit.spendBlocked();
             spool.add(message, route, exchange, completion, producer, blockedSinceNanos(credit));
             return;

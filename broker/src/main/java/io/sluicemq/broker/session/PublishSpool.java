@@ -9,6 +9,7 @@ import io.sluicemq.api.message.BodyStore;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.producer.BlockedReason;
 import io.sluicemq.api.producer.Producer;
+import io.sluicemq.api.producer.UncooperativeProducerAction;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.base.SharedBudget;
 import io.sluicemq.broker.admission.AdmissionController;
@@ -96,13 +97,16 @@ final class PublishSpool {
         return session.host().shares().of(Budget.BLOCKED_PUBLISHES);
     }
 
-    /** Whether a publish must follow a spooled one, or wait here for a memory alarm to clear. */
-    boolean mustTake(Producer producer, RoutingResult route) {
-        if (!lanes.isEmpty() && lanes.getOrDefault(producer, List.of()).stream().anyMatch(lane -> lane.covers(route))) {
-            return true;
-        }
-        return context.alarms.hasMemoryAlarm() && route.size() > 0 && producer.waitsForAlarms()
-                && session.alarm().reason(route, false) != null && hasCapacity(0);
+    /** Whether a publish must follow a spooled one, or wait here for an alarm to clear. */
+    boolean mustTake(Producer producer, RoutingResult route, Message message) {
+        return covers(producer, route) || (context.alarms.isActive() && route.size() > 0 && producer.waitsForAlarms()
+                && session.alarm().reason(route, message.durable()) != null
+                && (hasCapacity(0) || (session.canParkInMemory(false) && producer.sharesConnection())));
+    }
+
+    /** Whether the producer has a publish for one of the route's queues here. */
+    boolean covers(Producer producer, RoutingResult route) {
+        return !lanes.isEmpty() && lanes.getOrDefault(producer, List.of()).stream().anyMatch(lane -> lane.covers(route));
     }
 
     /** Whether a publish must be accounted for here if it blocks. */
@@ -331,7 +335,9 @@ final class PublishSpool {
         final List<Entry> unwritten = new ArrayList<>();
         @Nullable
         Destination latest;
-        BlockedReason reason = new BlockedReason("", session.host().name(), "its earlier publishes", false);
+        BlockedReason reason =
+                new BlockedReason("", session.host().name(), "its earlier publishes",
+                        UncooperativeProducerAction.PAUSE);
         long waitingBytes;
         /** The number of admitted publishes that are not stored yet. */
         int reading;
@@ -379,7 +385,7 @@ final class PublishSpool {
                 RoutingResult route = waiting.element().destination.route;
                 boolean durable = waiting.element().durable;
                 if (producer.waitsForAlarms() && session.alarm().reason(route, durable) instanceof String text) {
-                    reason = new BlockedReason("", session.host().name(), text, false);
+                    reason = new BlockedReason("", session.host().name(), text, UncooperativeProducerAction.AUTO);
                     session.alarm().onPublish(route, durable);
                     return;
                 }

@@ -149,6 +149,15 @@ public final class SessionProducers
         return publisher.spool.hasCapacity(BodyStore.THRESHOLD_BYTES);
     }
 
+    /**
+     * Without a journal, a parked message can be so large that it keeps the memory alarm raised. A commit waits for
+     * disk space, but not for memory.
+     */
+    @Override
+    public boolean canParkInMemory(boolean transactional) {
+        return context.journal() != null && !(transactional && context.alarms.hasMemoryAlarm());
+    }
+
     @Override
     public boolean isResourceAlarmActive() {
         return context.alarms.isActive();

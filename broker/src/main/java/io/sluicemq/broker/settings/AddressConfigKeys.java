@@ -1,6 +1,7 @@
 package io.sluicemq.broker.settings;
 
 import io.sluicemq.api.consumer.ConsumerTarget;
+import io.sluicemq.api.producer.UncooperativeProducerAction;
 import io.sluicemq.api.topology.DeadLetterSettings;
 import io.sluicemq.base.option.ConfigSection;
 import io.sluicemq.base.option.ConfigSectionList;
@@ -16,13 +17,6 @@ import java.time.temporal.ChronoUnit;
  * a key of an {@link AddressRule}, and is read, merged, stored and replicated without further code.
  */
 public final class AddressConfigKeys {
-
-    /** The action taken when a blocked producer keeps publishing. */
-    public enum UncooperativeProducerAction {
-        /** Read from its connection only as capacity becomes available. */
-        PAUSE,
-        CLOSE_CHANNEL
-    }
 
     /** The value of {@link #BLOCK_TIMEOUT} that disables the timeout. */
     public static final Duration NO_BLOCK_TIMEOUT = ChronoUnit.FOREVER.getDuration();
@@ -90,9 +84,10 @@ public final class AddressConfigKeys {
             "uncooperative-producers",
             OptionType.oneOf(UncooperativeProducerAction.class),
             "Action when a blocked producer keeps publishing. `pause`: read from its connection only as capacity"
-                    + " becomes available. `close-channel`: close its channel. Defaults to `pause` if no matching"
-                    + " entry sets it.")
-            .example("pause");
+                    + " becomes available. `close-channel`: close its channel. `auto`: pause a connection that has"
+                    + " no other traffic, and otherwise reject the producer's further blocked publishes. Defaults to"
+                    + " `auto` if no matching entry sets it.")
+            .example("auto");
 
     public static final Option<Long> DEFAULT_CONSUMER_WINDOW_SIZE = Option.of(
             "default-consumer-window-size",

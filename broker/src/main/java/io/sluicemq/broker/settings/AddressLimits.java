@@ -1,5 +1,6 @@
 package io.sluicemq.broker.settings;
 
+import io.sluicemq.api.producer.UncooperativeProducerAction;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
@@ -11,7 +12,7 @@ import org.jspecify.annotations.Nullable;
  * @param resumeThresholdPercent blocked producers resume when usage falls to this percentage of the limit
  * @param pageLimitBytes with {@link AddressFullPolicy#PAGE}, the size in memory and on disk at which producers block
  * @param blockTimeoutNanos how long a publish may be blocked before it is rejected
- * @param closesChannel whether exceeding the limit on parked publishes closes the channel instead of pausing reads
+ * @param uncooperativeProducers applies to a blocked producer that exceeds the limit on parked publishes
  */
 public record AddressLimits(
         long maxBytes,
@@ -20,7 +21,7 @@ public record AddressLimits(
         int resumeThresholdPercent,
         long pageLimitBytes,
         long blockTimeoutNanos,
-        boolean closesChannel) {
+        UncooperativeProducerAction uncooperativeProducers) {
 
     /** No limit. */
     public static final long NONE = -1;
@@ -53,7 +54,8 @@ public record AddressLimits(
 
     /** The default for addresses without settings. */
     public static final AddressLimits UNLIMITED =
-            new AddressLimits(NONE, NONE, AddressFullPolicy.PAGE, DEFAULT_RESUME_THRESHOLD_PERCENT, NONE, NONE, false);
+            new AddressLimits(NONE, NONE, AddressFullPolicy.PAGE, DEFAULT_RESUME_THRESHOLD_PERCENT, NONE, NONE,
+                    UncooperativeProducerAction.AUTO);
 
     /** Qpid's queue arguments for producer flow control, in bytes. */
     public static final String CAPACITY = "x-qpid-capacity";
@@ -72,12 +74,13 @@ public record AddressLimits(
                 ? Math.clamp((long) (100 * bytes.doubleValue() / capacity), 1, 100)
                 : resumeThresholdPercent;
         return new AddressLimits(capacity, pages ? NONE : maxMessages, AddressFullPolicy.BLOCK, percent, NONE,
-                blockTimeoutNanos, closesChannel);
+                blockTimeoutNanos, uncooperativeProducers);
     }
 
     /** Returns blocking limits on the total of all addresses in a virtual host. */
     public static AddressLimits ofVirtualHost(long maxBytes, long maxMessages) {
         return new AddressLimits(
-                maxBytes, maxMessages, AddressFullPolicy.BLOCK, DEFAULT_RESUME_THRESHOLD_PERCENT, NONE, NONE, false);
+                maxBytes, maxMessages, AddressFullPolicy.BLOCK, DEFAULT_RESUME_THRESHOLD_PERCENT, NONE, NONE,
+                        UncooperativeProducerAction.AUTO);
     }
 }

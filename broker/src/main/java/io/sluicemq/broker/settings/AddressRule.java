@@ -17,11 +17,11 @@ import static io.sluicemq.broker.settings.AddressConfigKeys.RESUME_THRESHOLD;
 import static io.sluicemq.broker.settings.AddressConfigKeys.SLOW_CONSUMER;
 import static io.sluicemq.broker.settings.AddressConfigKeys.UNCOOPERATIVE_PRODUCERS;
 
+import io.sluicemq.api.producer.UncooperativeProducerAction;
 import io.sluicemq.api.topology.DeadLetterSettings;
 import io.sluicemq.api.topology.RedeliveryBackoff;
 import io.sluicemq.base.option.ConfigEntry;
 import io.sluicemq.base.option.Option;
-import io.sluicemq.broker.settings.AddressConfigKeys.UncooperativeProducerAction;
 import java.time.Duration;
 import java.util.HashMap;
 import java.util.List;
@@ -110,7 +110,7 @@ public record AddressRule(String match, Map<ConfigEntry, Value> values) {
                 find(PAGE_LIMIT_BYTES).orElse(AddressLimits.NONE),
                 find(BLOCK_TIMEOUT).filter(timeout -> !timeout.equals(NO_BLOCK_TIMEOUT)).map(Duration::toNanos)
                         .orElse(AddressLimits.NONE),
-                find(UNCOOPERATIVE_PRODUCERS).orElse(null) == UncooperativeProducerAction.CLOSE_CHANNEL);
+                find(UNCOOPERATIVE_PRODUCERS).orElse(UncooperativeProducerAction.AUTO));
         // Most queues have no limits, and share one instance.
         return limits.equals(AddressLimits.UNLIMITED) ? AddressLimits.UNLIMITED : limits;
     }

@@ -4,6 +4,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 
 import io.sluicemq.api.message.AddressScope;
 import io.sluicemq.api.message.Message;
+import io.sluicemq.api.producer.UncooperativeProducerAction;
 import io.sluicemq.api.topology.AddressOperations;
 import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
 import java.util.Map;
@@ -16,7 +17,8 @@ import org.jspecify.annotations.Nullable;
  */
 public final class DeferralQueue {
     public static final AddressLimits LIMITS = new AddressLimits(
-            16L << 20, AddressLimits.NONE, AddressFullPolicy.BLOCK, 100, AddressLimits.NONE, AddressLimits.NONE, false);
+            16L << 20, AddressLimits.NONE, AddressFullPolicy.BLOCK, 100, AddressLimits.NONE, AddressLimits.NONE,
+                    UncooperativeProducerAction.AUTO);
 
     private static final String PREFIX = "amq.deferred.";
     private static final int MAX_ADDRESS_CHARACTERS = 64;

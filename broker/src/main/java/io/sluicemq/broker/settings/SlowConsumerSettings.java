@@ -35,7 +35,7 @@ public record SlowConsumerSettings(
                 lower(maxBytes, isRing ? configured.maxBytes() : NONE),
                 lower(maxMessages, isRing ? configured.maxMessages() : NONE),
                 AddressFullPolicy.RING, configured.resumeThresholdPercent(), AddressLimits.NONE, AddressLimits.NONE,
-                configured.closesChannel());
+                configured.uncooperativeProducers());
     }
 
     public static long lower(long one, long other) {

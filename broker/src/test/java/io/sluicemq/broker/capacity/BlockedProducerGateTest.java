@@ -2,6 +2,7 @@ package io.sluicemq.broker.capacity;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.sluicemq.api.producer.UncooperativeProducerAction;
 import io.sluicemq.broker.settings.AddressFullPolicy;
 import io.sluicemq.broker.settings.AddressLimits;
 import io.sluicemq.testkit.ManualLoop;
@@ -28,7 +29,8 @@ class BlockedProducerGateTest {
 
     private static AddressLimits limits(AddressFullPolicy policy, long messages, int lowWaterPercent) {
         return new AddressLimits(
-                AddressLimits.NONE, messages, policy, lowWaterPercent, AddressLimits.NONE, AddressLimits.NONE, false);
+                AddressLimits.NONE, messages, policy, lowWaterPercent, AddressLimits.NONE, AddressLimits.NONE,
+                        UncooperativeProducerAction.AUTO);
     }
 
     /** A requester that records its callbacks. */

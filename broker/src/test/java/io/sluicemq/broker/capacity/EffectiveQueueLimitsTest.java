@@ -3,6 +3,7 @@ package io.sluicemq.broker.capacity;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.sluicemq.api.consumer.ConsumerTarget.DisconnectScope;
+import io.sluicemq.api.producer.UncooperativeProducerAction;
 import io.sluicemq.broker.settings.AddressFullPolicy;
 import io.sluicemq.broker.settings.AddressLimits;
 import io.sluicemq.broker.settings.SlowConsumerPolicy;
@@ -14,7 +15,8 @@ import org.junit.jupiter.api.Test;
 class EffectiveQueueLimitsTest {
 
     private static final long NONE = AddressLimits.NONE;
-    private static final AddressLimits BLOCKS = new AddressLimits(900, 9, AddressFullPolicy.BLOCK, 50, NONE, 7, true);
+    private static final AddressLimits BLOCKS = new AddressLimits(900, 9, AddressFullPolicy.BLOCK, 50, NONE, 7,
+            UncooperativeProducerAction.CLOSE_CHANNEL);
 
     private final ManualLoop loop = ManualLoop.single();
 
@@ -36,15 +38,20 @@ class EffectiveQueueLimitsTest {
     @Test
     void shouldBeARingAtTheThresholdsWithCycle() {
         assertThat(after(() -> limits.rule(rule(SlowConsumerPolicy.CYCLE, 1000, NONE))))
-                .isEqualTo(new AddressLimits(1000, NONE, AddressFullPolicy.RING, 80, NONE, NONE, false));
+                .isEqualTo(new AddressLimits(1000, NONE, AddressFullPolicy.RING, 80, NONE, NONE,
+                        UncooperativeProducerAction.AUTO));
         assertThat(after(
-                () -> limits.configured(new AddressLimits(700, 5, AddressFullPolicy.RING, 80, NONE, NONE, false))))
+                () -> limits.configured(new AddressLimits(700, 5, AddressFullPolicy.RING, 80, NONE, NONE,
+                        UncooperativeProducerAction.AUTO))))
                 .as("the lower limit applies")
-                .isEqualTo(new AddressLimits(700, 5, AddressFullPolicy.RING, 80, NONE, NONE, false));
+                .isEqualTo(new AddressLimits(700, 5, AddressFullPolicy.RING, 80, NONE, NONE,
+                        UncooperativeProducerAction.AUTO));
         assertThat(after(
-                () -> limits.configured(new AddressLimits(700, 5, AddressFullPolicy.PAGE, 80, NONE, NONE, false))))
+                () -> limits.configured(new AddressLimits(700, 5, AddressFullPolicy.PAGE, 80, NONE, NONE,
+                        UncooperativeProducerAction.AUTO))))
                 .as("memory limits are separate")
-                .isEqualTo(new AddressLimits(1000, NONE, AddressFullPolicy.RING, 80, NONE, NONE, false));
+                .isEqualTo(new AddressLimits(1000, NONE, AddressFullPolicy.RING, 80, NONE, NONE,
+                        UncooperativeProducerAction.AUTO));
         assertThat(after(() -> limits.rule(null)).policy()).isEqualTo(AddressFullPolicy.PAGE);
     }
 
@@ -53,10 +60,12 @@ class EffectiveQueueLimitsTest {
         after(() -> limits.rule(rule(SlowConsumerPolicy.FLOW, 1000, 20)));
         assertThat(account.limits()).isEqualTo(AddressLimits.UNLIMITED);
         assertThat(after(() -> limits.block(30, "a consumer")))
-                .isEqualTo(new AddressLimits(1000, 20, AddressFullPolicy.BLOCK, 80, NONE, NONE, false));
+                .isEqualTo(new AddressLimits(1000, 20, AddressFullPolicy.BLOCK, 80, NONE, NONE,
+                        UncooperativeProducerAction.AUTO));
         assertThat(after(() -> limits.block(10, "a consumer")).maxMessages()).isEqualTo(10);
         assertThat(after(() -> limits.configured(BLOCKS)))
-                .isEqualTo(new AddressLimits(900, 9, AddressFullPolicy.BLOCK, 50, NONE, 7, true));
+                .isEqualTo(new AddressLimits(900, 9, AddressFullPolicy.BLOCK, 50, NONE, 7,
+                        UncooperativeProducerAction.CLOSE_CHANNEL));
         assertThat(after(limits::unblock)).isEqualTo(BLOCKS);
     }
 

@@ -8,6 +8,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.consumer.Delivery;
 import io.sluicemq.api.consumer.Delivery.Outcome;
+import io.sluicemq.api.producer.UncooperativeProducerAction;
 import io.sluicemq.api.session.BrokerSession;
 import io.sluicemq.broker.capacity.CapacityAccount;
 import io.sluicemq.broker.config.BrokerConfig;
@@ -38,7 +39,8 @@ class CommitCapacityTest {
     CommitCapacityTest(String limited) {
         BrokerConfig config = new BrokerConfig(List.of("/"), 1L << 40, () -> "n");
         AddressLimits limits = new AddressLimits(
-                AddressLimits.NONE, 2, AddressFullPolicy.BLOCK, 80, AddressLimits.NONE, AddressLimits.NONE, false);
+                AddressLimits.NONE, 2, AddressFullPolicy.BLOCK, 80, AddressLimits.NONE, AddressLimits.NONE,
+                        UncooperativeProducerAction.AUTO);
         AddressRule rule = AddressRule.of(limited)
                 .with(MAX_SIZE_MESSAGES, 2L)
                 .with(ADDRESS_FULL_POLICY, AddressFullPolicy.BLOCK);

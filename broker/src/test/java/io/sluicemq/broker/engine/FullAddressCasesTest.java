@@ -13,6 +13,7 @@ import io.sluicemq.api.admin.Counter;
 import io.sluicemq.api.consumer.Delivery;
 import io.sluicemq.api.consumer.Delivery.Outcome;
 import io.sluicemq.api.message.Message;
+import io.sluicemq.api.producer.UncooperativeProducerAction;
 import io.sluicemq.api.session.BrokerSession;
 import io.sluicemq.api.topology.TopologyOperations.BindingSpec;
 import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
@@ -52,7 +53,7 @@ class FullAddressCasesTest {
     private void withVirtualHostLimit(long messages) {
         AddressLimits limits = new AddressLimits(
                 AddressLimits.NONE, messages, AddressFullPolicy.BLOCK, 80, AddressLimits.NONE, AddressLimits.NONE,
-                false);
+                UncooperativeProducerAction.AUTO);
         broker = new TestBroker(new ManualLoopGroup(2), new BrokerConfig(List.of("/"), 1L << 40, () -> "n")
                 .withVirtualHostLimits(Map.of("/", limits)), null, state -> {});
         first = broker.connect(0);
@@ -546,7 +547,8 @@ class FullAddressCasesTest {
         first.settlesAll(fromA.deliveries, Outcome.REJECTED);
 
         broker.engine.virtualHostLimits(Map.of("/", new AddressLimits(
-                AddressLimits.NONE, 2, AddressFullPolicy.BLOCK, 80, AddressLimits.NONE, AddressLimits.NONE, false)));
+                AddressLimits.NONE, 2, AddressFullPolicy.BLOCK, 80, AddressLimits.NONE, AddressLimits.NONE,
+                        UncooperativeProducerAction.AUTO)));
         broker.settle();
         accept(first.gets("b"));
         for (int i = 0; i < 200; i++) {

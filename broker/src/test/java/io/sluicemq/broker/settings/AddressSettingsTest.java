@@ -14,9 +14,9 @@ import static io.sluicemq.broker.settings.AddressConfigKeys.UNCOOPERATIVE_PRODUC
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.sluicemq.api.producer.UncooperativeProducerAction;
 import io.sluicemq.api.topology.DeadLetterSettings;
 import io.sluicemq.base.WildcardPattern;
-import io.sluicemq.broker.settings.AddressConfigKeys.UncooperativeProducerAction;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -110,11 +110,14 @@ class AddressSettingsTest {
                         .with(UNCOOPERATIVE_PRODUCERS, UncooperativeProducerAction.PAUSE)));
 
         assertThat(settings.limitsOf("x")).isEqualTo(
-                new AddressLimits(100, 10, AddressFullPolicy.BLOCK, 50, 1000, 7, true));
+                new AddressLimits(100, 10, AddressFullPolicy.BLOCK, 50, 1000, 7,
+                        UncooperativeProducerAction.CLOSE_CHANNEL));
         assertThat(settings.limitsOf("a.x")).isEqualTo(
-                new AddressLimits(100, 20, AddressFullPolicy.BLOCK, 50, 1000, 7, true));
+                new AddressLimits(100, 20, AddressFullPolicy.BLOCK, 50, 1000, 7,
+                        UncooperativeProducerAction.CLOSE_CHANNEL));
         assertThat(settings.limitsOf("a.b")).isEqualTo(
-                new AddressLimits(AddressLimits.NONE, 20, AddressFullPolicy.RING, 50, 1000, 7, false));
+                new AddressLimits(AddressLimits.NONE, 20, AddressFullPolicy.RING, 50, 1000, 7,
+                        UncooperativeProducerAction.PAUSE));
     }
 
     @Test

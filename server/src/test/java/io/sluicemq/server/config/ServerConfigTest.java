@@ -12,13 +12,13 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.catchThrowableOfType;
 import static org.assertj.core.api.Assertions.within;
 
+import io.sluicemq.api.producer.UncooperativeProducerAction;
 import io.sluicemq.api.topology.DeadLetterSettings;
 import io.sluicemq.api.topology.RedeliveryBackoff;
 import io.sluicemq.api.users.UserLimits;
 import io.sluicemq.base.option.ConfigProblem;
 import io.sluicemq.base.option.ConfigValues;
 import io.sluicemq.base.option.HostPort;
-import io.sluicemq.broker.settings.AddressConfigKeys.UncooperativeProducerAction;
 import io.sluicemq.broker.settings.AddressFullPolicy;
 import io.sluicemq.broker.settings.AddressLimits;
 import io.sluicemq.broker.settings.AddressRule;
@@ -226,11 +226,12 @@ class ServerConfigTest {
                                 .with(BLOCK_TIMEOUT, NO_BLOCK_TIMEOUT));
         assertThat(config.addressSettings().limitsOf("jms.queue.news"))
                 .isEqualTo(new AddressLimits(
-                        10 << 20, AddressLimits.NONE, AddressFullPolicy.PAGE, 0, 1 << 30, AddressLimits.NONE, true));
+                        10 << 20, AddressLimits.NONE, AddressFullPolicy.PAGE, 0, 1 << 30, AddressLimits.NONE,
+                                UncooperativeProducerAction.CLOSE_CHANNEL));
         assertThat(config.virtualHostLimits())
                 .isEqualTo(Map.of("orders", new AddressLimits(
                         AddressLimits.NONE, 7, AddressFullPolicy.BLOCK, 80, AddressLimits.NONE, AddressLimits.NONE,
-                        false)));
+                        UncooperativeProducerAction.AUTO)));
         assertThat(config.storage().maxSize()).isEqualTo(1L << 30);
     }
 

@@ -9,6 +9,7 @@ import static io.sluicemq.broker.settings.AddressConfigKeys.RESUME_THRESHOLD;
 
 import io.sluicemq.api.consumer.ConsumerTarget.DisconnectScope;
 import io.sluicemq.api.message.Message;
+import io.sluicemq.api.producer.UncooperativeProducerAction;
 import io.sluicemq.base.BoundedUsage;
 import io.sluicemq.broker.capacity.GateOracle;
 import io.sluicemq.broker.config.BrokerConfig;
@@ -120,7 +121,7 @@ final class AddressLimitModel {
                     hosts.maxMessages() == AddressLimits.NONE ? AddressLimits.NONE : hosts.maxMessages() * 4,
                     hosts.policy() == AddressFullPolicy.RING ? AddressFullPolicy.BLOCK : hosts.policy(),
                     hosts.resumeThresholdPercent(),
-                    hosts.pageLimitBytes(), hosts.blockTimeoutNanos(), false);
+                    hosts.pageLimitBytes(), hosts.blockTimeoutNanos(), UncooperativeProducerAction.AUTO);
         }
         return new Setting(new AddressSettings(rules), hosts);
     }

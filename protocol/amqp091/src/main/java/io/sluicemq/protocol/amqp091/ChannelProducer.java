@@ -73,6 +73,11 @@ final class ChannelProducer extends ParkingProducer {
     }
 
     @Override
+    protected boolean mayRejectExcess() {
+        return !supportsFlow() || hasOverrunFlow();
+    }
+
+    @Override
     protected boolean isAloneOnConnection() {
         return connection.channelCount() == 1 && channel.onlyPublishes();
     }

@@ -4,6 +4,7 @@ import static io.sluicemq.protocol.amqp091.BlockedTestPublisher.KIB;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.sluicemq.api.producer.BlockedReason;
+import io.sluicemq.api.producer.UncooperativeProducerAction;
 import io.sluicemq.protocol.amqp091.BlockedTestPublisher.Kind;
 import io.sluicemq.protocol.amqp091.codec.RawFrames;
 import java.util.ArrayList;
@@ -51,7 +52,8 @@ class Amqp091FullAddressFuzzIT {
             @ForAll Kind kind, @ForAll boolean closesChannel, @ForAll("moves") List<Action> moves) {
         BlockedTestPublisher client = new BlockedTestPublisher(kind);
         client.broker.fairShareBytes = 512 * KIB;
-        client.broker.full.put("q", new BlockedReason("q", "/", "max-size-bytes 1000", closesChannel));
+        client.broker.full.put("q", new BlockedReason("q", "/", "max-size-bytes 1000",
+                closesChannel ? UncooperativeProducerAction.CLOSE_CHANNEL : UncooperativeProducerAction.PAUSE));
         boolean obeys = kind.ordinal() <= Kind.QPID_JMS.ordinal();
         long allowance = obeys ? 512 * KIB : Amqp091TestPeer.OPTIONS.maxParkedBytes();
         ClientState state = new ClientState();

@@ -1,6 +1,7 @@
 package io.sluicemq.protocol.amqp091;
 
 import io.sluicemq.api.producer.BlockedReason;
+import io.sluicemq.api.producer.UncooperativeProducerAction;
 import io.sluicemq.protocol.amqp091.codec.RawArguments;
 import io.sluicemq.protocol.amqp091.codec.RawFrame;
 import io.sluicemq.protocol.amqp091.codec.RawFrames;
@@ -34,8 +35,10 @@ final class BlockedTestPublisher {
     }
 
     static final String TEXT = "address 'q' in vhost '/' is full: max-size-bytes 1000";
-    static final BlockedReason PAUSE = new BlockedReason("q", "/", "max-size-bytes 1000", false);
-    static final BlockedReason CLOSE = new BlockedReason("q", "/", "max-size-bytes 1000", true);
+    static final BlockedReason PAUSE = new BlockedReason("q", "/", "max-size-bytes 1000",
+            UncooperativeProducerAction.PAUSE);
+    static final BlockedReason CLOSE = new BlockedReason("q", "/", "max-size-bytes 1000",
+            UncooperativeProducerAction.CLOSE_CHANNEL);
     static final int KIB = 1024;
 
     /** The number of 8 KiB messages that a client without channel.flow support may have parked. */

@@ -397,6 +397,11 @@ final class Amqp10Session implements ProtocolChannel {
     }
 
     @Override
+    public int producerCount() {
+        return (int) links.values().stream().filter(ProducerLink.class::isInstance).count();
+    }
+
+    @Override
     public boolean consumes() {
         return links.values().stream().anyMatch(ConsumerLink.class::isInstance);
     }

@@ -343,6 +343,11 @@ final class CoreSession implements ProtocolChannel, CommandQueue.Handler<CoreSes
     }
 
     @Override
+    public int producerCount() {
+        return sends.producers().size();
+    }
+
+    @Override
     public boolean consumes() {
         return !consumers.all().isEmpty();
     }

@@ -302,6 +302,11 @@ final class OpenWireProducer extends ParkingProducer {
     }
 
     @Override
+    protected boolean mayRejectExcess() {
+        return windowId == null || hasOverrunFlow();
+    }
+
+    @Override
     protected boolean isAloneOnConnection() {
         return connection.channelCount() == 1
                 && dispatcher.sessions().stream().allMatch(OpenWireSession::hasOnlyOneProducer);

@@ -139,6 +139,11 @@ final class OpenWireSession implements ProtocolChannel {
     }
 
     @Override
+    public int producerCount() {
+        return producers.size();
+    }
+
+    @Override
     public boolean consumes() {
         return !consumers.isEmpty();
     }

@@ -125,6 +125,11 @@ public record StoredSettings(
         if (configuration.path("users").findValue("topics") != null) {
             used.add("topic permissions");
         }
+        String key = AddressConfigKeys.UNCOOPERATIVE_PRODUCERS.key();
+        if (configuration.findValuesAsString(key).contains("auto")
+                || addressSettings.values().stream().anyMatch(values -> "auto".equals(values.get(key)))) {
+            used.add(key + ": auto");
+        }
         return used;
     }
 

@@ -2,7 +2,7 @@ package io.sluicemq.interop.openwire;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.sluicemq.broker.settings.AddressConfigKeys.UncooperativeProducerAction;
+import io.sluicemq.api.producer.UncooperativeProducerAction;
 import io.sluicemq.broker.settings.AddressFullPolicy;
 import io.sluicemq.interop.lab.BugReport;
 import io.sluicemq.interop.lab.DisabledOnRabbitMq;

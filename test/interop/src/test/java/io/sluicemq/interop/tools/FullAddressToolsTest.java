@@ -3,7 +3,7 @@ package io.sluicemq.interop.tools;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.sluicemq.api.admin.Counter;
-import io.sluicemq.broker.settings.AddressConfigKeys.UncooperativeProducerAction;
+import io.sluicemq.api.producer.UncooperativeProducerAction;
 import io.sluicemq.broker.settings.AddressFullPolicy;
 import io.sluicemq.campaign.EmbeddedBroker;
 import io.sluicemq.interop.lab.BackgroundPublisher;

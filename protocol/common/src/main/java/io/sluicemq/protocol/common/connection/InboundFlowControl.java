@@ -1,6 +1,7 @@
 package io.sluicemq.protocol.common.connection;
 
 import io.sluicemq.api.producer.Producer;
+import io.sluicemq.api.producer.ProducerOperations;
 import io.sluicemq.api.session.WaitReason;
 import io.sluicemq.base.LoopOwned;
 import java.util.LinkedHashSet;
@@ -128,8 +129,8 @@ public final class InboundFlowControl {
     }
 
     /**
-     * Announces a publish, and returns whether it must wait for {@link ProtocolChannel#resume}. Outside a transaction,
-     * the broker parks it instead while it can use the disk; see {@link Producer#waitsForAlarms}.
+     * Announces a publish, and returns whether it must wait for {@link ProtocolChannel#resume}. The broker holds it
+     * instead while it can use the disk, or if the connection has other traffic; see {@link Producer#waitsForAlarms}.
      */
     public boolean isBlockedByAlarm(String exchange, String routingKey, boolean transactional) {
         connection.session().producers().checkResourceAlarm(exchange, routingKey);
@@ -138,7 +139,9 @@ public final class InboundFlowControl {
         }
         hasPublished = true;
         updateBlocked();
-        return transactional || !connection.session().producers().canParkOnDisk();
+        ProducerOperations broker = connection.session().producers();
+        return (transactional || !broker.canParkOnDisk())
+                && !(broker.canParkInMemory(transactional) && connection.parkedPublishes().isShared());
     }
 
     /**

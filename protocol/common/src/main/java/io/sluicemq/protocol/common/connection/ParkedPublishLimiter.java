@@ -2,6 +2,8 @@ package io.sluicemq.protocol.common.connection;
 
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.producer.BlockedReason;
+import io.sluicemq.api.producer.Producer;
+import io.sluicemq.api.producer.UncooperativeProducerAction;
 import io.sluicemq.api.session.WaitReason;
 import io.sluicemq.base.LogEvent;
 import io.sluicemq.base.LogRateLimiter;
@@ -25,6 +27,9 @@ import org.jspecify.annotations.Nullable;
  * other channels working. A slice ends only when more publishes are parked. Normal reading resumes at half the soft
  * limit.
  *
+ * <p>If the pause would delay {@linkplain #isShared other traffic}, the broker by default rejects the further blocked
+ * publishes of a producer that cannot be stopped. Nothing more is parked, so the current slice does not end.
+ *
  * <p>Invariant: at most four times the soft limit plus two messages is parked. Reading is paused for
  * {@link WaitReason#FULL_ADDRESS} if and only if the state is {@link ReadState#STOPPED}.
  */
@@ -43,6 +48,9 @@ public final class ParkedPublishLimiter {
 
     /** Shorter for a connection that also consumes, because its acknowledgements may free the capacity. */
     private static final long CONSUMERS_SLICE_PAUSE_NANOS = TimeUnit.MILLISECONDS.toNanos(50);
+
+    /** The first pause of a connection with other traffic. If capacity returns meanwhile, no publish is rejected. */
+    private static final long GRACE_NANOS = TimeUnit.SECONDS.toNanos(1);
 
     private enum ReadState {
         NORMAL,
@@ -68,6 +76,8 @@ public final class ParkedPublishLimiter {
     private boolean flowAware;
     /** Whether a publish has moved to the journal since none was parked. */
     private boolean usesDisk;
+    /** Whether the connection has had other traffic since none was parked. */
+    private boolean shared;
 
     ParkedPublishLimiter(ProtocolConnection connection, ReadPauseTracker pauses) {
         this.connection = connection;
@@ -81,6 +91,47 @@ public final class ParkedPublishLimiter {
     /** Returns whether more than half of the limit above which reading pauses is used. */
     public boolean isNearLimit() {
         return nearLimit;
+    }
+
+    /** Returns whether a read pause would delay a consumer, or a producer or a destination that is not blocked. */
+    public boolean isShared() {
+        if (shared || connection.consumes()) {
+            return true;
+        }
+        long blocked = producers.stream().filter(ParkingProducer::isOpen).count();
+        return connection.channels().stream().mapToInt(ProtocolChannel::producerCount).sum() > Math.max(1, blocked);
+    }
+
+    /** Records that a publish has overtaken the parked publishes of its producer. */
+    void onOvertaken() {
+        shared = true;
+    }
+
+    boolean isExceeded() {
+        return readState != ReadState.NORMAL;
+    }
+
+    /** See {@link Producer#refuseParking}. */
+    @Nullable
+    BrokerError refuse(ParkingProducer producer) {
+        BlockedReason reason = Objects.requireNonNull(producer.blockedReason());
+        if (!rejects(reason)) {
+            return null;
+        }
+        shared = true;
+        report(LogEvent.PRODUCER_CLOSED, "Rejected a publish of blocked " + producer.description(), reason);
+        return limitError(reason);
+    }
+
+    private boolean rejects(BlockedReason reason) {
+        return reason.action() == UncooperativeProducerAction.AUTO && isShared();
+    }
+
+    private static BrokerError limitError(BlockedReason reason) {
+        String text = reason.limit() + ", and the limit on blocked publishes is exceeded";
+        return reason.address().isEmpty()
+                ? new BrokerError.Unavailable(text)
+                : new BrokerError.AddressFull(reason.address(), reason.virtualHost(), text);
     }
 
     boolean hasCapacity() {
@@ -130,6 +181,9 @@ public final class ParkedPublishLimiter {
         }
         if (readState == ReadState.NORMAL && bytes > (reason.closesChannel() ? limit * HARD_LIMIT_FACTOR : limit)) {
             hardLimit = reason.closesChannel() ? bytes : bytes + (HARD_LIMIT_FACTOR - 1) * limit;
+            if (producer.mayRejectExcess() && rejects(reason)) {
+                nextSlice = connection.loop().schedule(GRACE_NANOS, this::readSlice);
+            }
             stopReading();
             connection.inbound().setFullAddress(describe(reason));
             report(LogEvent.PRODUCER_READS_PAUSED, "Paused reading because of blocked " + producer.description(),
@@ -165,6 +219,7 @@ public final class ParkedPublishLimiter {
             producer.onParkedDrained();
         }
         if (isEmpty()) {
+            shared = false;
             connection.continueCloseLater();
         }
     }
@@ -193,10 +248,7 @@ public final class ParkedPublishLimiter {
         if (largest != null) {
             BlockedReason reason = Objects.requireNonNull(largest.blockedReason());
             report(LogEvent.PRODUCER_CLOSED, "Closed blocked " + largest.description(), reason);
-            largest.close(new BrokerError.AddressFull(
-                    reason.address(),
-                    reason.virtualHost(),
-                    reason.limit() + ", and the limit on blocked publishes is exceeded"));
+            largest.close(limitError(reason));
         }
     }
 

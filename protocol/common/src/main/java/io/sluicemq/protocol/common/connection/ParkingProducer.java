@@ -47,6 +47,7 @@ public abstract class ParkingProducer extends Producer {
 
     private long countedBytes;
     private int countedMessages;
+    private boolean latestParked;
     private boolean blocked;
     private boolean throttled;
     private boolean pausedReading;
@@ -75,6 +76,19 @@ public abstract class ParkingProducer extends Producer {
         return false;
     }
 
+    /**
+     * Returns whether the client has no flow control, and its connection survives a rejected publish. The broker may then
+     * reject its blocked publishes instead of pausing the connection.
+     */
+    protected boolean mayRejectExcess() {
+        return false;
+    }
+
+    /** Returns whether more is parked than can be in flight when a client obeys flow control. */
+    protected final boolean hasOverrunFlow() {
+        return parkedBytes() > ParkedPublishLimiter.FLOW_AWARE_LIMIT_BYTES;
+    }
+
     /** Called when the last parked publish has been admitted or rejected. */
     protected void onParkedDrained() {}
 
@@ -83,7 +97,7 @@ public abstract class ParkingProducer extends Producer {
         return !stopped;
     }
 
-    final boolean supportsFlow() {
+    protected final boolean supportsFlow() {
         return support != FlowSupport.NONE;
     }
 
@@ -102,9 +116,15 @@ public abstract class ParkingProducer extends Producer {
             Message message, @Nullable Completion completion, @Nullable TransactionalPublisher transaction) {
         targets.count(message.exchange(), message.routingKey());
         connection.inbound().onPublished();
-        return transaction == null
-                ? connection.session().producers().publish(message, completion, this)
-                : transaction.publish(message);
+        if (transaction != null) {
+            return transaction.publish(message);
+        }
+        latestParked = false;
+        PublishResult result = connection.session().producers().publish(message, completion, this);
+        if (!latestParked && parkedMessages() > 0 && result.queueCount() > 0) {
+            connection.parkedPublishes().onOvertaken();
+        }
+        return result;
     }
 
     /** Returns the error to report for a refused publish. */
@@ -150,9 +170,25 @@ public abstract class ParkingProducer extends Producer {
         countedBytes += bytes;
         countedMessages += messages;
         if (messages > 0) {
+            latestParked = true;
             allowOnePublish = false;
         }
         connection.parkedPublishes().onParkedChanged(this, bytes, messages);
+    }
+
+    @Override
+    public final boolean sharesConnection() {
+        return connection.parkedPublishes().isShared();
+    }
+
+    @Override
+    public final boolean exceedsParkingLimit() {
+        return connection.parkedPublishes().isExceeded() && mayRejectExcess();
+    }
+
+    @Override
+    public final @Nullable BrokerError refuseParking() {
+        return connection.parkedPublishes().refuse(this);
     }
 
     /** @param nearLimit whether the connection as a whole is close to its limit on parked bytes */

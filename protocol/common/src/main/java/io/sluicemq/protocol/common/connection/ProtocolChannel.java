@@ -12,6 +12,11 @@ public interface ProtocolChannel {
     /** Returns whether the client may send acknowledgements on this channel. */
     boolean consumes();
 
+    /** Returns the number of producers that the client can use on this channel. */
+    default int producerCount() {
+        return 1;
+    }
+
     /** Continues the work that an alarm, a yield or unread output has deferred. */
     void resume();
 

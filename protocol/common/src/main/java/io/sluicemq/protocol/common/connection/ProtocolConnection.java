@@ -301,6 +301,9 @@ public abstract class ProtocolConnection implements ProtocolEngine, SessionListe
         BrokerError refusal = session().openChannel();
         if (refusal == null) {
             unreleasedChannels++;
+            if (inbound.hasAlarm()) {
+                loop.execute(this::resumeChannels); // a shared connection no longer keeps blocked publishes as input
+            }
         }
         return refusal;
     }

@@ -1,0 +1,202 @@
+package io.sluicemq.interop.full;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import com.rabbitmq.client.AMQP;
+import com.rabbitmq.client.Channel;
+import com.rabbitmq.client.Connection;
+import com.rabbitmq.client.MessageProperties;
+import com.rabbitmq.client.ShutdownSignalException;
+import io.sluicemq.api.producer.UncooperativeProducerAction;
+import io.sluicemq.broker.settings.AddressFullPolicy;
+import io.sluicemq.campaign.EmbeddedBroker;
+import io.sluicemq.interop.lab.BackgroundPublisher;
+import io.sluicemq.interop.lab.BackgroundPublisher.Mode;
+import io.sluicemq.interop.lab.DeliveryRecorder;
+import io.sluicemq.interop.lab.InteropFixture;
+import io.sluicemq.server.AddressOptions;
+import io.sluicemq.server.config.LimitConfigKeys;
+import io.sluicemq.server.config.StorageConfigKeys;
+import jakarta.jms.DeliveryMode;
+import jakarta.jms.JMSException;
+import jakarta.jms.MessageProducer;
+import jakarta.jms.ResourceAllocationException;
+import jakarta.jms.Session;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.atomic.AtomicInteger;
+import org.apache.activemq.ActiveMQConnectionFactory;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+
+/** A producer that cannot be stopped must not stall the other traffic of its connection. */
+@Timeout(60)
+class SharedConnectionTest {
+    private static final int LIMIT = 5;
+    private static final int BODY_BYTES = 8192;
+    /** More than the parking limit at which reading stops. */
+    private static final int FLOOD = 400;
+
+    private EmbeddedBroker broker;
+    private InteropFixture lab;
+    private String full;
+
+    private void start(boolean diskAlarm) throws Exception {
+        broker = EmbeddedBroker.startSmall(builder -> diskAlarm
+                ? builder.storage(StorageConfigKeys.DISK_FREE_LIMIT, Long.MAX_VALUE / 2)
+                : builder.limit(LimitConfigKeys.BLOCKED_PUBLISH_DISK, 0L));
+        lab = InteropFixture.at(broker);
+        full = lab.queue();
+        lab.limit(blocking());
+    }
+
+    private AddressOptions blocking() {
+        return AddressOptions.match(full).maxSizeMessages(LIMIT).fullPolicy(AddressFullPolicy.BLOCK);
+    }
+
+    @AfterEach
+    void stop() {
+        broker.close();
+        assertThat(broker.failedTasks()).isZero();
+    }
+
+    /** Connects as a client that, like pika and amqplib, is not known to obey channel.flow. */
+    private Connection connectWithoutFlow() throws Exception {
+        return lab.connect(factory -> {
+            Map<String, Object> properties = new HashMap<>(factory.getClientProperties());
+            properties.put("product", "another client");
+            factory.setClientProperties(properties);
+        });
+    }
+
+    private void flood(Channel channel) throws Exception {
+        for (int i = 0; i < FLOOD; i++) {
+            channel.basicPublish("", full, MessageProperties.PERSISTENT_BASIC, BackgroundPublisher.body(i, BODY_BYTES));
+        }
+    }
+
+    private static void passThrough(Channel channel) throws Exception {
+        String queue = channel.queueDeclare().getQueue();
+        DeliveryRecorder received = InteropFixture.consume(channel, queue, true);
+        channel.basicPublish("", queue, null, InteropFixture.bytes("beside"));
+        assertThat(received.nextBody()).isEqualTo("beside");
+    }
+
+    private void expectNumbers(int count) throws Exception {
+        List<Integer> numbers = InteropFixture.consume(lab.channel(), full, true).next(count).stream()
+                .map(each -> BackgroundPublisher.number(each.getBody()))
+                .toList();
+        BackgroundPublisher.shouldBeNumbers(numbers, 0, count);
+    }
+
+    @ParameterizedTest(name = "disk alarm {0}")
+    @ValueSource(booleans = {false, true})
+    void shouldNackOnlyTheExcessPublishes(boolean diskAlarm) throws Exception {
+        start(diskAlarm);
+        Connection connection = connectWithoutFlow();
+        Channel other = connection.createChannel();
+        Channel flooding = connection.createChannel();
+        AtomicInteger firstRejected = new AtomicInteger(FLOOD);
+        flooding.confirmSelect();
+        flooding.addConfirmListener((_, _) -> {}, (tag, _) -> firstRejected.accumulateAndGet((int) tag - 1, Math::min));
+
+        flood(flooding);
+
+        passThrough(other);
+        passThrough(flooding);
+        assertThat(firstRejected.get()).isBetween(LIMIT + 1, FLOOD - 1);
+        if (!diskAlarm) {
+            expectNumbers(firstRejected.get());
+            assertThat(flooding.waitForConfirms()).isFalse();
+            assertThat(lab.depth(full)).isZero();
+        }
+    }
+
+    @Test
+    @Tag("full")
+    void shouldCloseOnlyTheChannelOfAProducerWithoutConfirms() throws Exception {
+        start(false);
+        Connection connection = connectWithoutFlow();
+        Channel other = connection.createChannel();
+        Channel flooding = connection.createChannel();
+        CompletableFuture<ShutdownSignalException> closed = new CompletableFuture<>();
+        flooding.addShutdownListener(closed::complete);
+
+        BackgroundPublisher.start(flooding, full, Mode.PLAIN, MessageProperties.MINIMAL_BASIC, FLOOD, BODY_BYTES);
+
+        AMQP.Channel.Close close = (AMQP.Channel.Close) closed.get().getReason();
+        assertThat(close.getReplyCode()).isEqualTo(AMQP.RESOURCE_ERROR);
+        assertThat(close.getReplyText()).contains(full);
+        passThrough(other);
+        expectNumbers(LIMIT + (int) lab.counters().parkedMessages());
+    }
+
+    /** The test waits until the broker has parked publishes beyond the limit, which it could have rejected. */
+    @ParameterizedTest(name = "shared {0}")
+    @ValueSource(booleans = {false, true})
+    @Tag("full")
+    void shouldLoseNothingIfAloneOrConfiguredToPause(boolean shared) throws Exception {
+        start(false);
+        Connection connection = connectWithoutFlow();
+        if (shared) {
+            lab.limit(blocking().uncooperativeProducers(UncooperativeProducerAction.PAUSE));
+            connection.createChannel();
+        }
+
+        BackgroundPublisher publisher = BackgroundPublisher.start(
+                connection.createChannel(), full, Mode.CONFIRMED, MessageProperties.MINIMAL_BASIC, FLOOD, BODY_BYTES);
+
+        InteropFixture.until("two slices are read", () -> lab.counters().parkedMessages() > 38);
+        expectNumbers(FLOOD);
+        publisher.shouldFinish();
+    }
+
+    @Test
+    @Tag("full")
+    void shouldKeepReadingWhileACommitWaitsForTheDisk() throws Exception {
+        start(true);
+        lab.limit();
+        Connection connection = lab.connect();
+        Channel other = connection.createChannel();
+        Channel transacted = connection.createChannel();
+        transacted.txSelect();
+
+        flood(transacted);
+        transacted.asyncRpc(new AMQP.Tx.Commit.Builder().build());
+
+        passThrough(other);
+        assertThat(lab.depth(full)).isZero();
+    }
+
+    @ParameterizedTest(name = "disk alarm {0}")
+    @ValueSource(booleans = {false, true})
+    @Tag("full")
+    void shouldFailOnlyTheOpenWireProducerWithoutAWindow(boolean diskAlarm) throws Exception {
+        start(diskAlarm);
+        String url = "tcp://" + broker.host() + ":" + broker.port() + "?jms.useAsyncSend=true";
+        jakarta.jms.Connection connection = new ActiveMQConnectionFactory(url).createConnection("guest", "guest");
+        CompletableFuture<JMSException> error = new CompletableFuture<>();
+        connection.setExceptionListener(error::complete);
+        connection.start();
+        Session other = connection.createSession(false, Session.AUTO_ACKNOWLEDGE);
+        var free = other.createTemporaryQueue();
+        var consumer = other.createConsumer(free);
+        Session session = connection.createSession(false, Session.AUTO_ACKNOWLEDGE);
+        MessageProducer flooding = session.createProducer(session.createQueue(full));
+
+        for (int i = 0; i < FLOOD; i++) {
+            flooding.send(session.createTextMessage("x".repeat(100_000)));
+        }
+
+        other.createProducer(free).send(other.createTextMessage("beside"), DeliveryMode.NON_PERSISTENT, 4, 0);
+        assertThat(consumer.receive().getBody(String.class)).isEqualTo("beside");
+        assertThat(error.get()).hasMessageContaining("the limit on blocked publishes is exceeded");
+        assertThat(diskAlarm || error.get() instanceof ResourceAllocationException).isTrue();
+    }
+}
