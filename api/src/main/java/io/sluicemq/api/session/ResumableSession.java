@@ -88,9 +88,18 @@ public interface ResumableSession {
     /** Returns whether {@link #publishOnce} has stored a message with this ID, which has not been released. */
     boolean isReceived(int id);
 
+    /** Returns whether a queue's length limit can reject the message, which then needs {@link #reserve}. */
+    boolean needsReservation(Message message);
+
     /**
-     * Publishes like {@code ProducerOperations.publish}, and stores the ID atomically with the message. If a queue's
-     * length limit can reject the message, the ID is stored after it. If the completion fails, the ID is not stored.
+     * Reserves capacity under the length limits of all the message's queues, or of none. After a success, the caller
+     * passes the message to {@link #publishOnce} or closes the session. Requests must not overlap.
+     */
+    void reserve(Message message, Callback<@Nullable Void> callback);
+
+    /**
+     * Publishes like {@code ProducerOperations.publish}, and stores the ID atomically with the message, which no length
+     * limit rejects. If the completion fails, the ID is not stored.
      */
     PublishResult publishOnce(Message message, int id, Completion completion, Producer producer);
 

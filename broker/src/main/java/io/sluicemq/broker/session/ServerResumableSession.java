@@ -45,6 +45,8 @@ final class ServerResumableSession implements ResumableSession {
     private final LoopContext context;
     private final ClientSession state;
     private final boolean resumed;
+    /** For the next {@link #publishOnce}. */
+    private @Nullable LengthReservation reservation;
 
     ServerResumableSession(ServerSession session, Authorizer authorizer, ClientSessionRegistry.Opened opened) {
         this.session = session;
@@ -227,13 +229,46 @@ final class ServerResumableSession implements ResumableSession {
     }
 
     @Override
+    public boolean needsReservation(Message message) {
+        return session.producers().routeFor(message).rejectsOverflow();
+    }
+
+    @Override
+    public void reserve(Message message, Callback<@Nullable Void> callback) {
+        LengthReservation requested = new LengthReservation(context.loop, message);
+        reservation = requested;
+        Completion all = Completion.of(context.loop, error -> {
+            if (error == null) {
+                callback.onSuccess(null);
+            } else {
+                releaseReservation();
+                context.counters.increment(Counter.REFUSED_BY_POLICY);
+                callback.onFailure(error);
+            }
+        });
+        session.producers().routeFor(message).forMessage(message, session.clientId()).queues().stream()
+                .filter(queue -> queue.options().rejectsOverflow())
+                .forEach(queue -> requested.request(queue, all));
+        all.seal();
+    }
+
+    private void releaseReservation() {
+        if (reservation != null) {
+            reservation.release();
+            reservation = null;
+        }
+    }
+
+    @Override
     public PublishResult publishOnce(Message message, int id, Completion completion, Producer producer) {
         completion.addPending();
         if (checkCapacity(SessionRecord.received(id)) instanceof BrokerError refusal) {
+            releaseReservation();
             completion.fail(context.loop, refusal);
             return PublishResult.UNROUTABLE;
         }
-        Receipt receipt = new Receipt(id, session.producers().routeFor(message).rejectsOverflow(), completion);
+        Receipt receipt = new Receipt(id, reservation, completion);
+        reservation = null;
         PublishResult result = session.producers().publish(message, receipt, producer);
         receipt.seal();
         return result;
@@ -242,23 +277,21 @@ final class ServerResumableSession implements ResumableSession {
     /** Stores the ID of one publish. */
     private final class Receipt extends StreamCompletion {
         private final int id;
-        /** A length limit rejects after the append, so the message's own record must not contain the ID. */
-        private final boolean mayBeRejected;
-
+        private final @Nullable LengthReservation reserved;
         private final Completion completion;
         private boolean inRecord;
         private boolean stored;
 
-        Receipt(int id, boolean mayBeRejected, Completion completion) {
+        Receipt(int id, @Nullable LengthReservation reserved, Completion completion) {
             super(context.loop);
             this.id = id;
-            this.mayBeRejected = mayBeRejected;
+            this.reserved = reserved;
             this.completion = completion;
         }
 
         @Override
         public @Nullable StreamSequence sequence() {
-            inRecord = state.durable && !mayBeRejected;
+            inRecord = state.durable;
             return inRecord ? new StreamSequence(state.id, id) : null;
         }
 
@@ -269,19 +302,27 @@ final class ServerResumableSession implements ResumableSession {
 
         @Override
         public boolean mayBeRejected() {
-            return mayBeRejected;
+            return false;
         }
 
         @Override
         public void onStored(int queues) {
             stored = true;
+            releaseReserved();
             if (inRecord) {
                 state.set(SessionRecord.received(id), 0);
             }
         }
 
+        private void releaseReserved() {
+            if (reserved != null) {
+                reserved.release();
+            }
+        }
+
         @Override
         protected void complete(@Nullable BrokerError error) {
+            releaseReserved();
             if (error != null) {
                 release(id);
                 whenDurable(() -> completion.fail(context.loop, error));
@@ -298,6 +339,7 @@ final class ServerResumableSession implements ResumableSession {
 
     @Override
     public void close(long expiryMillis, @Nullable Will will, Runnable done) {
+        releaseReservation();
         boolean denied = will != null && authorizer.publishTo(TOPIC_EXCHANGE, will.message().routingKey()) != null;
         context.counters.add(Counter.DROPPED_WILLS, denied ? 1 : 0);
         Loop home = host.home().loop;

@@ -41,7 +41,7 @@ final class MqttChannel implements ProtocolChannel, CommandQueue.Handler<Packet>
         this.state = state;
         this.quota = quota;
         this.commands = new CommandQueue<>(connection, this);
-        this.publishes = new MqttProducer(connection, state, sender, firstId);
+        this.publishes = new MqttProducer(connection, state, commands, sender, firstId);
         this.deliveries = new DeliveryTracker(connection, state, quota, this::onQuotaAvailable);
         this.subscriptions = new MqttSubscriptions(connection, state, deliveries, commands, sender, quota, window);
     }

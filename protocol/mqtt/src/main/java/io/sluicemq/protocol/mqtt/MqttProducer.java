@@ -3,6 +3,7 @@ package io.sluicemq.protocol.mqtt;
 import static io.sluicemq.api.topology.AddressOperations.TOPIC_EXCHANGE;
 
 import io.sluicemq.api.BrokerError;
+import io.sluicemq.api.Callback;
 import io.sluicemq.api.Completion;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.message.PortableMessage;
@@ -13,6 +14,7 @@ import io.sluicemq.base.LogEvent;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.protocol.common.ClientError;
+import io.sluicemq.protocol.common.connection.CommandQueue;
 import io.sluicemq.protocol.common.connection.ConnectionReport;
 import io.sluicemq.protocol.common.connection.ParkingProducer;
 import java.util.ArrayDeque;
@@ -36,6 +38,7 @@ final class MqttProducer extends ParkingProducer {
 
     private final MqttConnection connection;
     private final ResumableSession state;
+    private final CommandQueue<Packet> commands;
     private final long sender;
     private final ArrayDeque<Ack> ordered = new ArrayDeque<>(0);
     /** The publishes with QoS 2 that are not complete, by packet identifier. */
@@ -50,10 +53,12 @@ final class MqttProducer extends ParkingProducer {
     private @Nullable Runnable onIdle;
     private boolean open = true;
 
-    MqttProducer(MqttConnection connection, ResumableSession state, long sender, long firstId) {
+    MqttProducer(MqttConnection connection, ResumableSession state, CommandQueue<Packet> commands, long sender,
+            long firstId) {
         super(connection, FlowSupport.NONE);
         this.connection = connection;
         this.state = state;
+        this.commands = commands;
         this.sender = sender;
         this.nextId = firstId | 1; // odd, and therefore never 0
     }
@@ -79,11 +84,35 @@ final class MqttProducer extends ParkingProducer {
         } else if (packet.qos() == 1 || !receiving.containsKey(packet.packetId())) {
             Ack ack = new Ack(packet);
             if (packet.qos() == 1 || !state.isReceived(packet.packetId())) {
-                publish(toMessage(packet, key), packet.retain(), ack);
+                Message message = toMessage(packet, key);
+                if (packet.qos() == 2 && state.needsReservation(message)) {
+                    reserveAndPublish(packet, message, ack);
+                    return;
+                }
+                publish(message, packet.retain(), ack);
             }
             ack.seal();
         }
         packet.stored().release();
+    }
+
+    /** Later packets wait for the reservation, which keeps the order of the messages. */
+    private void reserveAndPublish(Packet.Publish packet, Message message, Ack ack) {
+        commands.beginRequest();
+        Runnable finish = () -> {
+            ack.seal();
+            packet.stored().release();
+            commands.endRequest();
+        };
+        state.reserve(message, Callback.of(_ -> {
+            if (open) {
+                publish(message, packet.retain(), ack);
+            }
+            finish.run();
+        }, error -> {
+            ack.setError(error);
+            finish.run();
+        }));
     }
 
     private void publish(Message message, boolean retain, Ack ack) {

@@ -3,14 +3,22 @@ package io.sluicemq.interop.mqtt;
 import static io.sluicemq.clients.RawMqttClient.KEEP_SESSION;
 import static io.sluicemq.clients.RawMqttClient.PUBLISH;
 import static io.sluicemq.clients.RawMqttClient.PUBREC;
+import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import com.rabbitmq.client.Channel;
+import com.rabbitmq.client.Connection;
+import com.rabbitmq.client.ConnectionFactory;
 import io.sluicemq.clients.RawMqttClient;
 import io.sluicemq.clients.RawMqttClient.Will;
 import io.sluicemq.server.SluiceMQ;
+import io.sluicemq.server.config.StorageConfigKeys;
 import java.io.IOException;
+import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.Arrays;
+import java.util.Map;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -23,6 +31,58 @@ class MqttRestartTest {
         RawMqttClient client = new RawMqttClient(broker.amqpPort(), 5, MqttTest.TIMEOUT);
         assertThat(client.connect(id, false, KEEP_SESSION, will, "guest", "guest")).isEqualTo(present);
         return client;
+    }
+
+    /** The copy of the data directory is what a crash leaves if it keeps nothing after the message's record. */
+    @Test
+    void shouldStoreAQos2MessageOnceInAQueueThatRejectsOverflow(@TempDir Path crashed) throws Exception {
+        byte[] body = "exactly once".getBytes(UTF_8);
+        Path segment = Path.of("log", "0000000000000000.log");
+        try (SluiceMQ broker = startSmall(data);
+                Connection amqp = connectAmqp(broker);
+                RawMqttClient publisher = connect(broker, "p", null, false)) {
+            Channel channel = amqp.createChannel();
+            channel.queueDeclare("limited", true, false, false, Map.of("x-max-length", 2, "x-overflow", "reject-publish"));
+            channel.queueDeclare("other", true, false, false, null);
+            channel.queueBind("limited", "amq.topic", "t");
+            channel.queueBind("other", "amq.topic", "t");
+            publisher.publish("t", 4, 7, "", body);
+            publisher.expect(PUBREC);
+            byte[] journal = Files.readAllBytes(data.resolve(segment));
+            int end = new String(journal, ISO_8859_1).indexOf("exactly once") + body.length;
+            Arrays.fill(journal, end, journal.length, (byte) 0);
+            Files.createDirectory(crashed.resolve("log"));
+            Files.write(crashed.resolve(segment), journal);
+        }
+        try (SluiceMQ broker = startSmall(crashed);
+                Connection amqp = connectAmqp(broker);
+                RawMqttClient publisher = connect(broker, "p", null, true)) {
+            Channel channel = amqp.createChannel();
+            assertThat(channel.messageCount("limited")).isOne();
+            publisher.publish("t", 12, 7, "", body);
+            publisher.publish("t", 4, 8, "", "second".getBytes(UTF_8));
+            publisher.publish("t", 4, 9, "", "rejected".getBytes(UTF_8));
+
+            for (int reason : new int[] {0, 0, 0x97}) {
+                assertThat(publisher.expect(PUBREC).reason()).isEqualTo(reason);
+            }
+            assertThat(channel.queuePurge("other").getMessageCount()).isEqualTo(2);
+            assertThat(channel.basicGet("limited", true).getBody()).isEqualTo(body);
+            publisher.publish("t", 4, 9, "", "third".getBytes(UTF_8));
+            assertThat(publisher.expect(PUBREC).reason()).isZero();
+            assertThat(channel.basicGet("limited", true).getBody()).asString().isEqualTo("second");
+            assertThat(channel.basicGet("limited", true).getBody()).asString().isEqualTo("third");
+        }
+    }
+
+    private static SluiceMQ startSmall(Path directory) {
+        return SluiceMQ.builder().port(0).data(directory).storage(StorageConfigKeys.SEGMENT_SIZE, 1L << 20).start();
+    }
+
+    private static Connection connectAmqp(SluiceMQ broker) throws Exception {
+        ConnectionFactory factory = new ConnectionFactory();
+        factory.setUri(broker.amqpUri());
+        return factory.newConnection();
     }
 
     @Test

@@ -1,0 +1,47 @@
+package io.sluicemq.broker.session;
+
+import io.sluicemq.api.BrokerError;
+import io.sluicemq.api.Completion;
+import io.sluicemq.api.message.Message;
+import io.sluicemq.base.Loop;
+import io.sluicemq.base.LoopOwned;
+import io.sluicemq.broker.queue.Queue;
+import io.sluicemq.broker.queue.entry.CommittedMessage;
+import io.sluicemq.broker.queue.entry.PromisedMessage;
+import java.util.ArrayList;
+import java.util.List;
+
+/** Capacity for one message under the length limits of its queues, obtained before the message is journaled. */
+@LoopOwned
+final class LengthReservation {
+    private final Loop loop;
+    private final List<CommittedMessage> messages;
+    private final List<Queue> promised = new ArrayList<>(1);
+
+    LengthReservation(Loop loop, Message message) {
+        this.loop = loop;
+        this.messages = List.of(new PromisedMessage(message));
+    }
+
+    /** Adds a step to {@code completion}, which fails if the queue is full. */
+    void request(Queue queue, Completion completion) {
+        completion.addPending();
+        loop.send(queue.loop(), () -> {
+            BrokerError error = queue.isRemoved() ? null : queue.promise(messages);
+            queue.loop().send(loop, () -> {
+                if (error == null) {
+                    promised.add(queue);
+                    completion.succeed(loop);
+                } else {
+                    completion.fail(loop, error);
+                }
+            });
+        });
+    }
+
+    /** May be called repeatedly. An enqueue that follows in the same task takes the place of the reservation. */
+    void release() {
+        promised.forEach(queue -> loop.send(queue.loop(), () -> queue.withdraw(messages)));
+        promised.clear();
+    }
+}
