@@ -26,6 +26,8 @@ public record DeadLetterEvent(
         boolean senderSupplied,
         @Nullable String description) {
 
+    private static final int OBJECT_BYTES = 48;
+
     /** Creates an entry without a description. */
     public DeadLetterEvent(
             String queue, Reason reason, long count, long firstTimeMillis, String exchange, List<String> routingKeys,
@@ -48,6 +50,20 @@ public record DeadLetterEvent(
     public DeadLetterEvent withDescription(@Nullable String text) {
         return new DeadLetterEvent(
                 queue, reason, count, firstTimeMillis, exchange, routingKeys, originalExpiration, senderSupplied, text);
+    }
+
+    /** Estimates the heap that this entry uses once it has been read from the journal, and shares no strings. */
+    int memoryBytes() {
+        int bytes =
+                OBJECT_BYTES + bytesOf(queue) + bytesOf(exchange) + bytesOf(originalExpiration) + bytesOf(description);
+        for (String key : routingKeys) {
+            bytes += bytesOf(key);
+        }
+        return bytes;
+    }
+
+    private static int bytesOf(@Nullable String text) {
+        return text == null ? 0 : OBJECT_BYTES + text.length();
     }
 
     public enum Reason {

@@ -450,9 +450,17 @@ public sealed class Message {
         return headerBytes() + bodyBytes() + OVERHEAD_BYTES;
     }
 
-    /** Returns the memory used by the message when it is in one queue: its size without the chunks in the journal. */
+    /** Returns the memory used by the message when it is in one queue: its size and history, without its chunks. */
     public int memoryBytes() {
-        return sizeBytes();
+        return sizeBytes() + historyBytes();
+    }
+
+    final int historyBytes() {
+        int bytes = 0;
+        for (int i = 0; i < deaths.size(); i++) {
+            bytes += deaths.get(i).memoryBytes();
+        }
+        return bytes;
     }
 
     /** A subclass, so that ordinary messages need no field for chunks. */
@@ -482,7 +490,7 @@ public sealed class Message {
 
         @Override
         public int memoryBytes() {
-            return headerBytes() + bodyPrefix().length + chunks.heapBytes() + OVERHEAD_BYTES;
+            return headerBytes() + bodyPrefix().length + chunks.heapBytes() + OVERHEAD_BYTES + historyBytes();
         }
     }
 

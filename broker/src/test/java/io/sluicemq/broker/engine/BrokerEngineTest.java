@@ -9,6 +9,7 @@ import io.sluicemq.api.consumer.ConsumerOperations.ReplyAddress;
 import io.sluicemq.api.consumer.ConsumerSpec;
 import io.sluicemq.api.consumer.Delivery;
 import io.sluicemq.api.consumer.Delivery.Outcome;
+import io.sluicemq.api.message.DeadLetterEvent;
 import io.sluicemq.api.session.BrokerSession;
 import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
 import io.sluicemq.api.topology.TopologyOperations.QueueStatus;
@@ -215,6 +216,20 @@ class BrokerEngineTest {
         });
         producer.<Void>asks(reply -> work[0].commit(reply)).result();
         assertThat(broker.counters().messageBytes()).isEqualTo(held);
+    }
+
+    @Test
+    void shouldCountTheDeadLetterHistoryAsMemory() {
+        producer.declares("a", Map.of());
+        DeadLetterEvent death = new DeadLetterEvent("q", DeadLetterEvent.Reason.REJECTED, 1, 0, "", List.of(), null)
+                .withDescription("x".repeat(30_000));
+
+        producer.does(() -> producer.client.producers()
+                .publish(message("", "a", "1").forwarded(List.of(), List.of(death)), null));
+
+        assertThat(broker.counters().messageBytes()).isGreaterThan(30_000);
+        producer.<Long>asks(reply -> producer.client.topology().purgeQueue("a", reply)).result();
+        assertThat(broker.counters().messageBytes()).isZero();
     }
 
     @Test

@@ -65,7 +65,7 @@ final class ExportedMessageCodec {
         if (!format.isValidHeader(header)) {
             throw ApiException.badRequest("header is not valid in the format " + format.name());
         }
-        // A message's size does not include its history, of which a sender supplies at most what its header holds.
+        // Address limits do not count a message's history, of which a sender supplies at most what its header holds.
         if (line.json().path("deaths").toString().length() > MAX_HISTORY_CHARACTERS + 8L * header.length) {
             throw ApiException.badRequest("deaths is too large for this message");
         }
