@@ -149,6 +149,17 @@ final class RelayedConnection implements ProtocolEngine {
         }
     }
 
+    /** A STOMP or MQTT client may send its messages and close the socket before a leader has accepted it. */
+    @Override
+    public boolean peerClosed() {
+        return true;
+    }
+
+    @Override
+    public void inputEnded() {
+        close();
+    }
+
     @Override
     public void closed() {
         close();

@@ -104,6 +104,29 @@ class ClientRelayIT {
     }
 
     @Test
+    void shouldForwardTheRetainedInputOfAClientThatResetsItsConnection() throws Exception {
+        CompletableFuture<TransportConnection> opened = new CompletableFuture<>();
+        follower.route(follower.newService(loops, List.of(new StubProtocol("ECHO", wire -> {
+            opened.complete(wire);
+            return relay.open(wire);
+        })), false));
+        try (ServerSocket leader = new ServerSocket(0, 1, InetAddress.getLoopbackAddress())) {
+            leader.setSoTimeout(30_000);
+            announce("a", leader.getLocalPort());
+            loops.all().forEach(loop -> CompletableFuture.runAsync(() -> {}, loop::execute).join());
+            try (Socket client = connect(follower)) {
+                opened.get();
+                client.setSoLinger(true, 0);
+            }
+            try (Socket forwarded = leader.accept()) {
+                forwarded.setSoTimeout(30_000);
+                forwarded.getOutputStream().write(RelayHeader.ACCEPTED);
+                assertThat(forwarded.getInputStream().readAllBytes()).endsWith(FRAME);
+            }
+        }
+    }
+
+    @Test
     void shouldRefuseConnectionsWhileSuspended() throws Exception {
         elect("a", StubProtocol.echo());
         follower.suspend(true);
