@@ -67,6 +67,12 @@ final class CoreProducer extends ParkingProducer {
         connection.session().addresses().openRoute(destination(), connection.settings().autoCreateQueues(), callback);
     }
 
+    /** Checks the permission for a message whose body has not arrived yet. */
+    @Nullable
+    BrokerError checkAccess(byte type) {
+        return connection.inbound().checkAccess(connection.names().destinationOf(address, prefixed, type));
+    }
+
     private Destination destination() {
         return connection.names().destinationOf(address, prefixed, routingType);
     }

@@ -163,7 +163,11 @@ final class CoreSendHandler {
         largeBody.abort();
         int headerBytes = in.remaining();
         large = IncomingCoreMessage.readHeader(in, connection.dialect(), new byte[0]);
-        producer(large.address()).ledger.onLargePart(headerBytes);
+        CoreProducer producer = producer(large.address());
+        producer.ledger.onLargePart(headerBytes);
+        if (producer.checkAccess(large.routingType()) instanceof BrokerError refusal) {
+            largeBody.refuse(CoreError.of(refusal)); // before the body takes space in the journal
+        }
         connection.inbound().addPartialBytes(large.header().bytes().length);
         if (connection.inbound().partialBytes() > connection.inbound().maxPartialBytes()) {
             connection.fail("partially received messages exceed the limit of "
@@ -251,6 +255,11 @@ final class CoreSendHandler {
             } else {
                 onComplete(new byte[0], StoredBody.NONE);
             }
+        }
+
+        void refuse(CoreError error) {
+            started = true;
+            failure = error;
         }
 
         void abort() {

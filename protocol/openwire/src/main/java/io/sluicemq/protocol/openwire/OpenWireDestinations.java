@@ -17,8 +17,10 @@ import io.sluicemq.protocol.common.address.SubscriptionIdentity;
 import io.sluicemq.protocol.openwire.codec.OpenWireHeader;
 import java.util.HashSet;
 import java.util.List;
+import java.util.Objects;
 import java.util.Set;
 import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
 
 /** Maps a connection's destinations to the broker's, and owns its temporary destinations. */
 @LoopOwned
@@ -96,6 +98,16 @@ final class OpenWireDestinations {
             return List.of();
         }
         return parts;
+    }
+
+    /** Returns the error for the first part of a destination to which the user may not send. */
+    @Nullable
+    BrokerError checkAccess(JmsDestination destination) {
+        return DestinationSyntax.parts(destination).stream()
+                .map(part -> connection.inbound().checkAccess(resolver.toDestination(toBroker(part))))
+                .filter(Objects::nonNull)
+                .findFirst()
+                .orElse(null);
     }
 
     /** Authorizes, and if necessary creates, each part of a producer's destination. */

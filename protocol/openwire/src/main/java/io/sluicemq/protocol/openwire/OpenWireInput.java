@@ -1,6 +1,8 @@
 package io.sluicemq.protocol.openwire;
 
 import io.netty.buffer.ByteBuf;
+import io.sluicemq.api.BrokerError;
+import io.sluicemq.api.message.BodyStore;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.protocol.common.producer.BodyAssembler;
 import io.sluicemq.protocol.common.producer.StoredBody;
@@ -41,6 +43,7 @@ final class OpenWireInput implements BodyAssembler.Listener {
     private int missingBytes;
     private int tailBytes;
     private @Nullable String refusal;
+    private @Nullable BrokerError denied;
 
     OpenWireInput(OpenWireConnection connection) {
         this.connection = connection;
@@ -98,6 +101,9 @@ final class OpenWireInput implements BodyAssembler.Listener {
         }
         long limit = connection.inbound().exceededSizeLimit(contentBytes);
         refusal = limit < 0 ? null : "message size " + contentBytes + " is larger than configured max size " + limit;
+        denied = contentBytes > BodyStore.THRESHOLD_BYTES
+                ? connection.dispatcher().destinations().checkAccess(located.destination())
+                : null;
         if (length <= frame.length) {
             byte[] header = Arrays.copyOf(frame, headBytes + tailBytes);
             System.arraycopy(frame, length - tailBytes, header, headBytes, tailBytes);
@@ -108,7 +114,7 @@ final class OpenWireInput implements BodyAssembler.Listener {
         head = Arrays.copyOf(frame, headBytes);
         connection.inbound().addPartialBytes(headBytes);
         missingBytes = contentBytes;
-        if (refusal == null) {
+        if (refusal == null && denied == null) {
             body.begin(contentBytes);
         }
     }
@@ -125,7 +131,7 @@ final class OpenWireInput implements BodyAssembler.Listener {
         in.readBytes(header, start.length, tailBytes);
         head = null;
         connection.inbound().addPartialBytes(-start.length);
-        if (refusal == null && connection.running()) {
+        if (refusal == null && denied == null && connection.running()) {
             finishing = header;
             body.finish();
         } else {
@@ -145,8 +151,8 @@ final class OpenWireInput implements BodyAssembler.Listener {
         OpenWireHeader header = connection.handshake().isLegacy()
                 ? new OpenWireHeader(bytes, true).upgraded()
                 : new OpenWireHeader(bytes);
-        SendMessage send =
-                new SendMessage(header, content, stored, (long) contentBytes + header.propertiesBytes(), refusal);
+        SendMessage send = new SendMessage(
+                header, content, stored, (long) contentBytes + header.propertiesBytes(), refusal, denied);
         connection.onRequest(
                 new CommandEnvelope(header.commandId(), header.responseRequired(), bytes.length + content.length,
                         send));

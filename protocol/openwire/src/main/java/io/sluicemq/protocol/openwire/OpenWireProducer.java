@@ -102,6 +102,8 @@ final class OpenWireProducer extends ParkingProducer {
         }
         if (send.refusal() instanceof String reason) {
             refuse(request, send, OpenWireError.limit(reason));
+        } else if (send.denied() instanceof BrokerError denied) {
+            refuse(request, send, OpenWireError.of(denied));
         } else if (changed == null) {
             admit(request, send, route, delayMillis);
         } else {

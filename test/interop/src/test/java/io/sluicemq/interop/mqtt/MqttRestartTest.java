@@ -42,7 +42,8 @@ class MqttRestartTest {
                 Connection amqp = connectAmqp(broker);
                 RawMqttClient publisher = connect(broker, "p", null, false)) {
             Channel channel = amqp.createChannel();
-            channel.queueDeclare("limited", true, false, false, Map.of("x-max-length", 2, "x-overflow", "reject-publish"));
+            channel.queueDeclare(
+                    "limited", true, false, false, Map.of("x-max-length", 2, "x-overflow", "reject-publish"));
             channel.queueDeclare("other", true, false, false, null);
             channel.queueBind("limited", "amq.topic", "t");
             channel.queueBind("other", "amq.topic", "t");

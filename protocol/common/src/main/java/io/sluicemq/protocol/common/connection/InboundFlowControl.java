@@ -1,11 +1,15 @@
 package io.sluicemq.protocol.common.connection;
 
+import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.producer.Producer;
 import io.sluicemq.api.producer.ProducerOperations;
 import io.sluicemq.api.session.WaitReason;
+import io.sluicemq.api.topology.Destination;
+import io.sluicemq.api.topology.PublishDestination;
 import io.sluicemq.base.LoopOwned;
 import java.util.LinkedHashSet;
 import java.util.List;
+import java.util.Objects;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
@@ -115,6 +119,13 @@ public final class InboundFlowControl {
             return sessionMax;
         }
         return -1;
+    }
+
+    /** Returns the error if the user may not publish to a destination, so that a large body need not be stored. */
+    public @Nullable BrokerError checkAccess(Destination destination) {
+        PublishDestination to = connection.session().addresses().route(destination).current();
+        return connection.session().producers()
+                .checkPublishAccess(to.exchange(), Objects.requireNonNullElse(to.routingKey(), ""));
     }
 
     // ---- resource alarms

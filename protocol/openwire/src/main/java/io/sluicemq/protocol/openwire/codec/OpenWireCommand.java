@@ -1,5 +1,6 @@
 package io.sluicemq.protocol.openwire.codec;
 
+import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.session.XaId;
 import io.sluicemq.protocol.common.address.JmsDestination;
 import io.sluicemq.protocol.common.producer.StoredBody;
@@ -79,9 +80,11 @@ public sealed interface OpenWireCommand {
     /**
      * @param payloadBytes the size of the content and the properties
      * @param refusal the size limit that made the broker discard the body, or null
+     * @param denied the missing permission that made the broker discard the body, or null
      */
     record SendMessage(
-            OpenWireHeader header, byte[] body, StoredBody stored, long payloadBytes, @Nullable String refusal)
+            OpenWireHeader header, byte[] body, StoredBody stored, long payloadBytes, @Nullable String refusal,
+            @Nullable BrokerError denied)
             implements OpenWireCommand {}
 
     record AcknowledgeMessages(
