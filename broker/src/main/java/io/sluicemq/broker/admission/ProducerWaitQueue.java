@@ -67,10 +67,14 @@ public final class ProducerWaitQueue {
         }
     }
 
-    /** Removes the head request for the targets, adding requests left without a predecessor to {@code ready}. */
+    /** Removes a request for the targets, adding requests left without a predecessor to {@code ready}. */
     void dequeue(BlockedRequest blocked, QueueProxy[] targets, Queue<BlockedRequest> ready) {
         for (QueueProxy target : targets) {
             ArrayDeque<BlockedRequest> fifo = requireNonNull(byQueue.get(target));
+            if (blocked.hasPredecessor() && fifo.peekFirst() != blocked) {
+                fifo.remove(blocked); // rejected while it waits behind another
+                continue;
+            }
             if (fifo.pollFirst() != blocked) {
                 throw new IllegalStateException("admitted request was not first in line for " + target.queue());
             }
