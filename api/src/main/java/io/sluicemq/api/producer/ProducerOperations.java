@@ -87,8 +87,11 @@ public interface ProducerOperations {
         return false;
     }
 
-    /** Returns whether the broker can hold a publish that an alarm blocks; see {@link Producer#sharesConnection}. */
-    default boolean canParkInMemory(boolean transactional) {
+    /**
+     * Asks the broker to take a publish that an alarm blocks, because {@linkplain Producer#sharesConnection other
+     * traffic} is behind it. If the result is true, the broker parks the publish, or holds its transaction's commit.
+     */
+    default boolean acceptDuringAlarm(boolean transactional) {
         return false;
     }
 

@@ -59,7 +59,8 @@ final class PublishHandler {
      */
     void publish(Message message, RoutingResult route, @Nullable MulticastAccounts exchange,
             @Nullable Completion completion, @Nullable Producer producer, boolean maySpool) {
-        if (producer != null && producer.parkedMessages() > 0 && maySpool && rejectExcess(route, completion, producer)) {
+        if (producer != null && producer.parkedMessages() > 0 && maySpool
+                && rejectExcess(route, completion, producer)) {
             return;
         }
         RoutingResult deferred = admission.divert(message, route, exchange);

@@ -101,12 +101,13 @@ final class PublishSpool {
     boolean mustTake(Producer producer, RoutingResult route, Message message) {
         return covers(producer, route) || (context.alarms.isActive() && route.size() > 0 && producer.waitsForAlarms()
                 && session.alarm().reason(route, message.durable()) != null
-                && (hasCapacity(0) || (session.canParkInMemory(false) && producer.sharesConnection())));
+                && (hasCapacity(0) || (session.acceptDuringAlarm(false) && producer.sharesConnection())));
     }
 
     /** Whether the producer has a publish for one of the route's queues here. */
     boolean covers(Producer producer, RoutingResult route) {
-        return !lanes.isEmpty() && lanes.getOrDefault(producer, List.of()).stream().anyMatch(lane -> lane.covers(route));
+        return !lanes.isEmpty()
+                && lanes.getOrDefault(producer, List.of()).stream().anyMatch(lane -> lane.covers(route));
     }
 
     /** Whether a publish must be accounted for here if it blocks. */

@@ -8,7 +8,10 @@ import io.sluicemq.base.OneShotTimer;
 import io.sluicemq.broker.eventloop.LoopContext;
 import io.sluicemq.broker.eventloop.RoutingResult;
 import io.sluicemq.broker.memory.ResourceAlarmMonitor;
+import io.sluicemq.broker.transaction.LocalTransaction.PendingCommit;
 import io.sluicemq.broker.transaction.SessionTransactions;
+import java.util.ArrayList;
+import java.util.List;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
@@ -39,6 +42,11 @@ final class SessionAlarmState {
     private boolean needsDisk;
     /** Whether the session was blocked at a publish, and not merely notified because of an earlier one. */
     private boolean publishBlocked;
+
+    /** Whether the protocol passes on transacted publishes during a memory alarm, so that commits must wait instead. */
+    private boolean holdsCommits;
+
+    private final List<PendingCommit> heldCommits = new ArrayList<>(0);
 
     private long bufferedBytes;
     private boolean blocked;
@@ -92,6 +100,40 @@ final class SessionAlarmState {
         }
     }
 
+    /** Starts to hold commits. Returns false if even uncommitted messages must not arrive. */
+    boolean holdCommits() {
+        holdsCommits = true;
+        return !alarms.blocksAllProducers() && !transactions.exceedsMemoryShare();
+    }
+
+    /** A disk alarm needs no check, because a commit waits for the journal. */
+    void submit(PendingCommit commit) {
+        RoutingResult target = holdsCommits && alarms.hasMemoryAlarm() ? commit.route() : RoutingResult.EMPTY;
+        if (target.size() > 0 && reason(target, false) != null) {
+            heldCommits.add(commit);
+            onPublish(target, false);
+        } else {
+            commit.submit();
+        }
+    }
+
+    void retryCommits() {
+        if (!heldCommits.isEmpty()) {
+            context.loop.execute(() -> takeCommits().forEach(this::submit));
+        }
+    }
+
+    void cancelCommits() {
+        holdsCommits = false;
+        takeCommits().forEach(PendingCommit::cancel);
+    }
+
+    private List<PendingCommit> takeCommits() {
+        List<PendingCommit> taken = List.copyOf(heldCommits);
+        heldCommits.clear();
+        return taken;
+    }
+
     private void refreshLater() {
         if (blocked) {
             context.loop.execute(alarms::refreshSessions);
@@ -108,7 +150,10 @@ final class SessionAlarmState {
         }
         String reason = reason(route, needsDisk);
         if (reason != null) {
-            transactionTimeout.start(TRANSACTION_TIMEOUT_NANOS, transactions::abortHolders);
+            transactionTimeout.start(TRANSACTION_TIMEOUT_NANOS, () -> {
+                transactions.abortHolders();
+                retryCommits();
+            });
         }
         if (blocked == (reason != null)) {
             return;

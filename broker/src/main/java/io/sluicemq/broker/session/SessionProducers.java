@@ -141,6 +141,7 @@ public final class SessionProducers
 
     void refreshAlarm() {
         alarm.refresh();
+        alarm.retryCommits();
         publisher.spool.onAlarmChanged();
     }
 
@@ -149,13 +150,15 @@ public final class SessionProducers
         return publisher.spool.hasCapacity(BodyStore.THRESHOLD_BYTES);
     }
 
-    /**
-     * Without a journal, a parked message can be so large that it keeps the memory alarm raised. A commit waits for
-     * disk space, but not for memory.
-     */
+    /** Without a journal, a parked message can be so large that it keeps the memory alarm raised. */
     @Override
-    public boolean canParkInMemory(boolean transactional) {
-        return context.journal() != null && !(transactional && context.alarms.hasMemoryAlarm());
+    public boolean acceptDuringAlarm(boolean transactional) {
+        return context.journal() != null && (!transactional || alarm.holdCommits());
+    }
+
+    @Override
+    public void submitCommit(LocalTransaction.PendingCommit commit) {
+        alarm.submit(commit);
     }
 
     @Override
@@ -538,6 +541,7 @@ public final class SessionProducers
     public void abortBlockedPublishes() {
         context.loop.assertCurrent();
         List.copyOf(credits).forEach(CreditReservation::close);
+        alarm.cancelCommits();
         int dropped = publisher.spool.close() + admission.close();
         if (dropped > 0) {
             registry.logDropped(session, dropped);

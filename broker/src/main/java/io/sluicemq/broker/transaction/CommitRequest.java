@@ -35,6 +35,8 @@ import org.jspecify.annotations.Nullable;
 @LoopOwned
 final class CommitRequest extends NetAdmissionRequest implements PublishDeferrer.Deferrable {
 
+    static final BrokerError CANCELLED = new BrokerError.Unavailable("connection closed while the commit was blocked");
+
     private static final long[] NOTHING = {0, 0};
     private static final int MAX_REPORTED_MESSAGES = 64;
 
@@ -207,8 +209,7 @@ final class CommitRequest extends NetAdmissionRequest implements PublishDeferrer
         buffer.discard();
         here.counters.add(Counter.DROPPED_UNCONFIRMED, all.size());
         // The failure returns the deliveries to the caller; use a separate task to avoid re-entrancy.
-        here.loop.execute(() -> callback.onFailure(
-                new BrokerError.Unavailable("connection closed while the commit was blocked")));
+        here.loop.execute(() -> callback.onFailure(CANCELLED));
     }
 
     /** A full queue with the drop policy receives none of the transaction's messages. */

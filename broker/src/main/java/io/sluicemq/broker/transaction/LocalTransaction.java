@@ -52,6 +52,11 @@ public final class LocalTransaction implements Transaction {
         /** Applies the resource alarms to a commit that waits for the journal. */
         void onCommitParked(RoutingResult route);
 
+        /** Submits a commit, at once or when a memory alarm allows it. */
+        default void submitCommit(PendingCommit commit) {
+            commit.submit();
+        }
+
         long maxTransactionBytes();
 
         /** Returns 0 if transactions never time out. */
@@ -177,12 +182,41 @@ public final class LocalTransaction implements Transaction {
     @Override
     public void commit(Callback<@Nullable Void> callback) {
         List<PendingSettlement> acks = settlements;
-        TransactionBuffer buffer = reset();
-        if (buffer.failure() != null) {
-            callback.onFailure(buffer.failure());
-            return;
+        session.submitCommit(new PendingCommit(reset(), acks, callback));
+    }
+
+    /** A commit that has not been submitted to admission control. Its messages can still be paged out or discarded. */
+    public final class PendingCommit {
+        private final TransactionBuffer buffer;
+        private final List<PendingSettlement> acks;
+        private final Callback<@Nullable Void> callback;
+
+        private PendingCommit(
+                TransactionBuffer buffer, List<PendingSettlement> acks, Callback<@Nullable Void> callback) {
+            this.buffer = buffer;
+            this.acks = acks;
+            this.callback = callback;
         }
-        CommitRequest.submit(this, buffer, acks, callback, here.loop.nanoTime());
+
+        /** Returns the queues to which it publishes. */
+        public RoutingResult route() {
+            return buffer.failure() == null ? RoutingResult.of(buffer.targets()) : RoutingResult.EMPTY;
+        }
+
+        public void submit() {
+            if (buffer.failure() instanceof BrokerError failure) {
+                callback.onFailure(failure);
+            } else {
+                CommitRequest.submit(LocalTransaction.this, buffer, acks, callback, here.loop.nanoTime());
+            }
+        }
+
+        public void cancel() {
+            if (buffer.failure() == null) {
+                buffer.discard();
+            }
+            here.loop.execute(() -> callback.onFailure(CommitRequest.CANCELLED));
+        }
     }
 
     /**

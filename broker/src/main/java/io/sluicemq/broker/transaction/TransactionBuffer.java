@@ -91,6 +91,10 @@ final class TransactionBuffer {
         }
     }
 
+    QueueProxy[] targets() {
+        return batches.keySet().toArray(QueueProxy[]::new);
+    }
+
     /** Diverts the messages that must follow deferred ones, and returns the live list of each queue's messages. */
     Map<QueueProxy, List<PendingPublish>> batches(AdmissionController admission) {
         boolean diverted = false;

@@ -85,7 +85,7 @@ public final class LimitConfigKeys {
             "blocked-publish-disk",
             OptionType.SIZE,
             "Journal space for blocked publishes, at most an eighth of `storage.max-size`. A connection may use about a"
-                    + " sixteenth of it before the broker pauses the connection. With 0, they stay in memory.")
+                    + " sixteenth of it before `uncooperative-producers` applies. With 0, they stay in memory.")
             .atLeast(0L)
             .defaultsTo(1L << 30);
 

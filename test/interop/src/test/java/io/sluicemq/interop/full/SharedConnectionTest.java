@@ -174,6 +174,39 @@ class SharedConnectionTest {
         assertThat(lab.depth(full)).isZero();
     }
 
+    @Test
+    @Tag("full")
+    void shouldKeepReadingWhileACommitWaitsForMemory() throws Exception {
+        broker = EmbeddedBroker.startSmall(builder -> builder.limit(LimitConfigKeys.MESSAGE_MEMORY, 16L << 20));
+        lab = InteropFixture.at(broker);
+        full = lab.queue();
+        // The transient messages of a queue with a no-local consumer cannot be paged out.
+        Channel consuming = lab.channel();
+        String consumer = consuming.basicConsume(full, false, "", true, false, null, new DeliveryRecorder(consuming));
+        Connection filling = connectWithoutFlow();
+        CompletableFuture<String> blocked = new CompletableFuture<>();
+        filling.addBlockedListener(blocked::complete, () -> {});
+        Channel filler = filling.createChannel();
+        while (!blocked.isDone()) {
+            filler.basicPublish("", full, null, new byte[50_000]);
+            filler.queueDeclarePassive(full);
+        }
+        Connection connection = lab.connect();
+        Channel other = connection.createChannel();
+        Channel transacted = connection.createChannel();
+        transacted.txSelect();
+
+        flood(transacted);
+        var committed = transacted.asyncCompletableRpc(new AMQP.Tx.Commit.Builder().build());
+
+        passThrough(other);
+        assertThat(committed).isNotDone();
+        consuming.basicCancel(consumer);
+        consuming.basicAck(0, true);
+        assertThat(committed.get().getMethod()).isInstanceOf(AMQP.Tx.CommitOk.class);
+        assertThat(lab.depth(full)).isGreaterThanOrEqualTo(FLOOD);
+    }
+
     @ParameterizedTest(name = "disk alarm {0}")
     @ValueSource(booleans = {false, true})
     @Tag("full")

@@ -152,7 +152,7 @@ public final class InboundFlowControl {
         updateBlocked();
         ProducerOperations broker = connection.session().producers();
         return (transactional || !broker.canParkOnDisk())
-                && !(broker.canParkInMemory(transactional) && connection.parkedPublishes().isShared());
+                && !(connection.parkedPublishes().isShared() && broker.acceptDuringAlarm(transactional));
     }
 
     /**

@@ -77,8 +77,8 @@ public abstract class ParkingProducer extends Producer {
     }
 
     /**
-     * Returns whether the client has no flow control, and its connection survives a rejected publish. The broker may then
-     * reject its blocked publishes instead of pausing the connection.
+     * Returns whether the client has no flow control, and its connection survives a rejected publish. The broker may
+     * then reject its blocked publishes instead of pausing the connection.
      */
     protected boolean mayRejectExcess() {
         return false;
