@@ -52,6 +52,7 @@ class MqttRestartTest {
             byte[] journal = Files.readAllBytes(data.resolve(segment));
             int end = new String(journal, ISO_8859_1).indexOf("exactly once") + body.length;
             Arrays.fill(journal, end, journal.length, (byte) 0);
+            Files.copy(data.resolve("sluicemq.format"), crashed.resolve("sluicemq.format"));
             Files.createDirectory(crashed.resolve("log"));
             Files.write(crashed.resolve(segment), journal);
         }

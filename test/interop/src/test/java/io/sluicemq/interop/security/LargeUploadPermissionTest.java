@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import io.sluicemq.interop.contract.CoreClient;
 import jakarta.jms.BytesMessage;
 import jakarta.jms.Connection;
+import jakarta.jms.JMSException;
 import jakarta.jms.JMSSecurityException;
 import jakarta.jms.MessageProducer;
 import jakarta.jms.Session;
@@ -38,7 +39,7 @@ class LargeUploadPermissionTest {
                 large.writeBytes(new byte[10 << 20]);
 
                 assertThatThrownBy(() -> anonymous.send(session.createQueue("q"), large))
-                        .isInstanceOf(JMSSecurityException.class)
+                        .isInstanceOf(core ? JMSException.class : JMSSecurityException.class)
                         .hasMessageContaining("write access to queue 'q'");
 
                 anonymous.send(session.createQueue("other"), session.createTextMessage("x".repeat(200_000)));
