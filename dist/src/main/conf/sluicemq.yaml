@@ -322,7 +322,7 @@ limits:
   # while that is disconnected.
   #absent-peer-timeout: 7d
   # Journal space for blocked publishes, at most an eighth of `storage.max-size`. A connection may use about a
-  # sixteenth of it before the broker pauses the connection. With 0, they stay in memory.
+  # sixteenth of it before `uncooperative-producers` applies. With 0, they stay in memory.
   #blocked-publish-disk: 1GiB
   # Maximum memory used by messages. From 80% of it, the producers of the largest queues are blocked.
   #message-memory: 40%
@@ -486,8 +486,10 @@ address-settings:
     # Maximum time a publish may be blocked before it is rejected.
     #block-timeout: none
     # Action when a blocked producer keeps publishing. `pause`: read from its connection only as capacity
-    # becomes available. `close-channel`: close its channel. Defaults to `pause` if no matching entry sets it.
-    #uncooperative-producers: pause
+    # becomes available. `close-channel`: close its channel. `auto`: pause a connection that has no other
+    # traffic, and otherwise reject the producer's further blocked publishes. Defaults to `auto` if no
+    # matching entry sets it.
+    #uncooperative-producers: auto
     # Maximum size of the messages that a new consumer prefetches; 0 for one message at a time. If unset, only
     # the client limits its prefetch.
     #default-consumer-window-size: 64KiB
