@@ -87,6 +87,7 @@ public record AddressView(
     /**
      * A consumer's backlog of pending and unsettled messages.
      *
+     * @param bytes the total size of the {@code messages}
      * @param oldestMillis the age of the oldest message; 0 if the rule has no age threshold
      * @param perSecond messages consumed per second since the previous check; negative if unknown
      */

@@ -2,7 +2,6 @@ package io.sluicemq.broker.admin;
 
 import io.sluicemq.api.admin.AddressView;
 import io.sluicemq.api.admin.AddressView.BlockedProducer;
-import io.sluicemq.api.admin.AddressView.ConsumerLag;
 import io.sluicemq.api.admin.AddressView.ConsumerUsage;
 import io.sluicemq.api.admin.AddressView.QueueUsage;
 import io.sluicemq.api.admin.BackpressureView;
@@ -17,7 +16,6 @@ import io.sluicemq.broker.eventloop.LoopContext;
 import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.queue.Queue;
 import io.sluicemq.broker.queue.QueueGauges.ConsumerSample;
-import io.sluicemq.broker.queue.slowconsumer.SlowConsumerEvent;
 import io.sluicemq.broker.routing.Divert;
 import io.sluicemq.broker.routing.RoutingTable;
 import io.sluicemq.broker.session.SessionRegistry;
@@ -393,7 +391,7 @@ public record AddressStateCollector(
                         now.connection(), now.client(), now.tag(), now.unsettledMessages(),
                         (now.settledMessages() - settledBefore.getOrDefault(now.identity(), now.settledMessages()))
                                 / seconds,
-                        now.lag() == null ? -1 : now.slowMillis(), lagOf(now)))
+                        now.lag() == null ? -1 : now.slowMillis(), now.lag()))
                 .collect(Collectors.toList());
         return new QueueUsage(
                 queue.name(), queue.gauges().ready(), queue.gauges().delayed(), queue.gauges().unsettled(),
@@ -405,12 +403,6 @@ public record AddressStateCollector(
         VirtualHost host = hosts.get(queue.account().virtualHost());
         return host != null && host.table().queue(queue.name()) instanceof QueueProxy proxy
                 ? AdminViewMapper.info(host.name(), proxy).describeSubscription()
-                : null;
-    }
-
-    private static @Nullable ConsumerLag lagOf(ConsumerSample sample) {
-        return sample.lag() instanceof SlowConsumerEvent.LagMeasurement lag
-                ? new ConsumerLag(lag.messages(), lag.bytes(), lag.oldestMillis(), lag.perSecond())
                 : null;
     }
 

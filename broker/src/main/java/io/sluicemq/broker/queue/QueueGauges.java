@@ -1,5 +1,6 @@
 package io.sluicemq.broker.queue;
 
+import io.sluicemq.api.admin.AddressView.ConsumerLag;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.history.TrafficSeries;
@@ -7,7 +8,6 @@ import io.sluicemq.broker.queue.bridge.HomeQueue;
 import io.sluicemq.broker.queue.entry.QueueConsumer;
 import io.sluicemq.broker.queue.entry.QueueEntry;
 import io.sluicemq.broker.queue.slowconsumer.OldestMessageAge;
-import io.sluicemq.broker.queue.slowconsumer.SlowConsumerEvent;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
@@ -23,7 +23,7 @@ public final class QueueGauges {
      */
     public record ConsumerSample(
             Object identity, String connection, String client, String tag, int unsettledMessages, long settledMessages,
-            SlowConsumerEvent.@Nullable LagMeasurement lag, long slowMillis) {}
+            @Nullable ConsumerLag lag, long slowMillis) {}
 
     private final QueueCoordinator queue;
 

@@ -1,11 +1,11 @@
 package io.sluicemq.broker.queue.slowconsumer;
 
+import io.sluicemq.api.admin.AddressView.ConsumerLag;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.queue.entry.QueueEntry;
 import io.sluicemq.broker.queue.pending.QueueState;
 import io.sluicemq.broker.queue.slowconsumer.SlowConsumerEvent.Action;
 import io.sluicemq.broker.queue.slowconsumer.SlowConsumerEvent.EndReason;
-import io.sluicemq.broker.queue.slowconsumer.SlowConsumerEvent.LagMeasurement;
 import io.sluicemq.broker.settings.SlowConsumerSettings;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
@@ -48,7 +48,7 @@ final class OfflineSubscriptionCheck {
         }
     }
 
-    private LagMeasurement measure(SlowConsumerSettings settings) {
+    private ConsumerLag measure(SlowConsumerSettings settings) {
         long oldest = Long.MAX_VALUE;
         if (settings.maxAgeMillis() != SlowConsumerSettings.NONE) {
             QueueEntry first = queue.unacked.oldest(); // delivered to a consumer that has ended
@@ -56,14 +56,14 @@ final class OfflineSubscriptionCheck {
                     ages.oldestReadyMillis(),
                     first == null ? Long.MAX_VALUE : OldestMessageAge.readySinceMillis(first.message));
         }
-        return new LagMeasurement(
+        return new ConsumerLag(
                 queue.ready.size() + (long) queue.unacked.size(), queue.ready.sizeBytes() + queue.unacked.sizeBytes(),
                 ages.ageMillis(oldest), -1);
     }
 
     /** Returns whether the subscription has just become slow; if so, {@link #report} must follow. */
     boolean check(SlowConsumerSettings settings, long periodNanos) {
-        LagMeasurement lag = measure(settings);
+        ConsumerLag lag = measure(settings);
         if (new SlowConsumerThresholds(settings).exceeded(lag).isEmpty()) {
             reset(settings, EndReason.RECOVERED);
             return false;
@@ -79,7 +79,7 @@ final class OfflineSubscriptionCheck {
     }
 
     void report(SlowConsumerSettings settings, Action action) {
-        LagMeasurement lag = measure(settings);
+        ConsumerLag lag = measure(settings);
         List<String> exceeded = new SlowConsumerThresholds(settings).exceeded(lag);
         exceededThresholds = String.join(", ", exceeded);
         listener.onSlow(event(settings, lag, exceeded), action);
@@ -87,7 +87,7 @@ final class OfflineSubscriptionCheck {
 
     /** Continues the episode of a disconnected last consumer; returns false if no threshold is exceeded. */
     boolean continueEpisode(SlowConsumerSettings settings, long slowSinceNanos) {
-        LagMeasurement lag = measure(settings);
+        ConsumerLag lag = measure(settings);
         List<String> exceeded = new SlowConsumerThresholds(settings).exceeded(lag);
         if (exceeded.isEmpty()) {
             return false;
@@ -106,7 +106,7 @@ final class OfflineSubscriptionCheck {
                 + " (policy flow)";
     }
 
-    private SlowConsumerEvent event(SlowConsumerSettings settings, LagMeasurement lag, List<String> exceeded) {
+    private SlowConsumerEvent event(SlowConsumerSettings settings, ConsumerLag lag, List<String> exceeded) {
         return new SlowConsumerEvent(
                 queue.name(), queue.account().virtualHost(), null, "", settings, lag, exceeded,
                 TimeUnit.NANOSECONDS.toMillis(queue.loop().nanoTime() - sinceNanos), 0);

@@ -2,6 +2,7 @@ package io.sluicemq.broker.queue.slowconsumer;
 
 import static java.util.Objects.requireNonNull;
 
+import io.sluicemq.api.admin.AddressView.ConsumerLag;
 import io.sluicemq.api.consumer.ConsumerTarget;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.capacity.EffectiveQueueLimits;
@@ -10,7 +11,6 @@ import io.sluicemq.broker.queue.entry.QueueEntry;
 import io.sluicemq.broker.queue.pending.QueueState;
 import io.sluicemq.broker.queue.slowconsumer.SlowConsumerEvent.Action;
 import io.sluicemq.broker.queue.slowconsumer.SlowConsumerEvent.EndReason;
-import io.sluicemq.broker.queue.slowconsumer.SlowConsumerEvent.LagMeasurement;
 import io.sluicemq.broker.settings.SlowConsumerPolicy;
 import io.sluicemq.broker.settings.SlowConsumerSettings;
 import java.util.ArrayList;
@@ -139,7 +139,7 @@ public final class SlowConsumerDetector {
         consumer.listener = null;
     }
 
-    private void reportEnd(QueueConsumer consumer, EndReason reason, LagMeasurement lag) {
+    private void reportEnd(QueueConsumer consumer, EndReason reason, ConsumerLag lag) {
         progress(consumer).slow = false;
         listener.onSlowEnded(event(consumer, lag, List.of(), progress(consumer).slowSinceNanos), reason);
     }
@@ -253,7 +253,7 @@ public final class SlowConsumerDetector {
         ConsumerProgress progress = progress(consumer);
         progress.countsReady = countsReady(consumer);
         progress.byBacklog = kind != SubscriptionKind.NONE && progress.countsReady;
-        LagMeasurement lag = measure(consumer, true);
+        ConsumerLag lag = measure(consumer, true);
         boolean idle = isIdle(consumer) || isStopped(consumer) || consumer.replicationWaitNanos() > periodNanos / 2;
         boolean eligible =
                 progress.started && !progress.idle && !idle && progress.wasBusy() && consumer.isLocal()
@@ -278,7 +278,7 @@ public final class SlowConsumerDetector {
     }
 
     /** A consumer receiving a large message is not slow while bytes flow, which only its own loop can tell. */
-    private void querySentBytes(QueueConsumer consumer, LagMeasurement lag, List<String> exceeded, boolean wasIdle) {
+    private void querySentBytes(QueueConsumer consumer, ConsumerLag lag, List<String> exceeded, boolean wasIdle) {
         ConsumerProgress progress = progress(consumer);
         if (progress.queryInFlight) {
             return;
@@ -300,19 +300,19 @@ public final class SlowConsumerDetector {
         });
     }
 
-    private LagMeasurement measure(QueueConsumer consumer, boolean withRate) {
+    private ConsumerLag measure(QueueConsumer consumer, boolean withRate) {
         ConsumerProgress progress = progress(consumer);
         long oldest = progress.oldestUnsettledMillis;
         if (activeSettings().maxAgeMillis() != SlowConsumerSettings.NONE && progress.countsReady) {
             oldest = Math.min(oldest, ages.oldestReadyMillis());
         }
-        return new LagMeasurement(
+        return new ConsumerLag(
                 progress.messages(), progress.bytes(), ages.ageMillis(oldest),
                 withRate && progress.started ? progress.processedInPeriod() * 1e9 / periodNanos : -1);
     }
 
     /** Describes the thresholds exceeded since the last check. */
-    private List<String> exceeded(QueueConsumer consumer, LagMeasurement lag) {
+    private List<String> exceeded(QueueConsumer consumer, ConsumerLag lag) {
         ConsumerProgress progress = progress(consumer);
         long processed = progress.processedInPeriod();
         SlowConsumerThresholds thresholds = new SlowConsumerThresholds(activeSettings());
@@ -336,7 +336,7 @@ public final class SlowConsumerDetector {
         return sharing;
     }
 
-    private void applyPolicy(QueueConsumer consumer, LagMeasurement lag, List<String> exceeded, boolean wasIdle) {
+    private void applyPolicy(QueueConsumer consumer, ConsumerLag lag, List<String> exceeded, boolean wasIdle) {
         ConsumerProgress progress = progress(consumer);
         if (exceeded.isEmpty()) {
             // Blocking producers shortens the queue, so only running idle proves that the consumer caught up.
@@ -379,7 +379,7 @@ public final class SlowConsumerDetector {
     }
 
     /** Caps the queue at its current length, and halves the cap while the oldest message is too old. */
-    private void blockProducers(boolean newlySlow, LagMeasurement lag, QueueConsumer consumer) {
+    private void blockProducers(boolean newlySlow, ConsumerLag lag, QueueConsumer consumer) {
         long used = Math.max(1, queue.account().usedMessages());
         long maxAgeMillis = activeSettings().maxAgeMillis();
         boolean tooOld = maxAgeMillis != SlowConsumerSettings.NONE && lag.oldestMillis() > maxAgeMillis;
@@ -416,7 +416,7 @@ public final class SlowConsumerDetector {
     }
 
     private SlowConsumerEvent event(
-            QueueConsumer consumer, LagMeasurement lag, List<String> exceeded, long sinceNanos) {
+            QueueConsumer consumer, ConsumerLag lag, List<String> exceeded, long sinceNanos) {
         int others = queue.consumers.sizeWithoutShards() - (consumer.hasEnded() ? 0 : 1);
         return new SlowConsumerEvent(
                 queue.name(), queue.account().virtualHost(), consumer.client(), consumer.spec().tag(), activeSettings(),
@@ -452,14 +452,14 @@ public final class SlowConsumerDetector {
     }
 
     /** Returns a consumer's current lag; null if detection is disabled. */
-    public @Nullable LagMeasurement currentLag(QueueConsumer consumer) {
+    public @Nullable ConsumerLag currentLag(QueueConsumer consumer) {
         if (consumer.listener == null || settings == null) {
             return null;
         }
         ConsumerProgress progress = progress(consumer);
-        LagMeasurement now = measure(consumer, false);
+        ConsumerLag now = measure(consumer, false);
         long sinceNanos = Math.max(1, queue.loop().nanoTime() - checkedNanos);
-        return new LagMeasurement(
+        return new ConsumerLag(
                 now.messages(), now.bytes(), now.oldestMillis(),
                 progress.started ? progress.processedInPeriod() * 1e9 / sinceNanos : -1);
     }

@@ -1,5 +1,6 @@
 package io.sluicemq.broker.queue.slowconsumer;
 
+import io.sluicemq.api.admin.AddressView.ConsumerLag;
 import io.sluicemq.api.message.ConnectionIdentity;
 import io.sluicemq.broker.settings.SlowConsumerSettings;
 import java.util.List;
@@ -16,15 +17,7 @@ import org.jspecify.annotations.Nullable;
  */
 public record SlowConsumerEvent(
         String queue, String virtualHost, @Nullable ConnectionIdentity client, String tag,
-        SlowConsumerSettings settings, LagMeasurement lag, List<String> exceeded, long sinceMillis, int others) {
-
-    /**
-     * A consumer's backlog of ready and unsettled messages, and its processing rate.
-     *
-     * @param oldestMillis age of the oldest message; 0 if there is no age threshold
-     * @param perSecond messages processed per second since the last check; negative if unknown
-     */
-    public record LagMeasurement(long messages, long bytes, long oldestMillis, double perSecond) {}
+        SlowConsumerSettings settings, ConsumerLag lag, List<String> exceeded, long sinceMillis, int others) {
 
     /** The action taken. The constant names are exported as metric labels. */
     public enum Action {

@@ -1,6 +1,6 @@
 package io.sluicemq.broker.queue.slowconsumer;
 
-import io.sluicemq.broker.queue.slowconsumer.SlowConsumerEvent.LagMeasurement;
+import io.sluicemq.api.admin.AddressView.ConsumerLag;
 import io.sluicemq.broker.settings.SlowConsumerSettings;
 import java.util.ArrayList;
 import java.util.List;
@@ -14,7 +14,7 @@ record SlowConsumerThresholds(SlowConsumerSettings settings) {
     private static final int CATCH_UP_PERIODS = 10;
 
     /** Checks the current size and age of an offline subscription. */
-    List<String> exceeded(LagMeasurement lag) {
+    List<String> exceeded(ConsumerLag lag) {
         return exceeded(lag, Long.MAX_VALUE, Long.MAX_VALUE, 0);
     }
 
@@ -24,7 +24,7 @@ record SlowConsumerThresholds(SlowConsumerSettings settings) {
      * @param minMessages its minimum backlog in the period
      * @param netDrain messages by which the backlog shrinks per period if all consumers match its rate; may be negative
      */
-    List<String> exceeded(LagMeasurement lag, long minMessages, long minBytes, long netDrain) {
+    List<String> exceeded(ConsumerLag lag, long minMessages, long minBytes, long netDrain) {
         List<String> exceeded = new ArrayList<>();
         if (exceeds(settings.maxMessages(), lag.messages(), minMessages)
                 && !catchesUp(lag.messages() - settings.maxMessages(), netDrain)) {
@@ -47,7 +47,7 @@ record SlowConsumerThresholds(SlowConsumerSettings settings) {
                         / TimeUnit.SECONDS.toMicros(1);
     }
 
-    String describeRate(LagMeasurement lag) {
+    String describeRate(ConsumerLag lag) {
         return String.format(Locale.ROOT, "rate %.1f < %d per second", lag.perSecond(), settings.minPerSecond());
     }
 
@@ -59,7 +59,7 @@ record SlowConsumerThresholds(SlowConsumerSettings settings) {
         return netDrain > 0 && messages <= CATCH_UP_PERIODS * netDrain;
     }
 
-    private static long messagesIn(LagMeasurement lag, long bytes) {
+    private static long messagesIn(ConsumerLag lag, long bytes) {
         return (long) Math.ceil((double) lag.messages() * bytes / Math.max(1, lag.bytes()));
     }
 }
