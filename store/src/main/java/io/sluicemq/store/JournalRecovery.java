@@ -33,7 +33,6 @@ final class JournalRecovery {
     private @Nullable JournalSegment spare;
     private @Nullable String shortenedFile;
     private long end;
-    private long records;
     private long scannedBytes;
     private long truncatedBytes;
     private long doneBytes;
@@ -219,7 +218,6 @@ final class JournalRecovery {
     private void visit(SegmentScanner scanner, long snapshot) {
         progress(JournalRecordFormat.aligned(JournalRecordFormat.HEADER_BYTES + scanner.payloadBytes()));
         if (scanner.replay(visitor, snapshot)) {
-            records++;
         }
     }
 
@@ -328,7 +326,7 @@ final class JournalRecovery {
     }
 
     RecoveryReport report() {
-        return new RecoveryReport(checkpoints.isEmpty() ? 0 : checkpoints.getLast().position(), end, records,
+        return new RecoveryReport(checkpoints.isEmpty() ? 0 : checkpoints.getLast().position(), end,
                 scannedBytes, truncatedBytes > 0 ? last().fileName() : null,
                 truncatedBytes > 0 ? end - last().start : 0, truncatedBytes,
                 List.copyOf(corruptCheckpoints), shortenedFile);

@@ -8,7 +8,6 @@ import org.jspecify.annotations.Nullable;
  *
  * @param checkpoint position of the checkpoint used, or 0
  * @param end position of the next record
- * @param records number of records replayed
  * @param scannedBytes journal bytes scanned
  * @param truncatedFile the segment whose torn tail was truncated, or null
  * @param truncatedOffset file offset of the truncation
@@ -19,7 +18,6 @@ import org.jspecify.annotations.Nullable;
 public record RecoveryReport(
         long checkpoint,
         long end,
-        long records,
         long scannedBytes,
         @Nullable String truncatedFile,
         long truncatedOffset,

@@ -10,11 +10,6 @@ public record ResourceAlarmView(String reason, long sinceMillis, String blocked,
 
     public static final String ALL_PRODUCERS = "all producers";
 
-    /** Creates a memory alarm that blocks all producers. */
-    public ResourceAlarmView(String reason, long sinceMillis) {
-        this(reason, sinceMillis, ALL_PRODUCERS, true, false);
-    }
-
     public boolean blocksAllProducers() {
         return blocked.equals(ALL_PRODUCERS);
     }

@@ -42,9 +42,6 @@ public interface BodyWriter {
     /** Returns the number of bytes passed to {@link #write}. */
     int length();
 
-    /** Returns the number of bytes that wait on the heap for the journal. */
-    int bufferedBytes();
-
     /** Writes the collected small pieces now, if the journal has capacity, in order to free their memory. */
     void flush();
 

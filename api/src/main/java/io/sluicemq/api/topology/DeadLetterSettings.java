@@ -14,13 +14,4 @@ public record DeadLetterSettings(int maxDeliveryAttempts, @Nullable String deadL
         @Nullable String expiryAddress, RedeliveryBackoff redelivery) {
 
     public static final int UNLIMITED = 0;
-
-    /** Unlimited redelivery; rejected and expired messages are dropped. */
-    public static final DeadLetterSettings NONE = new DeadLetterSettings(UNLIMITED, null, null);
-
-    /** Creates settings without a back-off. */
-    public DeadLetterSettings(
-            int maxDeliveryAttempts, @Nullable String deadLetterAddress, @Nullable String expiryAddress) {
-        this(maxDeliveryAttempts, deadLetterAddress, expiryAddress, RedeliveryBackoff.UNSET);
-    }
 }

@@ -33,7 +33,6 @@ public final class OptionType<T> {
         DURATION,
         PERCENT,
         PATH,
-        HOST_PORT,
         /** One of {@link Syntax#words}. */
         WORD,
         LIST,
@@ -112,9 +111,6 @@ public final class OptionType<T> {
                     "a duration from 1ms to 365d",
                     duration -> duration.compareTo(Duration.ofDays(365)) <= 0 && duration.toMillis() > 0)
             .orNone(Duration.ZERO);
-
-    public static final OptionType<HostPort> HOST_PORT = new OptionType<>(Kind.HOST_PORT,
-            "a host and a port, such as 127.0.0.1:5672", HostPort::parse, HostPort::toString, ANY, null, null);
 
     /** A file system path. Relative paths are resolved against the working directory. */
     public static final OptionType<Path> PATH =

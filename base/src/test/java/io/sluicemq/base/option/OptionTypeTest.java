@@ -79,17 +79,17 @@ class OptionTypeTest {
     @ParameterizedTest
     @CsvSource({"127.0.0.1:5672, 127.0.0.1, 5672", "broker.example:0, broker.example, 0", "[::1]:65535, ::1, 65535"})
     void shouldReadHostsWithPorts(String text, String host, int port) throws InvalidOptionValueException {
-        HostPort value = OptionType.HOST_PORT.parse(text);
+        HostPort value = HostPort.parse(text);
 
         assertThat(value).isEqualTo(new HostPort(host, port));
-        assertThat(OptionType.HOST_PORT.format(value)).isEqualTo(text);
+        assertThat(value.toString()).isEqualTo(text);
     }
 
     @ParameterizedTest
     @ValueSource(strings = {"", "host", ":5672", "host:", "host:65536", "host:-1", "::1:5672", "[host]:1", "a b:1",
         "host:+1"})
     void shouldRejectInvalidHostPort(String text) {
-        assertThatThrownBy(() -> OptionType.HOST_PORT.parse(text)).isInstanceOf(InvalidOptionValueException.class);
+        assertThatThrownBy(() -> HostPort.parse(text)).isInstanceOf(InvalidOptionValueException.class);
     }
 
     @Test

@@ -57,11 +57,6 @@ final class HeapChunkWriter extends ChunkWriter {
     }
 
     @Override
-    public int bufferedBytes() {
-        return 0;
-    }
-
-    @Override
     public void flush() {
         // There is no journal to flush to.
     }

@@ -123,11 +123,6 @@ final class JournalChunkWriter extends ChunkWriter {
     }
 
     @Override
-    public int bufferedBytes() {
-        return buffer.remaining();
-    }
-
-    @Override
     public void flush() {
         if (!hasEnded() && !isFinishing()) {
             appendChunks(none, 1);

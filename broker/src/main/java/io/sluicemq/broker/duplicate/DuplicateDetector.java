@@ -128,11 +128,6 @@ public final class DuplicateDetector {
         }
 
         @Override
-        public boolean isPromised() {
-            return false;
-        }
-
-        @Override
         public boolean mayBeRejected() {
             return mayBeRejected;
         }

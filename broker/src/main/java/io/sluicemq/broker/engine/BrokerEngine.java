@@ -9,7 +9,6 @@ import io.sluicemq.api.admin.BrokerAdmin;
 import io.sluicemq.api.admin.BrokerEvent;
 import io.sluicemq.api.admin.Counter;
 import io.sluicemq.api.admin.ManagementService;
-import io.sluicemq.api.admin.ResourceAlarmView;
 import io.sluicemq.api.blocking.BlockingEpisodeBuffer;
 import io.sluicemq.api.bridge.BridgeBroker;
 import io.sluicemq.api.bridge.BridgeOperations;
@@ -69,7 +68,6 @@ import java.util.HexFormat;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.Optional;
 import java.util.Set;
 import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
@@ -464,11 +462,6 @@ public final class BrokerEngine implements BridgeBroker {
     public CompletableFuture<BrokerCounters> counters() {
         return BatchedLoopQuery.onLoops(contexts, context -> context.metrics.snapshot())
                 .thenApply(all -> all.stream().reduce(BrokerCounters.ZERO, BrokerCounters::plus));
-    }
-
-    /** Returns the active resource alarm, if any. May be called from any thread. */
-    public CompletableFuture<Optional<ResourceAlarmView>> resourceAlarm() {
-        return contexts[0].alarms.query();
     }
 
     /** Applies the settings to existing and future addresses. May be called from any thread. */

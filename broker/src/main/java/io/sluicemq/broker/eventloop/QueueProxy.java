@@ -136,11 +136,6 @@ public record QueueProxy(Queue queue, LoopContext home, @Nullable String declare
         queue.persistence().restore(recovered);
     }
 
-    /** Starts a recovered queue after all queues are restored. Call on the queue's loop. */
-    public void start() {
-        queue.start();
-    }
-
     private void register() {
         home.queues.add(queue);
         if (queue.id() != 0) {

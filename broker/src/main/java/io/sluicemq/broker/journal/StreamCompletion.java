@@ -15,7 +15,9 @@ public abstract class StreamCompletion extends Completion {
     public abstract @Nullable StreamSequence sequence();
 
     /** Returns whether the target queue has promised capacity under its length limit. Called on the queue's loop. */
-    public abstract boolean isPromised();
+    public boolean isPromised() {
+        return false;
+    }
 
     /**
      * Returns whether a length limit may reject the message after {@link #onStored}. If not, a limit that a policy has

@@ -71,8 +71,7 @@ public final class JournalReplayer implements JournalReplayVisitor {
         checkpoint = position;
         decode(position, () -> {
             if (RecoveredMessages.isSection(chunk)) {
-                RecoveredQueue queue = queues.get(RecoveredMessages.queueId(chunk));
-                if (queue != null) {
+                if (queues.get(RecoveredMessages.queueId(chunk)) instanceof RecoveredQueue queue) {
                     queue.messages().restore(chunk, position);
                 }
                 return;
@@ -179,8 +178,7 @@ public final class JournalReplayer implements JournalReplayVisitor {
         int share = BrokerJournal.share(payload.remaining(), count);
         int headerBytes = MessageRecord.headerBytes(payload);
         for (int i = 0; i < count; i++) {
-            RecoveredQueue queue = queues.get(MessageRecord.queueId(payload, i));
-            if (queue != null) {
+            if (queues.get(MessageRecord.queueId(payload, i)) instanceof RecoveredQueue queue) {
                 queue.messages().onPublished(
                         position, share, headerBytes, MessageRecord.bodyBytes(payload),
                         MessageRecord.priority(payload), MessageRecord.publishedMillis(payload),
@@ -211,8 +209,7 @@ public final class JournalReplayer implements JournalReplayVisitor {
             // 0 if the body precedes the checkpoint and the commit follows it.
             int headerBytes = (int) Math.max(0, bodyHeaders.remove(publish.position()));
             for (long id : publish.queueIds()) {
-                RecoveredQueue queue = queues.get(id);
-                if (queue != null) {
+                if (queues.get(id) instanceof RecoveredQueue queue) {
                     queue.messages().onPublished(
                             publish.position(), share, headerBytes, publish.bodyBytes(), publish.priority(),
                             publish.publishedMillis(), publish.ttlMillis(), publish.notBeforeMillis());
@@ -225,8 +222,7 @@ public final class JournalReplayer implements JournalReplayVisitor {
 
         @Override
         public void removed(long queueId, long position) {
-            RecoveredQueue queue = queues.get(queueId);
-            if (queue != null) {
+            if (queues.get(queueId) instanceof RecoveredQueue queue) {
                 // The record may use a position from which compaction had just moved the message.
                 for (long at = position; at != MISSING; at = moves.get(at)) {
                     queue.messages().onRemoved(at);
@@ -236,16 +232,14 @@ public final class JournalReplayer implements JournalReplayVisitor {
 
         @Override
         public void delivered(long queueId, long position) {
-            RecoveredQueue queue = queues.get(queueId);
-            if (queue != null) {
+            if (queues.get(queueId) instanceof RecoveredQueue queue) {
                 queue.messages().onDelivered(position);
             }
         }
 
         @Override
         public void failed(long queueId, long position, int count) {
-            RecoveredQueue queue = queues.get(queueId);
-            if (queue != null) {
+            if (queues.get(queueId) instanceof RecoveredQueue queue) {
                 queue.messages().onDeliveryFailed(position, count);
             }
         }
@@ -254,8 +248,7 @@ public final class JournalReplayer implements JournalReplayVisitor {
     private void link(BridgeRecord record) {
         switch (record) {
             case BridgeRecord.Transfers transfers -> {
-                RecoveredQueue queue = queues.get(transfers.queueId());
-                if (queue != null) {
+                if (queues.get(transfers.queueId()) instanceof RecoveredQueue queue) {
                     queue.messages().onTransfers(transfers);
                 }
             }
@@ -350,8 +343,7 @@ public final class JournalReplayer implements JournalReplayVisitor {
                 }
             }
             case TopologyRecord.QueueDeleted deleted -> {
-                RecoveredQueue queue = queues.remove(deleted.id());
-                if (queue != null) {
+                if (queues.remove(deleted.id()) instanceof RecoveredQueue queue) {
                     host(queue.host()).deleted(queue);
                 }
             }

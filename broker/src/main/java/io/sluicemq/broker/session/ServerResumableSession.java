@@ -296,11 +296,6 @@ final class ServerResumableSession implements ResumableSession {
         }
 
         @Override
-        public boolean isPromised() {
-            return false;
-        }
-
-        @Override
         public boolean mayBeRejected() {
             return false;
         }

@@ -468,10 +468,10 @@ public final class VirtualHost implements RoutingView {
         if (deadLetterQueues.isAnyMissing()) {
             home.loop.execute(() -> {
                 deadLetterQueues.createAll();
-                recovered.forEach(queue -> queue.run(home.loop, queue::start));
+                recovered.forEach(queue -> queue.run(home.loop, queue.queue()::start));
             });
         } else {
-            recovered.forEach(queue -> queue.home().loop.execute(queue::start));
+            recovered.forEach(queue -> queue.home().loop.execute(queue.queue()::start));
         }
         if (multicastAccounts().stream().anyMatch(each -> each.limits().isRing())) {
             home.loop.execute(() -> recount.start(true, () -> {}));

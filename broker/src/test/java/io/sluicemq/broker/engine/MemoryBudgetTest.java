@@ -104,7 +104,7 @@ class MemoryBudgetTest {
     }
 
     private Optional<ResourceAlarmView> resourceAlarm() {
-        CompletableFuture<Optional<ResourceAlarmView>> found = broker.engine.resourceAlarm();
+        CompletableFuture<Optional<ResourceAlarmView>> found = broker.engine.context(0).alarms.query();
         broker.loops.runAll();
         return found.join();
     }

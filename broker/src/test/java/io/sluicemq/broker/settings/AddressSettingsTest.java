@@ -16,6 +16,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.sluicemq.api.producer.UncooperativeProducerAction;
 import io.sluicemq.api.topology.DeadLetterSettings;
+import io.sluicemq.api.topology.RedeliveryBackoff;
 import io.sluicemq.base.WildcardPattern;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -127,11 +128,12 @@ class AddressSettingsTest {
                 failed("a.#", null, "a.failed", "a.expired"),
                 failed("a.b", DeadLetterSettings.UNLIMITED, NO_ADDRESS, null)));
 
-        assertThat(settings.ruleOf("x").deadLetterSettings()).isEqualTo(new DeadLetterSettings(10, "DLQ", null));
+        assertThat(settings.ruleOf("x").deadLetterSettings()).isEqualTo(deadLetters(10, "DLQ", null));
         assertThat(settings.ruleOf("a.x").deadLetterSettings())
-                .isEqualTo(new DeadLetterSettings(10, "a.failed", "a.expired"));
-        assertThat(settings.ruleOf("a.b").deadLetterSettings()).isEqualTo(new DeadLetterSettings(0, null, "a.expired"));
-        assertThat(AddressSettings.NONE.ruleOf("x").deadLetterSettings()).isEqualTo(DeadLetterSettings.NONE);
+                .isEqualTo(deadLetters(10, "a.failed", "a.expired"));
+        assertThat(settings.ruleOf("a.b").deadLetterSettings()).isEqualTo(deadLetters(0, null, "a.expired"));
+        assertThat(AddressSettings.NONE.ruleOf("x").deadLetterSettings())
+                .isEqualTo(deadLetters(DeadLetterSettings.UNLIMITED, null, null));
         assertThat(settings.limitsOf("a.b")).isEqualTo(AddressLimits.UNLIMITED);
     }
 
@@ -192,5 +194,9 @@ class AddressSettingsTest {
             rules.add(AddressRule.of(match).with(MAX_SIZE_BYTES, rules.size() + 1L));
         }
         return new AddressSettings(rules);
+    }
+
+    private static DeadLetterSettings deadLetters(int attempts, String deadLetterAddress, String expiryAddress) {
+        return new DeadLetterSettings(attempts, deadLetterAddress, expiryAddress, RedeliveryBackoff.UNSET);
     }
 }

@@ -104,7 +104,9 @@ class HealthHttpRoutesTest {
 
     @Test
     void shouldReportMemoryAlarmAsNotReadyWithoutDetails() {
-        alarm = Optional.of(new ResourceAlarmView("messages take more than the budget of 64 MiB of ann's queue", 10));
+        alarm = Optional.of(new ResourceAlarmView(
+                "messages take more than the budget of 64 MiB of ann's queue", 10, ResourceAlarmView.ALL_PRODUCERS,
+                true, false));
 
         assertThat(get("/health/live").status()).isEqualTo(200);
         ApiResponse ready = get("/health/ready");
@@ -115,7 +117,8 @@ class HealthHttpRoutesTest {
 
     @Test
     void shouldReportFullJournalInsteadOfMemoryAlarm() {
-        alarm = Optional.of(new ResourceAlarmView("no room on the disk of /var/lib/secret", 10));
+        alarm = Optional.of(new ResourceAlarmView(
+                "no room on the disk of /var/lib/secret", 10, ResourceAlarmView.ALL_PRODUCERS, true, false));
         reasons = List.of(NotReadyReason.JOURNAL_FULL);
 
         assertThat(text(get("/health/ready"))).contains("journal-full").doesNotContain("memory", "secret");

@@ -2,8 +2,8 @@ package io.sluicemq.broker.queue.entry;
 
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
+import io.sluicemq.base.OneShotTimer;
 import java.util.concurrent.TimeUnit;
-import org.jspecify.annotations.Nullable;
 
 /**
  * Limits one consumer's unsettled bytes to {@code default-consumer-window-size}. Owned by the queue's loop.
@@ -31,12 +31,13 @@ public final class PrefetchWindow {
     private int batch;
 
     private boolean behind;
-    private Loop.@Nullable Timer silence;
+    private final OneShotTimer silence;
 
     public PrefetchWindow(long limitBytes, QueueConsumer consumer, Loop loop, Runnable onOpened) {
         this.limitBytes = limitBytes;
         this.consumer = consumer;
         this.loop = loop;
+        this.silence = new OneShotTimer(loop);
         this.onOpened = onOpened;
     }
 
@@ -47,9 +48,8 @@ public final class PrefetchWindow {
     }
 
     void awaitSilenceIfFull() {
-        if (silence == null && freeMessages(1) == 0) {
-            silence = loop.schedule(behind ? BEHIND_SILENCE_NANOS : SILENCE_NANOS, () -> {
-                silence = null;
+        if (!silence.isPending() && freeMessages(1) == 0) {
+            silence.start(behind ? BEHIND_SILENCE_NANOS : SILENCE_NANOS, () -> {
                 admitOneMore();
                 onOpened.run();
             });
@@ -62,10 +62,7 @@ public final class PrefetchWindow {
 
     void onSettled() {
         behind = batch == 0 && consumer.unsettled() > 0;
-        if (silence != null) {
-            silence.cancel();
-            silence = null;
-        }
+        silence.cancel();
         if (batch++ == 0) {
             minMessages = 1;
             loop.atIterationEnd(this::endBatch);

@@ -29,11 +29,6 @@ public final class ReadyMessages {
     /** An upper bound on the highest non-empty level. */
     private int highest;
 
-    /** @param maxPriority 0 for a queue without priorities */
-    public ReadyMessages(int maxPriority) {
-        this(maxPriority, 0);
-    }
-
     /** @param priorityOffset the highest priority of the lowest level */
     public ReadyMessages(int maxPriority, int priorityOffset) {
         this.priorityOffset = priorityOffset;

@@ -17,9 +17,6 @@ public enum ArgumentValidator {
 
     private static final String CONSUMER_TIMEOUT = "x-consumer-timeout";
 
-    /** About 100 years, which timers can still represent. */
-    private static final long MAX_TIMEOUT_MILLIS = 3_155_760_000_000L;
-
     private final Conventions.Kind names;
 
     ArgumentValidator(Conventions.Kind names) {
@@ -59,7 +56,7 @@ public enum ArgumentValidator {
         return arguments.get(CONSUMER_TIMEOUT) instanceof Number number
                 && !(number instanceof Double || number instanceof Float)
                 && number.longValue() > 0
-                        ? Math.min(number.longValue(), MAX_TIMEOUT_MILLIS)
+                        ? Math.min(number.longValue(), ArgumentReader.MAX_MILLIS)
                         : 0;
     }
 }

@@ -32,7 +32,7 @@ class OldestMessageAgeTest {
     }
 
     private final List<Read> reads = new ArrayList<>();
-    private final ReadyMessages ready = new ReadyMessages(2);
+    private final ReadyMessages ready = new ReadyMessages(2, 0);
     private final OldestMessageAge ages = new OldestMessageAge(ready, ManualLoop.single(), reading());
 
     /** Returns a stub that only records reads. */

@@ -61,7 +61,9 @@ class AddressReportTest {
                 5, 6, 7, 8, 9, 10, 11, List.of(new BlockedProducer("c", "c", "p", "l", 12, 1, 13, 14, true)), queues,
                 24);
         return new AddressReport(List.of(address), 2, AddressReport.Alarm.of(
-                new ResourceAlarmView("no memory", 3), List.of(new ResourceHolderView("/", 4, "queue 'q'"))));
+                new ResourceAlarmView(
+                        "no memory", 3, ResourceAlarmView.ALL_PRODUCERS, true, false),
+                List.of(new ResourceHolderView("/", 4, "queue 'q'"))));
     }
 
     @Test

@@ -84,7 +84,7 @@ public final class ConfigSchemaWriter {
         ArrayNode any = JSON.createArrayNode();
         switch (form.kind()) {
             // The broker reads scalars verbatim, so numbers and booleans are valid text.
-            case TEXT, PATH, HOST_PORT -> any.add(typed("string")).add(typed("number")).add(typed("boolean"));
+            case TEXT, PATH -> any.add(typed("string")).add(typed("number")).add(typed("boolean"));
             case INTEGER -> any.add(bounded(option));
             case DECIMAL -> any.add(typed("number"));
             case TRUE_OR_FALSE -> any.add(typed("boolean"));

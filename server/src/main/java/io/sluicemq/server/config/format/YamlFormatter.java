@@ -44,7 +44,7 @@ public final class YamlFormatter {
     public static String formatText(Option<?> option, String text) {
         return switch (option.type().syntax().kind()) {
             case LIST -> "[" + text + "]";
-            case TEXT, PATH, HOST_PORT -> format(text);
+            case TEXT, PATH -> format(text);
             case INTEGER, DECIMAL, TRUE_OR_FALSE, SIZE, SIZE_OR_PERCENT, DURATION, PERCENT, WORD, TABLE -> text;
         };
     }

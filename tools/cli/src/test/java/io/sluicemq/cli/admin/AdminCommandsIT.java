@@ -167,7 +167,9 @@ class AdminCommandsIT {
 
     @Test
     void shouldReportResourceAlarm() {
-        var alarm = new ResourceAlarmView("messages take more memory than the budget of 19 MiB", 4_230);
+        var alarm = new ResourceAlarmView(
+                "messages take more memory than the budget of 19 MiB", 4_230, ResourceAlarmView.ALL_PRODUCERS, true,
+                false);
         response = ApiResponse.of(new AddressReport(List.of(), 0, AddressReport.Alarm.of(alarm, List.of())).toJson());
 
         assertThat(run(new WhyBlockedCommand())).isZero();

@@ -7,6 +7,7 @@ import static io.sluicemq.broker.settings.AddressConfigKeys.NO_ADDRESS;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.sluicemq.api.topology.DeadLetterSettings;
+import io.sluicemq.api.topology.RedeliveryBackoff;
 import io.sluicemq.broker.queue.options.QueueOptions;
 import io.sluicemq.broker.session.ServerSession;
 import io.sluicemq.broker.settings.AddressRule;
@@ -37,7 +38,7 @@ class AutoCreatedQueueTest {
     /** The settings in effect for a queue. */
     private DeadLetterSettings settings(String queue) {
         QueueOptions options = ((ServerSession) peer.client).host().table().queue(queue).queue().options();
-        return new DeadLetterSettings(
+        return deadLetters(
                 options.hasDeliveryLimit() ? (int) options.deliveryLimit() + 1 : DeadLetterSettings.UNLIMITED,
                 options.deadLetterRoutingKey(), options.expiryAddress());
     }
@@ -47,7 +48,7 @@ class AutoCreatedQueueTest {
         peer.target("orders.eu").ok();
 
         assertThat(peer.arguments("orders.eu")).isEqualTo(Map.of("x-max-priority", 9, "x-made-by-use", true));
-        assertThat(settings("orders.eu")).isEqualTo(new DeadLetterSettings(3, "orders.failed", "orders.expired"));
+        assertThat(settings("orders.eu")).isEqualTo(deadLetters(3, "orders.failed", "orders.expired"));
     }
 
     @Test
@@ -59,7 +60,7 @@ class AutoCreatedQueueTest {
                 .allSatisfy(name -> assertThat(peer.arguments(name))
                         .isEqualTo(Map.of("x-max-priority", 9, "x-made-by-use", true)));
         assertThat(List.of("orders.failed", "orders.expired", "same")).map(this::settings)
-                .containsOnly(DeadLetterSettings.NONE);
+                .containsOnly(deadLetters(DeadLetterSettings.UNLIMITED, null, null));
         assertThat(peer.queueExists("DLQ")).isFalse();
     }
 
@@ -77,9 +78,9 @@ class AutoCreatedQueueTest {
         peer.target("orders.expired").ok();
 
         assertThat(peer.arguments("DLQ")).containsOnlyKeys("x-max-priority", "x-made-by-use");
-        assertThat(settings("DLQ")).isEqualTo(DeadLetterSettings.NONE);
+        assertThat(settings("DLQ")).isEqualTo(deadLetters(DeadLetterSettings.UNLIMITED, null, null));
         assertThat(peer.arguments("orders.expired")).containsOnlyKeys("x-max-priority", "x-made-by-use");
-        assertThat(settings("orders.expired")).isEqualTo(DeadLetterSettings.NONE);
+        assertThat(settings("orders.expired")).isEqualTo(deadLetters(DeadLetterSettings.UNLIMITED, null, null));
     }
 
     @Test
@@ -87,7 +88,7 @@ class AutoCreatedQueueTest {
         peer.target("orders.plain").ok();
 
         assertThat(peer.arguments("orders.plain")).containsOnlyKeys("x-max-priority", "x-made-by-use");
-        assertThat(settings("orders.plain")).isEqualTo(DeadLetterSettings.NONE);
+        assertThat(settings("orders.plain")).isEqualTo(deadLetters(DeadLetterSettings.UNLIMITED, null, null));
     }
 
     @Test
@@ -97,7 +98,7 @@ class AutoCreatedQueueTest {
 
         for (String queue : List.of(durable, nonDurable)) {
             assertThat(peer.arguments(queue)).containsEntry("x-topic", "stocks.ibm");
-            assertThat(settings(queue)).isEqualTo(new DeadLetterSettings(1, "DLQ", "stale"));
+            assertThat(settings(queue)).isEqualTo(deadLetters(1, "DLQ", "stale"));
         }
         assertThat(peer.queueExists("DLQ")).isTrue();
         assertThat(peer.queueExists("stale")).isTrue();
@@ -118,7 +119,7 @@ class AutoCreatedQueueTest {
         peer.target("new").ok();
         assertThat(peer.arguments(durable)).isEqualTo(before);
         assertThat(List.of(durable, nonDurable, "orders.eu", "new")).map(this::settings)
-                .containsOnly(new DeadLetterSettings(7, "other", null));
+                .containsOnly(deadLetters(7, "other", null));
     }
 
     @Test
@@ -126,5 +127,9 @@ class AutoCreatedQueueTest {
         peer.target("orders.eu").ok();
 
         peer.declareQueue("orders.eu");
+    }
+
+    private static DeadLetterSettings deadLetters(int attempts, String deadLetterAddress, String expiryAddress) {
+        return new DeadLetterSettings(attempts, deadLetterAddress, expiryAddress, RedeliveryBackoff.UNSET);
     }
 }
