@@ -5,6 +5,7 @@ import io.sluicemq.api.topology.Ownership;
 import io.sluicemq.api.topology.RoutingType;
 import io.sluicemq.api.topology.TopologyOperations.BindingSpec;
 import io.sluicemq.api.topology.TopologyOperations.ExchangeSpec;
+import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
 import java.nio.ByteBuffer;
 import java.util.EnumSet;
 import java.util.Map;
@@ -64,6 +65,13 @@ public sealed interface TopologyRecord {
         public QueueDeclared(String host, long id, String name, boolean durable, boolean exclusive, boolean autoDelete,
                 @Nullable String declaredBy, Map<String, @Nullable Object> arguments) {
             this(host, id, name, durable, exclusive, autoDelete, declaredBy, arguments, null);
+        }
+
+        public static QueueDeclared of(
+                String host, long id, QueueSpec spec, @Nullable String declaredBy, @Nullable Ownership ownership) {
+            return new QueueDeclared(
+                    host, id, spec.name(), spec.durable(), spec.exclusive(), spec.autoDelete(), declaredBy,
+                    spec.arguments(), ownership);
         }
 
         /** Whether the queue was deleted and remains only for its dead letters. Other journaled queues are durable. */
@@ -126,6 +134,11 @@ public sealed interface TopologyRecord {
 
     /** Sets the declared routing types of an address. Without any, the address is no longer declared. */
     record AddressDeclared(String host, String name, boolean anycast, boolean multicast) implements TopologyRecord {
+
+        public static AddressDeclared of(String host, String name, Set<RoutingType> types) {
+            return new AddressDeclared(
+                    host, name, types.contains(RoutingType.ANYCAST), types.contains(RoutingType.MULTICAST));
+        }
 
         public AddressSpec toSpec() {
             Set<RoutingType> types = EnumSet.allOf(RoutingType.class);

@@ -94,9 +94,7 @@ public final class RepairPlan {
     }
 
     private void declare(String host, long id, QueueSpec spec, @Nullable String user, @Nullable Ownership ownership) {
-        byte[] record = new TopologyRecord.QueueDeclared(
-                host, id, spec.name(), spec.durable(), spec.exclusive(), spec.autoDelete(), user, spec.arguments(),
-                ownership).encode();
+        byte[] record = TopologyRecord.QueueDeclared.of(host, id, spec, user, ownership).encode();
         chunks.add(chunk(JournalRecordType.TOPOLOGY, record.length).put(record).flip());
     }
 

@@ -3,7 +3,6 @@ package io.sluicemq.broker.shard;
 import io.sluicemq.api.bridge.BridgeQueueSpec;
 import io.sluicemq.api.topology.AddressSpec;
 import io.sluicemq.api.topology.Ownership;
-import io.sluicemq.api.topology.RoutingType;
 import io.sluicemq.api.topology.TopologyOperations.BindingSpec;
 import io.sluicemq.api.topology.TopologyOperations.ExchangeSpec;
 import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
@@ -82,14 +81,12 @@ final class DefinitionMapper {
     // A request names the virtual host once, so its records do not.
 
     static DefinitionCommand of(AddressSpec spec) {
-        return DefinitionCommand.of(Type.DECLARE, spec.name(), new TopologyRecord.AddressDeclared("", spec.name(),
-                spec.routingTypes().contains(RoutingType.ANYCAST),
-                spec.routingTypes().contains(RoutingType.MULTICAST)));
+        return DefinitionCommand.of(Type.DECLARE, spec.name(),
+                TopologyRecord.AddressDeclared.of("", spec.name(), spec.routingTypes()));
     }
 
     static DefinitionCommand of(ExchangeSpec spec) {
-        return DefinitionCommand.of(Type.DECLARE, spec.name(), new TopologyRecord.ExchangeDeclared(
-                "", spec.name(), spec.type(), spec.durable(), spec.autoDelete(), spec.internal(), spec.arguments()));
+        return DefinitionCommand.of(Type.DECLARE, spec.name(), TopologyRecord.ExchangeDeclared.of("", spec));
     }
 
     static DefinitionCommand of(QueueProxy queue) {
@@ -107,8 +104,7 @@ final class DefinitionMapper {
     }
 
     static TopologyRecord record(BindingSpec spec) {
-        return new TopologyRecord.Bound(
-                "", spec.source(), spec.destination(), spec.toExchange(), spec.routingKey(), spec.arguments());
+        return TopologyRecord.Bound.of("", spec);
     }
 
     /** Returns the binding that is the command's last record. */

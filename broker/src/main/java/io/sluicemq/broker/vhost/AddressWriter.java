@@ -11,6 +11,7 @@ import io.sluicemq.broker.eventloop.CrossLoopCallback;
 import io.sluicemq.broker.eventloop.LoopContext;
 import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.journal.TopologyRecord;
+import io.sluicemq.broker.journal.TopologyRecord.AddressDeclared;
 import io.sluicemq.broker.recovery.RecoveredVirtualHost;
 import io.sluicemq.broker.routing.Address;
 import io.sluicemq.broker.routing.HeapSizeEstimator;
@@ -111,18 +112,13 @@ public final class AddressWriter {
 
     private void publish(String name, Set<RoutingType> types) {
         if (home.journal() != null && home.supports(RecordVersion.V2)) {
-            home.requireJournal().append(record(name, types));
+            home.requireJournal().append(AddressDeclared.of(host.name(), name, types));
         }
         RoutingTable<QueueProxy> before = published.get();
         published.publish(before.withAddress(name, types));
         host.routesChanged();
         host.events.onAddressChanged(name, before);
         host.topologyListeners().forEach(listener -> listener.onAddressDeclared(name, types));
-    }
-
-    private TopologyRecord record(String name, Set<RoutingType> types) {
-        return new TopologyRecord.AddressDeclared(
-                host.name(), name, types.contains(RoutingType.ANYCAST), types.contains(RoutingType.MULTICAST));
     }
 
     private static long bytesOf(String name) {
@@ -132,14 +128,15 @@ public final class AddressWriter {
     List<TopologyRecord> durableRecords() {
         return published.get().addresses().stream()
                 .filter(address -> address.isDeclared() && home.supports(RecordVersion.V2))
-                .map(address -> record(address.name(), address.declaredTypes()))
+                .<TopologyRecord>map(
+                        address -> AddressDeclared.of(host.name(), address.name(), address.declaredTypes()))
                 .toList();
     }
 
     /** Returns the table with the recovered declarations. Call on the start-up thread. */
     RoutingTable<QueueProxy> restore(RoutingTable<QueueProxy> table, RecoveredVirtualHost recovered) {
         RoutingTable<QueueProxy> next = table;
-        for (TopologyRecord.AddressDeclared each : recovered.addresses()) {
+        for (AddressDeclared each : recovered.addresses()) {
             next = next.withAddress(each.name(), each.toSpec().routingTypes());
             host.topology().budget.restore(bytesOf(each.name()));
         }

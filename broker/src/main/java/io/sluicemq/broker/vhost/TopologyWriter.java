@@ -571,10 +571,7 @@ public final class TopologyWriter implements TopologyChanges {
     }
 
     TopologyRecord declared(QueueProxy proxy) {
-        QueueSpec spec = proxy.queue().spec();
-        return new TopologyRecord.QueueDeclared(
-                host.name(), proxy.queue().id(), spec.name(), spec.durable(), spec.exclusive(), spec.autoDelete(),
-                proxy.declaredBy(), spec.arguments(),
+        return TopologyRecord.QueueDeclared.of(host.name(), proxy.queue().id(), proxy.spec(), proxy.declaredBy(),
                 home.requireJournal().canWrite(RecordVersion.V2) ? proxy.ownership() : null);
     }
 
