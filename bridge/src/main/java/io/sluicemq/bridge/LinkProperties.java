@@ -114,7 +114,7 @@ record LinkProperties(Map<Symbol, Object> map) {
         return number;
     }
 
-    /** Returns whether a text of variable length leaves room for the rest of a frame. */
+    /** Returns whether a text of variable length fits into a frame together with the other fields. */
     static boolean fits(String text, int frameBytes) {
         return text.getBytes(StandardCharsets.UTF_8).length <= frameBytes / 3;
     }

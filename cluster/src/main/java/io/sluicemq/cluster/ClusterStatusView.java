@@ -89,7 +89,7 @@ record ClusterStatusView(LocalMember local, NodeMonitor monitor, LeadershipContr
         return unavailable.isEmpty() ? summary : summary + "; " + String.join("; ", unavailable);
     }
 
-    /** Says why a node does not count towards a majority, starting with its name. */
+    /** Returns why a node does not count towards a majority, starting with its name. */
     static String describe(String node, NodeReport report, NodeReport self) {
         if (report.state() == NodeState.UNREACHABLE) {
             return node + " is unreachable (" + report.problem() + ")";

@@ -144,7 +144,7 @@ final class LeadershipController {
                         .thenComparingLong(raft::syncedIndex));
     }
 
-    /** Ends the epoch and gives up leadership, if this node has it. */
+    /** Ends the epoch and steps down, if this node is the leader. */
     void stepDown(String reason) {
         RaftMember raft = local.raft();
         if (raft == null || !raft.isReadyLeader()) {

@@ -20,7 +20,7 @@ public interface BodyStore {
     /** The length of {@link BodyWriter#prefix}. */
     int PREFIX_BYTES = 128;
 
-    /** The maximum length of a body. It leaves room for a header in sizes of type {@code int}. */
+    /** The maximum length of a body. Body and header together still fit an {@code int}. */
     int MAX_BYTES = 2000 << 20;
 
     /** The maximum length of a body that is kept on the heap, and stored in one journal record. */

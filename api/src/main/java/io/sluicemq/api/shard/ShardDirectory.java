@@ -44,7 +44,7 @@ public final class ShardDirectory implements ShardNetwork.Listener {
     }
 
     /** Sends a request to all other shards, and runs {@code done}, on any thread, once each has answered or failed. */
-    public void tellAll(String service, byte[] body, Runnable done) {
+    public void broadcast(String service, byte[] body, Runnable done) {
         ShardNetwork shards = Objects.requireNonNull(network);
         var _ = CompletableFuture.allOf(shards.list().peers().stream()
                 .map(peer -> shards.request(peer.name(), service, body))

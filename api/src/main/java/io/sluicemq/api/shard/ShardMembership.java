@@ -13,7 +13,7 @@ public interface ShardMembership {
     void markDrained(String shard);
 
     /**
-     * Gives up the data of a shard that is not connected. The shard may then be removed from the list, or return with
+     * Abandons the data of a shard that is not connected. The shard may then be removed from the list, or return with
      * another data directory. If it is the owner, the shard on which this method is called becomes the owner.
      */
     void forget(String shard);

@@ -132,12 +132,12 @@ record AdminActions(Broker engine, LoopContext[] contexts, AdminMessageFactory m
     }
 
     <T extends @Nullable Object> CompletableFuture<T> begin(
-            AdminCaller actor, String virtualHost, Consumer<AdminAction<T>> operation) {
+            AdminCaller caller, String virtualHost, Consumer<AdminAction<T>> operation) {
         CompletableFuture<T> future = new CompletableFuture<>();
         AdminAction<T> action = new AdminAction<>(future);
-        LoopContext context = contexts[Math.floorMod(actor.peer().hashCode(), contexts.length)];
+        LoopContext context = contexts[Math.floorMod(caller.peer().hashCode(), contexts.length)];
         SessionSpec spec = new SessionSpec(
-                virtualHost, actor.user(), PROTOCOL + " " + actor.peer(), PROTOCOL, "", action);
+                virtualHost, caller.user(), PROTOCOL + " " + caller.peer(), PROTOCOL, "", action);
         Callback<BrokerSession> connected = Callback.of(opened -> {
             ServerSession session = (ServerSession) opened;
             action.session = session;

@@ -429,70 +429,71 @@ public final class EngineAdmin implements BrokerAdmin {
     }
 
     @Override
-    public CompletableFuture<QueueStatus> declareQueue(AdminCaller actor, String virtualHost, QueueSpec spec) {
-        return change(actor, virtualHost, spec.name(), "declared the queue",
+    public CompletableFuture<QueueStatus> declareQueue(AdminCaller caller, String virtualHost, QueueSpec spec) {
+        return change(caller, virtualHost, spec.name(), "declared the queue",
                 (topology, callback) -> topology.declareQueue(spec, callback));
     }
 
     @Override
     public CompletableFuture<Long> deleteQueue(
-            AdminCaller actor, String virtualHost, String name, boolean ifUnused, boolean ifEmpty) {
-        return change(actor, virtualHost, name, "deleted the queue",
+            AdminCaller caller, String virtualHost, String name, boolean ifUnused, boolean ifEmpty) {
+        return change(caller, virtualHost, name, "deleted the queue",
                 (topology, callback) -> topology.deleteQueue(name, ifUnused, ifEmpty, callback));
     }
 
     @Override
-    public CompletableFuture<Long> purge(AdminCaller actor, String virtualHost, String queue) {
-        return change(actor, virtualHost, queue, "purged the queue",
+    public CompletableFuture<Long> purge(AdminCaller caller, String virtualHost, String queue) {
+        return change(caller, virtualHost, queue, "purged the queue",
                 (topology, callback) -> topology.purgeQueue(queue, callback));
     }
 
     @Override
-    public CompletableFuture<@Nullable Void> declareAddress(AdminCaller actor, String virtualHost, AddressSpec spec) {
-        return change(actor, virtualHost, spec.name(), "declared the address",
+    public CompletableFuture<@Nullable Void> declareAddress(AdminCaller caller, String virtualHost, AddressSpec spec) {
+        return change(caller, virtualHost, spec.name(), "declared the address",
                 (topology, callback) -> topology.declareAddress(spec, callback));
     }
 
     @Override
-    public CompletableFuture<@Nullable Void> deleteAddress(AdminCaller actor, String virtualHost, String name) {
-        return change(actor, virtualHost, name, "deleted the address",
+    public CompletableFuture<@Nullable Void> deleteAddress(AdminCaller caller, String virtualHost, String name) {
+        return change(caller, virtualHost, name, "deleted the address",
                 (topology, callback) -> topology.deleteAddress(name, callback));
     }
 
     @Override
-    public CompletableFuture<@Nullable Void> declareExchange(AdminCaller actor, String virtualHost, ExchangeSpec spec) {
-        return change(actor, virtualHost, spec.name(), "declared the exchange",
+    public CompletableFuture<@Nullable Void> declareExchange(AdminCaller caller, String virtualHost,
+            ExchangeSpec spec) {
+        return change(caller, virtualHost, spec.name(), "declared the exchange",
                 (topology, callback) -> topology.declareExchange(spec, callback));
     }
 
     @Override
-    public CompletableFuture<@Nullable Void> deleteExchange(AdminCaller actor, String virtualHost, String name,
+    public CompletableFuture<@Nullable Void> deleteExchange(AdminCaller caller, String virtualHost, String name,
             boolean ifUnused) {
-        return change(actor, virtualHost, name, "deleted the exchange",
+        return change(caller, virtualHost, name, "deleted the exchange",
                 (topology, callback) -> topology.deleteExchange(name, ifUnused, callback));
     }
 
     @Override
-    public CompletableFuture<@Nullable Void> bind(AdminCaller actor, String virtualHost, BindingSpec binding) {
-        return change(actor, virtualHost, binding.destination(), "bound to exchange '" + binding.source() + "'",
+    public CompletableFuture<@Nullable Void> bind(AdminCaller caller, String virtualHost, BindingSpec binding) {
+        return change(caller, virtualHost, binding.destination(), "bound to exchange '" + binding.source() + "'",
                 (topology, callback) -> topology.bind(binding, callback));
     }
 
     @Override
-    public CompletableFuture<@Nullable Void> unbind(AdminCaller actor, String virtualHost, BindingSpec binding) {
-        return change(actor, virtualHost, binding.destination(), "unbound from exchange '" + binding.source() + "'",
+    public CompletableFuture<@Nullable Void> unbind(AdminCaller caller, String virtualHost, BindingSpec binding) {
+        return change(caller, virtualHost, binding.destination(), "unbound from exchange '" + binding.source() + "'",
                 (topology, callback) -> topology.unbind(binding, callback));
     }
 
     @Override
-    public CompletableFuture<Integer> publish(AdminCaller actor, String virtualHost, AdminPublishRequest publication) {
-        return actions.begin(actor, virtualHost, action -> actions.publish(action, publication, AddressScope.NONE));
+    public CompletableFuture<Integer> publish(AdminCaller caller, String virtualHost, AdminPublishRequest publication) {
+        return actions.begin(caller, virtualHost, action -> actions.publish(action, publication, AddressScope.NONE));
     }
 
     @Override
     public CompletableFuture<Integer> publish(
-            AdminCaller actor, String virtualHost, Destination destination, AdminPublishRequest publication) {
-        return actions.begin(actor, virtualHost, action -> action.session().addresses().openRoute(
+            AdminCaller caller, String virtualHost, Destination destination, AdminPublishRequest publication) {
+        return actions.begin(caller, virtualHost, action -> action.session().addresses().openRoute(
                 destination, false, action.<Route>then(route -> {
                     PublishDestination to = route.current();
                     String key = Objects.requireNonNullElse(to.routingKey(), publication.routingKey());
@@ -502,31 +503,33 @@ public final class EngineAdmin implements BrokerAdmin {
 
     @Override
     public CompletableFuture<List<MessageView>> get(
-            AdminCaller actor, String virtualHost, String queue, int max, GetMode mode, int maxBodyBytes,
+            AdminCaller caller, String virtualHost, String queue, int max, GetMode mode, int maxBodyBytes,
             Function<List<MessageView>, CompletableFuture<Boolean>> recipient) {
         CompletableFuture<List<MessageView>> result =
-                actions.begin(actor, virtualHost,
+                actions.begin(caller, virtualHost,
                         action -> new GetOperation(action, queue, max, mode, maxBodyBytes, recipient).next());
         return switch (mode) {
             case REQUEUE -> result;
-            case ACCEPT -> audited(actor, virtualHost, queue, "consumed messages from the queue", result);
-            case REJECT -> audited(actor, virtualHost, queue, "rejected messages from the queue", result);
+            case ACCEPT -> audited(caller, virtualHost, queue, "consumed messages from the queue", result);
+            case REJECT -> audited(caller, virtualHost, queue, "rejected messages from the queue", result);
         };
     }
 
     @Override
-    public CompletableFuture<Page> browse(AdminCaller actor, String virtualHost, String queue, Browse request) {
-        return actions.begin(actor, virtualHost, action -> new BrowseOperation(action, queue, request).fetch());
+    public CompletableFuture<Page> browse(AdminCaller caller, String virtualHost, String queue, Browse request) {
+        return actions.begin(caller, virtualHost, action -> new BrowseOperation(action, queue, request).fetch());
     }
 
     @Override
     public CompletableFuture<MessageOperationStatus> apply(
-            AdminCaller actor, String virtualHost, String queue, MessageSelection selection, MessageAction what,
+            AdminCaller caller, String virtualHost, String queue, MessageSelection selection,
+            MessageAction messageAction,
             Consumer<MessageOperationStatus> progress, CompletableFuture<?> cancellation) {
         OperationAudit audit = new OperationAudit(
-                selection, what, description -> audit(actor, virtualHost, queue, description));
-        return actions.begin(actor, virtualHost, action -> new MessageOperation(
-                action, queue, what, progress.andThen(audit::onProgress), audit::onEnd, cancellation).start(selection));
+                selection, messageAction, description -> audit(caller, virtualHost, queue, description));
+        return actions.begin(caller, virtualHost, action -> new MessageOperation(
+                action, queue, messageAction, progress.andThen(audit::onProgress), audit::onEnd, cancellation)
+                .start(selection));
     }
 
     @Override
@@ -536,14 +539,14 @@ public final class EngineAdmin implements BrokerAdmin {
 
     @Override
     public CompletableFuture<MessageOperationStatus> importMessages(
-            AdminCaller actor, String virtualHost, String queue, List<Message> messages,
+            AdminCaller caller, String virtualHost, String queue, List<Message> messages,
             CompletableFuture<?> cancellation) {
-        return actions.begin(actor, virtualHost, action -> {
+        return actions.begin(caller, virtualHost, action -> {
             if (messages.stream().noneMatch(each -> action.failIfTooLarge(each.bodyBytes()))) {
                 new MessageOperation(action, queue, MessageAction.toQueue(MessageAction.Kind.COPY, queue), _ -> {},
                         result -> {
                             if (result.processed() > 0) {
-                                audit(actor, virtualHost, queue, "imported "
+                                audit(caller, virtualHost, queue, "imported "
                                         + CountFormat.format(result.processed(), "message") + " into the queue");
                             }
                         }, cancellation).start(messages);
@@ -552,32 +555,32 @@ public final class EngineAdmin implements BrokerAdmin {
     }
 
     @Override
-    public CompletableFuture<BodyUpload> upload(AdminCaller actor, String virtualHost, String queue, int bodyBytes) {
-        return actions.begin(actor, virtualHost, action -> {
+    public CompletableFuture<BodyUpload> upload(AdminCaller caller, String virtualHost, String queue, int bodyBytes) {
+        return actions.begin(caller, virtualHost, action -> {
             if (action.session().producers().checkPublishAccess("", queue) instanceof BrokerError refusal) {
                 action.failed(refusal);
             } else if (!action.failIfTooLarge(bodyBytes)) {
                 action.done(new UploadOperation(action.session().context(), (message, cancellation) -> importMessages(
-                        actor, virtualHost, queue, List.of(message), cancellation)));
+                        caller, virtualHost, queue, List.of(message), cancellation)));
             }
         });
     }
 
     @Override
-    public CompletableFuture<@Nullable Void> pause(AdminCaller actor, String virtualHost, String queue,
+    public CompletableFuture<@Nullable Void> pause(AdminCaller caller, String virtualHost, String queue,
             boolean paused) {
-        return change(actor, virtualHost, queue, paused ? "paused the queue" : "resumed the queue",
+        return change(caller, virtualHost, queue, paused ? "paused the queue" : "resumed the queue",
                 (topology, callback) -> topology.pauseQueue(queue, paused, callback));
     }
 
     @Override
-    public CompletableFuture<Boolean> closeConnection(AdminCaller actor, String name, String reason) {
+    public CompletableFuture<Boolean> closeConnection(AdminCaller caller, String name, String reason) {
         CompletableFuture<List<Boolean>> results = BatchedLoopQuery.onLoops(
-                contexts, context -> sessions[context.loop.index()].forceClose(name, actor, reason));
+                contexts, context -> sessions[context.loop.index()].forceClose(name, caller, reason));
         return results.thenApply(found -> {
             boolean closed = found.contains(true);
             if (closed) {
-                AuditLogger.logChange(LogEvent.CONNECTION_CLOSED_BY_OPERATOR, actor.toString(),
+                AuditLogger.logChange(LogEvent.CONNECTION_CLOSED_BY_OPERATOR, caller.toString(),
                         "closed connection '" + name + "': " + reason);
             }
             return closed;
@@ -586,27 +589,27 @@ public final class EngineAdmin implements BrokerAdmin {
 
     /** Runs a topology operation in a session of the caller, and audits it if it succeeds. */
     private <T extends @Nullable Object> CompletableFuture<T> change(
-            AdminCaller actor, String virtualHost, String subject, String description,
+            AdminCaller caller, String virtualHost, String subject, String description,
             BiConsumer<SessionTopology, Callback<T>> operation) {
-        return audited(actor, virtualHost, subject, description, actions.<T>begin(
-                actor, virtualHost,
+        return audited(caller, virtualHost, subject, description, actions.<T>begin(
+                caller, virtualHost,
                 action -> operation.accept(action.session().topology(), action.<T>then(action::done))));
     }
 
     /** Records an event and an audit log line if the action succeeds, before its caller can see the result. */
     private <T extends @Nullable Object> CompletableFuture<T> audited(
-            AdminCaller actor, String virtualHost, String subject, String description, CompletableFuture<T> action) {
+            AdminCaller caller, String virtualHost, String subject, String description, CompletableFuture<T> action) {
         CompletableFuture<T> recorded = action.thenApply(result -> {
-            audit(actor, virtualHost, subject, description);
+            audit(caller, virtualHost, subject, description);
             return result;
         });
         recorded.whenComplete((_, _) -> action.cancel(false)); // passes on a cancellation; otherwise the action is done
         return recorded;
     }
 
-    private void audit(AdminCaller actor, String virtualHost, String subject, String description) {
-        recordEvent(BrokerEvent.Kind.ADMIN_ACTION, virtualHost, subject, actor + " " + description);
-        AuditLogger.logChange(LogEvent.ADMIN_ACTION, actor.toString(),
+    private void audit(AdminCaller caller, String virtualHost, String subject, String description) {
+        recordEvent(BrokerEvent.Kind.ADMIN_ACTION, virtualHost, subject, caller + " " + description);
+        AuditLogger.logChange(LogEvent.ADMIN_ACTION, caller.toString(),
                 description + " '" + subject + "' in vhost '" + virtualHost + "'");
     }
 

@@ -54,7 +54,7 @@ final class MessageOperation {
     private final ServerSession session;
     private final AdmissionController admission;
     private final String queue;
-    private final MessageAction what;
+    private final MessageAction messageAction;
     private final Consumer<MessageOperationStatus> progress;
     private final Consumer<MessageOperationStatus> onEnd;
     private final List<Match> pending = new ArrayList<>();
@@ -74,14 +74,14 @@ final class MessageOperation {
 
     /** @param onEnd receives the result before the caller does, even if the caller no longer waits for it */
     MessageOperation(
-            AdminActions.AdminAction<MessageOperationStatus> action, String queue, MessageAction what,
+            AdminActions.AdminAction<MessageOperationStatus> action, String queue, MessageAction messageAction,
             Consumer<MessageOperationStatus> progress, Consumer<MessageOperationStatus> onEnd,
             CompletableFuture<?> cancellation) {
         this.action = action;
         this.session = action.session();
         this.admission = session.producers().admission();
         this.queue = queue;
-        this.what = what;
+        this.messageAction = messageAction;
         this.progress = progress;
         this.onEnd = onEnd;
         session.producers().ignoreUnrouted(); // such a message stays in its source
@@ -92,11 +92,11 @@ final class MessageOperation {
     }
 
     void start(MessageSelection chosen) {
-        MessageSelection selection = chosen.in(what.kind().states());
-        if (what.kind() == Kind.RETRY) {
+        MessageSelection selection = chosen.in(messageAction.kind().states());
+        if (messageAction.kind() == Kind.RETRY) {
             selection = selection.and(message -> !message.deaths().isEmpty());
         }
-        messages = new MessageCursor(session, queue, selection, "", !onlyCounts() && what.kind() != Kind.COPY);
+        messages = new MessageCursor(session, queue, selection, "", !onlyCounts() && messageAction.kind() != Kind.COPY);
         hasMore = true;
         limit = selection.limit();
         missingIds = selection.ids().size();
@@ -114,10 +114,11 @@ final class MessageOperation {
 
     private void checkTargetAndStart() {
         BrokerError error = null;
-        if (what.kind() == Kind.MOVE && what.exchange().isEmpty() && what.routingKey().equals(queue)) {
+        if (messageAction.kind() == Kind.MOVE && messageAction.exchange().isEmpty()
+                && messageAction.routingKey().equals(queue)) {
             error = notAllowed("cannot move messages from a queue to itself");
-        } else if (what.kind() == Kind.MOVE || what.kind() == Kind.COPY) {
-            error = session.producers().checkPublishAccess(what.exchange(), what.routingKey());
+        } else if (messageAction.kind() == Kind.MOVE || messageAction.kind() == Kind.COPY) {
+            error = session.producers().checkPublishAccess(messageAction.exchange(), messageAction.routingKey());
         }
         if (error == null) {
             advance();
@@ -127,7 +128,7 @@ final class MessageOperation {
     }
 
     private boolean onlyCounts() {
-        return what.preview() || what.kind() == Kind.COUNT;
+        return messageAction.preview() || messageAction.kind() == Kind.COUNT;
     }
 
     private BrokerError notAllowed(String reason) {
@@ -143,7 +144,7 @@ final class MessageOperation {
                 requireNonNull(messages).next((int) Math.min(batchSize, limit - processed), this::onSlice);
             } else if (onlyCounts()) {
                 onApplied(pending.size());
-            } else if (what.kind() == Kind.DELETE) {
+            } else if (messageAction.kind() == Kind.DELETE) {
                 delete();
             } else {
                 commit(pending.subList(0, Math.min(batchSize, pending.size())));
@@ -187,7 +188,7 @@ final class MessageOperation {
             end(new BrokerError.Unavailable(alarm));
         } else if (routed > 0) {
             commit(transaction, routed);
-        } else if (what.kind() == Kind.RETRY) {
+        } else if (messageAction.kind() == Kind.RETRY) {
             pending.removeFirst().release();
             skipped++;
             advance();
@@ -221,14 +222,14 @@ final class MessageOperation {
 
     /** Returns false if the message reaches no queue. */
     private boolean publish(LocalTransaction transaction, Message message) {
-        if (what.kind() == Kind.DELIVER) {
+        if (messageAction.kind() == Kind.DELIVER) {
             transaction.enqueue(
                     message.republished(message.exchange(), message.routingKey(), now()).notBefore(0),
                     requireNonNull(messages).queue());
             return true;
         }
-        if (what.kind() != Kind.RETRY) {
-            return publish(transaction, message, what.exchange(), what.routingKey());
+        if (messageAction.kind() != Kind.RETRY) {
+            return publish(transaction, message, messageAction.exchange(), messageAction.routingKey());
         }
         DeadLetterEvent latest = message.deaths().getFirst();
         if (session.host().table().queue(latest.queue()) != null) {
@@ -240,7 +241,7 @@ final class MessageOperation {
 
     private boolean publish(LocalTransaction transaction, Message message, String exchange, String routingKey) {
         Message copy = message.republished(exchange, routingKey, now());
-        // A direct reply is not stored, and is dropped if its requester has gone.
+        // A direct reply is not stored, and is dropped if its requester has disconnected.
         return !session.producers().isDirectReply(copy) && transaction.publish(copy).queueCount() > 0;
     }
 

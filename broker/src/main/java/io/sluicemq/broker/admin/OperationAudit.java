@@ -16,28 +16,29 @@ final class OperationAudit {
     private static final int MAX_CHARACTERS = 150;
 
     private final MessageSelection selection;
-    private final MessageAction what;
+    private final MessageAction messageAction;
     private final Consumer<String> log;
     private boolean started;
 
     /** @param log receives a text that the name of the queue completes */
-    OperationAudit(MessageSelection selection, MessageAction what, Consumer<String> log) {
+    OperationAudit(MessageSelection selection, MessageAction messageAction, Consumer<String> log) {
         this.selection = selection;
-        this.what = what;
+        this.messageAction = messageAction;
         this.log = log;
     }
 
     /** The first report precedes the first change, and follows the authorization. */
     void onProgress(MessageOperationStatus status) {
-        if (started || what.preview() || what.kind() == MessageAction.Kind.COUNT) {
+        if (started || messageAction.preview() || messageAction.kind() == MessageAction.Kind.COUNT) {
             return;
         }
         started = true;
-        String exchange = what.exchange().isEmpty() ? "" : " to exchange '" + what.exchange() + "'";
-        String key = what.routingKey().isEmpty()
+        String exchange = messageAction.exchange().isEmpty() ? "" : " to exchange '" + messageAction.exchange() + "'";
+        String key = messageAction.routingKey().isEmpty()
                 ? ""
-                : (exchange.isEmpty() ? " to queue '" : " with key '") + what.routingKey() + "'";
-        log.accept("started to " + what.kind().label() + " messages" + quote(" matching ", selection.selector())
+                : (exchange.isEmpty() ? " to queue '" : " with key '") + messageAction.routingKey() + "'";
+        log.accept("started to " + messageAction.kind().label() + " messages"
+                + quote(" matching ", selection.selector())
                 + quote(" with the IDs ", String.join(",", selection.ids())) + exchange + key + " from the queue");
     }
 
@@ -47,7 +48,7 @@ final class OperationAudit {
 
     void onEnd(MessageOperationStatus result) {
         if (started) {
-            log.accept(result.state().name().toLowerCase(Locale.ROOT) + " the " + what.kind().label()
+            log.accept(result.state().name().toLowerCase(Locale.ROOT) + " the " + messageAction.kind().label()
                     + " operation after " + CountFormat.format(result.processed(), "message") + " of the queue");
         }
     }

@@ -41,7 +41,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * A message queue with its consumers, as the rest of the broker sees it. This class has the life cycle and the ways
- * into the queue, and hands out the other operations by subject.
+ * into the queue, and groups the other operations by subject.
  *
  * <p>All methods but the accessors of immutable state must be called on the queue's loop. A message is ready, unsettled
  * with one consumer, or removed. After {@link #remove} the queue is empty.

@@ -128,7 +128,7 @@ final class QueueCoordinator extends QueueState {
         fields.put(Field.REASON, reason.label());
         if (message != null && message.hasContent()) {
             if (message.format().selectorValue(message, EventSource.KIND_HEADER) != null) {
-                return; // an event about an event message could cause the next one for ever
+                return; // an event about an event message could cause an infinite loop
             }
             if (message.format().selectorValue(message, "JMSMessageID") instanceof String id && id.length() <= 1024) {
                 fields.put(Field.MESSAGE_ID, id);

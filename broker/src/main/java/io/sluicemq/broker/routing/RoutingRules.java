@@ -12,7 +12,7 @@ import org.jspecify.annotations.Nullable;
 /** The configured diverts and virtual topics. Immutable. */
 public record RoutingRules(List<Divert> diverts, List<VirtualTopic> virtualTopics) {
 
-    /** The arguments of a virtual topic's bindings, which tell them from those of clients. */
+    /** The arguments of a virtual topic's bindings, which distinguish them from those of clients. */
     public static final RoutingArguments VIRTUAL_TOPIC = RoutingArguments.of(Map.of("x-virtual-topic", true));
 
     /** No diverts, and ActiveMQ's default names for virtual topics. */

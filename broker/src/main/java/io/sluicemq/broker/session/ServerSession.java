@@ -331,26 +331,26 @@ public final class ServerSession implements BridgeSession, UnsentMessageBudget.R
         producers.close();
         consumers.closeReplyAddresses();
         Completion ended = Completion.of(context.loop, _ -> finishClose(callback));
-        Callback<@Nullable Void> met = Callback.always(() -> ended.succeed(context.loop));
+        Callback<@Nullable Void> stepDone = Callback.always(() -> ended.succeed(context.loop));
         for (ConsumerProxy handle : consumers.snapshot()) {
             ended.addPending();
-            handle.cancel(met);
+            handle.cancel(stepDone);
         }
         for (QueueProxy owned : List.copyOf(ownedQueues)) {
             ended.addPending();
-            runOn(owned, met, (queue, response) -> {
+            runOn(owned, stepDone, (queue, response) -> {
                 queue.remove();
                 host.respondAfterRemoval(queue.loop(), response, null);
             });
         }
         for (String topic : addresses.temporaryTopics()) {
             ended.addPending();
-            addresses.deleteTemporary(topic, met);
+            addresses.deleteTemporary(topic, stepDone);
         }
         ended.seal();
     }
 
-    /** Releases the quotas and the client ID last, once consumers and owned queues are gone. */
+    /** Releases the quotas and the client ID last, once consumers are cancelled and owned queues deleted. */
     private void finishClose(Callback<@Nullable Void> callback) {
         spec.user().usage().channels().release(openChannels);
         spec.user().usage().connections().release(1);

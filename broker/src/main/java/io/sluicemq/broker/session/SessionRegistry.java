@@ -224,12 +224,12 @@ public final class SessionRegistry {
     }
 
     /** Asks the named connection to close; returns false if it is not on this loop. */
-    public boolean forceClose(String name, AdminCaller actor, String reason) {
+    public boolean forceClose(String name, AdminCaller caller, String reason) {
         for (ServerSession session : sessions) {
             if (session.isConnection(name)) {
                 context.metrics.events.emit(
                         BrokerEvent.Kind.CONNECTION_FORCED, session.virtualHost(), name,
-                        actor.user().name() + " (" + actor.peer() + ") closed the connection: " + reason);
+                        caller.user().name() + " (" + caller.peer() + ") closed the connection: " + reason);
                 session.requestClose(reason);
                 return true;
             }

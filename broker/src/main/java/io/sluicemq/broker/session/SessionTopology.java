@@ -307,7 +307,7 @@ public final class SessionTopology implements TopologyOperations {
 
     @Override
     public void deleteQueue(String name, boolean ifUnused, boolean ifEmpty, Callback<Long> callback) {
-        // Without this, the owner of a temporary queue that is already gone would be refused.
+        // Without this, the owner of a temporary queue that is already deleted would be refused.
         boolean gone = host.replyRoutes().isReplyWithoutResource("", name);
         if (rejectIf(gone ? host.noQueue(name) : authorizer.deleteQueue(name), callback)) {
             return;

@@ -170,7 +170,7 @@ final class DefinitionOwner {
         }
     }
 
-    /** Carries out a change of any shard, and succeeds when the followers have applied it. */
+    /** Applies a change of any shard, and succeeds when the followers have applied it. */
     void execute(DefinitionCommand command, Callback<Long> callback) {
         Callback<Long> result =
                 Callback.of(count -> whenReplicated(() -> callback.onSuccess(count)), callback::onFailure);
@@ -203,7 +203,7 @@ final class DefinitionOwner {
     private void delete(DefinitionCommand command, Callback<Long> result) {
         String name = command.name();
         boolean isQueue = command.type() == Type.DELETE_QUEUE;
-        // The sender means a resource that is gone, and not a newer one with its name.
+        // The sender means a deleted resource, and not a newer one with its name.
         if (deleted.getOrDefault(DefinitionMapper.keyOf(command), 0L) > command.number()
                 || (isQueue ? local.partition(name) : host.table().exchange(name)) == null) {
             new CrossLoopCallback<>(host.home().loop, result)
@@ -216,7 +216,7 @@ final class DefinitionOwner {
             decided.run();
             result.onFailure(error);
         };
-        Runnable carryOut = () -> {
+        Runnable delete = () -> {
             if (isQueue) {
                 deleteQueue(command, decided, result);
             } else {
@@ -231,14 +231,14 @@ final class DefinitionOwner {
             }
         };
         if (!command.has(DefinitionCommand.CONDITIONS)) {
-            carryOut.run();
+            delete.run();
             return;
         }
         DefinitionCommand check = command.with(DefinitionCommand.CHECK);
         check(check, Callback.of(_ -> {
             ResultAggregator others = new ResultAggregator();
             queries.askAll(check, others);
-            others.report(Callback.of(_ -> carryOut.run(), refused));
+            others.report(Callback.of(_ -> delete.run(), refused));
         }, refused));
     }
 

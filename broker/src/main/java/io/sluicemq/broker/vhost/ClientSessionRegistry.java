@@ -105,7 +105,7 @@ public final class ClientSessionRegistry {
     }
 
     /** Returns whether {@link #openHere} would create a session. */
-    boolean startsAnew(Request request) {
+    boolean needsNewSession(Request request) {
         ClientSession found = find(request.clientId());
         return found == null || (found.state.user().equals(request.owner().principal().id())
                 ? found.holder == null && (request.discard() || hasLostItsQueue(found))
@@ -135,7 +135,7 @@ public final class ClientSessionRegistry {
             }
             found.successor = request;
             found.holder.takeOver().run();
-        } else if (found != null && !startsAnew(request)) {
+        } else if (found != null && !needsNewSession(request)) {
             found.holder = request;
             found.origin = ClientSession.HERE;
             update(found, found.state.with(request.expiryMillis(), 0));

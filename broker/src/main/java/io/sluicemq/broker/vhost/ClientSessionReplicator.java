@@ -218,7 +218,7 @@ public final class ClientSessionReplicator implements TopologyListener {
         };
         QueueProxy queue = host.table().queue(SessionQueues.ofClient(request.clientId()));
         if (!request.equals(claims.get(request.clientId())) || queue == null || !queue.isShared()
-                || !registry.startsAnew(request)) {
+                || !registry.needsNewSession(request)) {
             open.run();
         } else if (registry.find(request.clientId()) == null && !isSynced()
                 && !(request.discard() && request.owner().principal().id().equals(queue.ownership().user()))) {

@@ -17,7 +17,7 @@ import org.jspecify.annotations.Nullable;
  * A queue's part in the {@code ring} and {@code page} limits of the topics and exchanges whose messages it holds.
  *
  * <p>The queue pages according to the topic of its latest message with a {@code page} limit. It may use the topic's free
- * capacity, but only an equal share of the limit once it has fallen behind, so that it leaves room for the others. A
+ * capacity, but only an equal share of the limit once it has fallen behind, so that it leaves capacity to the others. A
  * queue with consumers may always use its share, so that another queue's backlog cannot slow it.
  */
 @LoopOwned

@@ -182,7 +182,7 @@ public abstract class QueueState implements QueueEntryOwner, TopicRing.Member {
     /** Called when an entry was assigned to its consumer. */
     public abstract void onDispatched(QueueEntry entry);
 
-    /** Tells the last-value index, if any, of a message that is requeued or is appended without its content. */
+    /** Notifies the last-value index, if any, of a message that is requeued or is appended without its content. */
     public abstract void onReady(int level, long sequence);
 
     /** Called when a message with an expiry time has become resident again. */

@@ -45,7 +45,7 @@ final class FailoverRegistry {
     /** Closes the client's connections to other shards, and runs {@code done} on the loop once they are released. */
     void evictElsewhere(Key key, Loop loop, Runnable done) {
         byte[] body = String.join("\0", key.virtualHost(), key.user(), key.connectionId()).getBytes(UTF_8);
-        shards.tellAll(SERVICE, body, () -> loop.execute(done));
+        shards.broadcast(SERVICE, body, () -> loop.execute(done));
     }
 
     private CompletableFuture<byte[]> evict(String[] fields) {
