@@ -104,7 +104,7 @@ public final class QueueSettings {
         this.autoDeleteMillis = deletable ? rule.find(AUTO_DELETE_DELAY).map(Duration::toMillis).orElse(0L) : 0;
     }
 
-    /** Whether the queue was created without a declaration. Replies stay private, and links keep their messages. */
+    /** Whether the queue is auto-created or a subscription. Replies stay private, and links keep their messages. */
     private static boolean isCreatedByUse(QueueSpec queue) {
         return (Boolean.TRUE.equals(queue.arguments().get(QueueSpec.AUTO_CREATED))
                 || queue.routingType() == RoutingType.MULTICAST)

@@ -257,9 +257,10 @@ class ServerConfigTest {
                 """);
 
         assertThat(config.addressSettings().ruleOf("invoices").deadLetterSettings())
-                .isEqualTo(new DeadLetterSettings(10, "DLQ", "EXPIRED"));
+                .isEqualTo(new DeadLetterSettings(10, "DLQ", "EXPIRED", RedeliveryBackoff.UNSET));
         assertThat(config.addressSettings().ruleOf("orders").deadLetterSettings())
-                .isEqualTo(new DeadLetterSettings(DeadLetterSettings.UNLIMITED, null, "EXPIRED"));
+                .isEqualTo(
+                        new DeadLetterSettings(DeadLetterSettings.UNLIMITED, null, "EXPIRED", RedeliveryBackoff.UNSET));
     }
 
     @Test

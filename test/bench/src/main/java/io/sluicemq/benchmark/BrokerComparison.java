@@ -209,7 +209,8 @@ public final class BrokerComparison implements Callable<Integer> {
         checkRange("--round-trip", roundTripMillis, 0, 200);
         if ((names.contains(BASELINE) || names.contains(BASELINE_CLUSTER)) != (baseline != null)) {
             throw new ParameterException(
-                    spec.commandLine(), "--baseline and the peer " + BASELINE + " or " + BASELINE_CLUSTER + " need each other");
+                    spec.commandLine(),
+                    "--baseline and the peer " + BASELINE + " or " + BASELINE_CLUSTER + " need each other");
         }
         if (roundTripMillis > 0 && !List.of(SluiceMqClusterTarget.NAME, BASELINE_CLUSTER).containsAll(names)) {
             throw new ParameterException(spec.commandLine(), "--round-trip applies only to clusters of SluiceMQ");

@@ -87,7 +87,8 @@ final class ComparisonReportDirectory {
         List<String> lines = new ArrayList<>();
         lines.add(row("Broker", metrics.stream().map(ComparisonMetric::heading)));
         lines.add(row("---", metrics.stream().map(_ -> "---:")));
-        results.forEach(result -> lines.add(row(result.peer(), metrics.stream().map(each -> each.formatWithRange(result)))));
+        results.forEach(
+                result -> lines.add(row(result.peer(), metrics.stream().map(each -> each.formatWithRange(result)))));
         return String.join("\n", lines);
     }
 

@@ -31,7 +31,8 @@ public final class ManualLoop implements Loop {
     ManualLoop(ManualLoopGroup loops, int index) {
         this.loops = loops;
         this.index = index;
-        this.iteration = new DeferredLoopWork(this, () -> endRequested = true, loops.failures()::runGuarded, DeferredLoopWork.BatchSender.QUEUED);
+        this.iteration = new DeferredLoopWork(this, () -> endRequested = true, loops.failures()::runGuarded,
+                DeferredLoopWork.BatchSender.QUEUED);
     }
 
     public static ManualLoop single() {

@@ -14,7 +14,8 @@ public final class ThreadLoop implements Loop {
     private final Thread thread;
     private final TaskFailureHandler failures = new TaskFailureHandler();
     private final LinkedBlockingQueue<Runnable> tasks = new LinkedBlockingQueue<>();
-    private final DeferredLoopWork iteration = new DeferredLoopWork(this, () -> {}, failures::runGuarded, DeferredLoopWork.BatchSender.QUEUED);
+    private final DeferredLoopWork iteration =
+            new DeferredLoopWork(this, () -> {}, failures::runGuarded, DeferredLoopWork.BatchSender.QUEUED);
 
     public ThreadLoop(int index) {
         this.index = index;
