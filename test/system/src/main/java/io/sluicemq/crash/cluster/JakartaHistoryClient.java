@@ -25,18 +25,19 @@ final class JakartaHistoryClient implements HistoryClient {
                 new JmsConnectionFactory("amqp://127.0.0.1:" + port + "?jms.closeTimeout=1000"), queue);
     }
 
+    /** If a node closes a new connection, the client waits for the topology until its timeout, by default for 30 s. */
     static HistoryClient core(int port, String queue) throws JMSException, ReflectiveOperationException {
-        return load("org.apache.activemq.artemis.jms.client.ActiveMQConnectionFactory", port, queue);
+        return load("org.apache.activemq.artemis.jms.client.ActiveMQConnectionFactory",
+                "tcp://127.0.0.1:" + port + "?callTimeout=10000", queue);
     }
 
     static HistoryClient openWire(int port, String queue) throws JMSException, ReflectiveOperationException {
-        return load("org.apache.activemq.ActiveMQConnectionFactory", port, queue);
+        return load("org.apache.activemq.ActiveMQConnectionFactory", "tcp://127.0.0.1:" + port, queue);
     }
 
-    private static HistoryClient load(String factoryClass, int port, String queue)
+    private static HistoryClient load(String factoryClass, String url, String queue)
             throws JMSException, ReflectiveOperationException {
-        Object factory =
-                Class.forName(factoryClass).getConstructor(String.class).newInstance("tcp://127.0.0.1:" + port);
+        Object factory = Class.forName(factoryClass).getConstructor(String.class).newInstance(url);
         return new JakartaHistoryClient((ConnectionFactory) factory, queue);
     }
 

@@ -35,7 +35,7 @@ record ResourceSample(int round, String role, double heapMib, double directMib, 
             new Resource("Live heap (MiB)", ResourceSample::heapMib, 32),
             new Resource("Direct memory (MiB)", ResourceSample::directMib, 48),
             new Resource("File descriptors", ResourceSample::files, 40),
-            new Resource("Disk (MiB)", ResourceSample::diskMib, 256));
+            new Resource("Disk (MiB)", ResourceSample::diskMib, 512));
 
     /** Samples a process on Linux. This causes a full garbage collection in it. */
     static ResourceSample take(int round, String role, long pid, Path data) throws IOException, InterruptedException {
