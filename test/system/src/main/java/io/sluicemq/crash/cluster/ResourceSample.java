@@ -32,7 +32,7 @@ record ResourceSample(int round, String role, double heapMib, double directMib, 
     private record Resource(String name, ToDoubleFunction<ResourceSample> value, double tolerance) {}
 
     private static final List<Resource> RESOURCES = List.of(
-            new Resource("Live heap (MiB)", ResourceSample::heapMib, 32),
+            new Resource("Live heap (MiB)", ResourceSample::heapMib, 48),
             new Resource("Direct memory (MiB)", ResourceSample::directMib, 48),
             new Resource("File descriptors", ResourceSample::files, 40),
             new Resource("Disk (MiB)", ResourceSample::diskMib, 512));

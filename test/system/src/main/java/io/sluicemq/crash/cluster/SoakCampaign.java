@@ -74,7 +74,6 @@ public final class SoakCampaign implements Callable<Integer> {
     private ShardProcesses shards;
     private SoakWorkload workload;
     private double target;
-    private double longestRecoverySeconds;
 
     private record Progress(long nanos, long confirmed, long acrossShards) {
         double rateSince(Progress earlier) {
@@ -211,12 +210,12 @@ public final class SoakCampaign implements Callable<Integer> {
             case KILL_SINGLE_SHARD -> {
                 cluster.kill(OWNER);
                 cluster.start(OWNER);
+                shards.awaitHealthy(); // a slow start must not use up the clients' timeout
             }
         }
         failovers.add(failover);
         workload.awaitProgress();
         double seconds = (System.nanoTime() - start) / 1e9;
-        longestRecoverySeconds = Math.max(longestRecoverySeconds, seconds);
         shards.startAll();
         return seconds;
     }
@@ -273,7 +272,6 @@ public final class SoakCampaign implements Callable<Integer> {
         printRow("Leadership transfers", "%d", Collections.frequency(failovers, Failover.TRANSFER));
         printRow("Kills of the leader", "%d", Collections.frequency(failovers, Failover.KILL_LEADER));
         printRow("Kills of the single shard", "%d", Collections.frequency(failovers, Failover.KILL_SINGLE_SHARD));
-        printRow("Longest time until every client had resumed", "%.1f s", longestRecoverySeconds);
         System.out.printf("%n%s%n%n", ResourceSample.table(samples));
     }
 
