@@ -171,6 +171,11 @@ public final class BlockedRequest implements CapacityRequest.Requester {
         return request.alwaysBlocks();
     }
 
+    @Override
+    public boolean isShard() {
+        return admission.client().isShard();
+    }
+
     /** Called when one account granted capacity but {@code full} has none. */
     void onUnusableGrant(CapacityAccount full) {
         if (++unusableGrants < MAX_UNUSABLE_GRANTS) {

@@ -62,6 +62,7 @@ public final class BlockedProducerGate {
     private boolean logScheduled;
     private boolean awaitingResume;
     private BooleanSupplier drained = () -> true;
+    private BooleanSupplier starved = () -> false;
     private LongPredicate deadlockBreaker = bytes -> false;
     private Runnable recallAction = () -> {};
     private Listener listener = Listener.NONE;
@@ -75,6 +76,11 @@ public final class BlockedProducerGate {
     /** @param condition whether consumers have no messages left to receive */
     public void setDrainedCondition(BooleanSupplier condition) {
         drained = condition;
+    }
+
+    /** @param condition whether consumers have capacity, but can receive none of the stored messages */
+    public void setStarvedCondition(BooleanSupplier condition) {
+        starved = condition;
     }
 
     /**
@@ -213,10 +219,31 @@ public final class BlockedProducerGate {
         }
         serving = true;
         try {
-            serveAll();
+            do {
+                serveAll();
+            } while (overdrawForShard());
         } finally {
             serving = false;
         }
+    }
+
+    /**
+     * Lets one message from another shard exceed the limit. Otherwise two partitions that are full of messages for each
+     * other's consumers would wait forever. Returns whether it granted a request.
+     */
+    private boolean overdrawForShard() {
+        if (producers.isEmpty() || account.isExceeded() || !starved.getAsBoolean()) {
+            return false;
+        }
+        for (CapacityRequest each : producers) {
+            if (each.requester().isShard()) {
+                producers.remove(each);
+                account.overdraw(each.minBytes(), each.minMessages());
+                grant(each, each.minBytes(), each.minMessages());
+                return true;
+            }
+        }
+        return false;
     }
 
     private void serveAll() {

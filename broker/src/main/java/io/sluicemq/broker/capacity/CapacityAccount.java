@@ -22,7 +22,7 @@ import org.jspecify.annotations.Nullable;
  * reserved before a message is admitted; releasing it wakes the producers blocked at the {@link BlockedProducerGate}.
  *
  * <p>Any event loop may reserve, release and read. Only the home loop changes limits and uses the gate. Invariant:
- * stored plus reserved usage never exceeds a limit, unless the limit was lowered.
+ * stored plus reserved usage never exceeds a limit, unless the limit was lowered or overdrawn.
  */
 public final class CapacityAccount {
 

@@ -82,6 +82,13 @@ public final class DemandTracker {
     DemandTracker(QueueState queue, Runnable onPollEnded) {
         this.queue = queue;
         this.onPollEnded = onPollEnded;
+        queue.account().gate().setStarvedCondition(this::isStarved);
+    }
+
+    /** Returns whether consumers could take a message from another broker, but none of the ready ones. */
+    private boolean isStarved() {
+        return queue.ready.size() > 0 && !queue.collectsBacklog() && watches.stream().anyMatch(
+                each -> each.reported instanceof QueueDemand now && now.freeCredit() > 0 && now.ready() == 0);
     }
 
     public void add(Watcher watcher) {
@@ -145,6 +152,9 @@ public final class DemandTracker {
                     watch.watcher.report(now);
                 }
             }
+        }
+        if (queue.account().hasWaiters() && isStarved()) {
+            queue.account().gate().scheduleGrants();
         }
     }
 
@@ -213,9 +223,9 @@ public final class DemandTracker {
                 upstreams);
     }
 
-    /** Returns an upper bound of the ready messages that match a consumer. */
+    /** Returns an upper bound of the ready messages that match a consumer and whose group it may receive. */
     private long unexamined(QueueConsumer consumer) {
-        if (!consumer.filters()) {
+        if (!consumer.filters() && !queue.groups.anyReady()) {
             return queue.ready.size();
         }
         long count = 0;

@@ -46,6 +46,9 @@ class PartitionedQueueTest {
 
     private static final String SETTINGS = """
             limits: {max-message-size: 3MiB}
+            address-settings:
+              - {match: "full.block", max-size-messages: 10, address-full-policy: block}
+              - {match: "full.fail", max-size-messages: 10, address-full-policy: fail}
             topics:
               - key: slow
                 slow-consumer: {message-count: 20, check-period: 100ms, policy: {name: delete}}
@@ -147,6 +150,25 @@ class PartitionedQueueTest {
             assertThat(receive(low, 10)).isEqualTo(range(0, 10));
             assertThat(receive(local.createConsumer(local.createQueue("selected")), 80)).isEqualTo(range(10, 90));
             local.commit();
+        }
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"full.block", "full.fail"})
+    void shouldExchangeTheMessagesOfTwoFullPartitions(String queue) throws Exception {
+        try (Connection a = connect(Client.ACTIVEMQ, "a"); Connection b = connect(Client.ACTIVEMQ, "b")) {
+            Session first = a.createSession(Session.SESSION_TRANSACTED);
+            Session second = b.createSession(Session.SESSION_TRANSACTED);
+            send(first, first.createQueue(queue), 0, 10);
+            send(second, second.createQueue(queue), 10, 20);
+
+            MessageConsumer high = a.createSession(false, Session.AUTO_ACKNOWLEDGE)
+                    .createConsumer(first.createQueue(queue), "number >= 10");
+            MessageConsumer low = b.createSession(false, Session.AUTO_ACKNOWLEDGE)
+                    .createConsumer(second.createQueue(queue), "number < 10");
+
+            assertThat(receive(high, 10)).isEqualTo(range(10, 20));
+            assertThat(receive(low, 10)).isEqualTo(range(0, 10));
         }
     }
 
