@@ -1,7 +1,5 @@
 package io.sluicemq.broker.admission;
 
-import static java.util.Objects.requireNonNull;
-
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.admin.Counter;
 import io.sluicemq.api.message.ConnectionIdentity;
@@ -23,6 +21,7 @@ import java.util.Collection;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -96,10 +95,10 @@ public final class AdmissionController {
         return waitQueues.isEmpty();
     }
 
-    /** Whether an earlier request with the same key is blocked on one of the targets. */
-    public boolean mustFollow(Object key, QueueProxy[] targets) {
+    /** Whether an earlier request with the same key is blocked on one of a message's queues. */
+    public boolean mustFollow(Object key, RoutingResult route, Message message) {
         ProducerWaitQueue queue = waitQueues.get(key);
-        return queue != null && queue.covers(targets);
+        return queue != null && queue.covers(RoutingResult.orderKeys(route.targets(), message));
     }
 
     /** Submits a request. Requests with the same {@code key} stay in order per target queue. */
@@ -110,8 +109,8 @@ public final class AdmissionController {
     /** Submits a request whose block timeout started at {@code sinceNanos}. */
     public void submit(AdmissionRequest request, Object key, long sinceNanos) {
         request.markSubmitted(nextSequence++, sinceNanos);
-        if (!waitQueues.isEmpty() && mustFollow(key, request.targets())) {
-            ProducerWaitQueue queue = requireNonNull(waitQueues.get(key));
+        if (!waitQueues.isEmpty() && waitQueues.get(key) instanceof ProducerWaitQueue queue
+                && queue.covers(request.orderKeys())) {
             BlockedRequest blocked = new BlockedRequest(this, queue, key, request);
             queue.add(blocked);
             blocked.block(queue.first(blocked).account());
@@ -155,7 +154,6 @@ public final class AdmissionController {
             if (!next.mayRetry()) {
                 continue; // its session closed while earlier requests were admitted
             }
-            ProducerWaitQueue waitQueue = next.waitQueue();
             AdmissionRequest request = next.request();
             QueueProxy[] targets = request.targets();
             fanOut += targets.length - 1;
@@ -164,10 +162,10 @@ public final class AdmissionController {
             CapacityAccount full = tryAdmit(request, pool);
             next.admitting(false);
             if (full == null) {
-                unblock(next, targets, ready);
+                unblock(next, ready);
             } else {
                 if (targets != request.targets()) {
-                    waitQueue.dequeue(next, removedTargets(targets, request.targets()), ready);
+                    dequeueDropped(next, ready);
                 }
                 if (next == first && pool != null) {
                     next.onUnusableGrant(full);
@@ -181,10 +179,10 @@ public final class AdmissionController {
         }
     }
 
-    private void unblock(BlockedRequest blocked, QueueProxy[] targets, ArrayDeque<BlockedRequest> ready) {
+    private void unblock(BlockedRequest blocked, ArrayDeque<BlockedRequest> ready) {
         ProducerWaitQueue waitQueue = blocked.waitQueue();
         if (waitQueue.requests().contains(blocked)) { // false if the session closed during admission
-            waitQueue.dequeue(blocked, targets, ready);
+            waitQueue.dequeue(blocked, blocked.orderKeys, ready);
             waitQueue.remove(blocked);
             if (waitQueue.isEmpty()) {
                 waitQueues.remove(blocked.key());
@@ -201,15 +199,18 @@ public final class AdmissionController {
         }
     }
 
-    private static QueueProxy[] removedTargets(QueueProxy[] before, QueueProxy[] after) {
-        List<QueueProxy> kept = List.of(after);
-        return Arrays.stream(before).filter(target -> !kept.contains(target)).toArray(QueueProxy[]::new);
+    /** Gives up the request's place at the queues that the drop policy has removed from it. */
+    private static void dequeueDropped(BlockedRequest blocked, ArrayDeque<BlockedRequest> ready) {
+        List<QueueProxy> targets = List.of(blocked.request().targets());
+        Predicate<Object> dropped = key -> key instanceof QueueProxy queue && !targets.contains(queue);
+        blocked.waitQueue().dequeue(blocked, Arrays.stream(blocked.orderKeys).filter(dropped).toArray(), ready);
+        blocked.orderKeys = Arrays.stream(blocked.orderKeys).filter(dropped.negate()).toArray();
     }
 
     void onBlockTimeout(BlockedRequest expired) {
         CapacityAccount account = expired.account();
         ArrayDeque<BlockedRequest> ready = new ArrayDeque<>();
-        unblock(expired, expired.request().targets(), ready);
+        unblock(expired, ready);
         expired.request().onBlockTimeout(account);
         ready.forEach(next -> retry(next, null));
     }
@@ -278,7 +279,7 @@ public final class AdmissionController {
 
     private void reject(BlockedRequest blocked, BrokerError error) {
         ArrayDeque<BlockedRequest> ready = new ArrayDeque<>();
-        unblock(blocked, blocked.request().targets(), ready);
+        unblock(blocked, ready);
         blocked.request().onRejected(error);
         ready.forEach(next -> retry(next, null));
     }
@@ -303,14 +304,14 @@ public final class AdmissionController {
     /** Removes and returns the blocked requests with this key, without completing them. */
     List<AdmissionRequest> withdraw(Object key) {
         List<BlockedRequest> all = List.copyOf(blockedRequests(key));
-        all.forEach(blocked -> unblock(blocked, blocked.request().targets(), new ArrayDeque<>()));
+        all.forEach(blocked -> unblock(blocked, new ArrayDeque<>()));
         return all.stream().map(BlockedRequest::request).toList();
     }
 
     public void cancel(Object key) {
         for (BlockedRequest blocked : List.copyOf(blockedRequests(key))) {
             ArrayDeque<BlockedRequest> ready = new ArrayDeque<>();
-            unblock(blocked, blocked.request().targets(), ready);
+            unblock(blocked, ready);
             blocked.request().onCancelled();
             ready.forEach(next -> retry(next, null));
         }

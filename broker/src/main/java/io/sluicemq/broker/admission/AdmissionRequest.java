@@ -40,6 +40,11 @@ public abstract class AdmissionRequest {
         return targets;
     }
 
+    /** Requests of one producer that share one of these keys are admitted in order. */
+    protected Object[] orderKeys() {
+        return targets;
+    }
+
     protected abstract long bytes(int target);
 
     protected abstract long messages(int target);

@@ -8,6 +8,7 @@ import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.capacity.CapacityAccount;
 import io.sluicemq.broker.capacity.ExchangeUsageCharge;
 import io.sluicemq.broker.eventloop.QueueProxy;
+import io.sluicemq.broker.eventloop.RoutingResult;
 import io.sluicemq.broker.metrics.LoopCounters;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
@@ -36,6 +37,11 @@ public abstract class MessageAdmissionRequest extends AdmissionRequest {
     @Override
     protected List<Message> routedMessages() {
         return List.of(message);
+    }
+
+    @Override
+    protected Object[] orderKeys() {
+        return RoutingResult.orderKeys(targets(), message);
     }
 
     /** Attaches the exchange charge to the message and returns which targets have capacity reserved. */

@@ -39,7 +39,8 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Tells the other shards which messages the local queues of a virtual host need, and which of them are full. Equal
- * bindings of several queues are announced once. Owned by the host's home loop.
+ * bindings of several queues are announced once for routing, and once per queue for the order of blocked publishes.
+ * Owned by the host's home loop.
  *
  * <p>The changes are topology records, sent in batches. A peer has at most one unacknowledged batch, and changes that
  * cancel each other out in the meantime are never sent, so a peer that hangs costs no more than the bindings.
@@ -49,6 +50,9 @@ final class BindingAnnouncer implements TopologyListener {
 
     /** The destination of an announced binding, unless it leads to the gate of a full account. */
     static final String LINK_QUEUE = "";
+
+    /** Followed by a queue's name, the destination of a binding that only says which messages may reach that queue. */
+    static final String SUBSCRIBER = ".queue.";
 
     // The arguments of an announced gate.
     static final String REASON = "reason";
@@ -124,31 +128,34 @@ final class BindingAnnouncer implements TopologyListener {
     @Override
     public void onQueueAdded(QueueProxy queue) {
         if (nameOf(queue) instanceof Binding name) {
-            count(name, queue.spec().name(), true);
+            count(name, queue.spec().name(), host.table(), true);
         }
     }
 
     @Override
     public void onQueueRemoved(QueueProxy queue) {
         if (nameOf(queue) instanceof Binding name) {
-            count(name, queue.spec().name(), false);
+            count(name, queue.spec().name(), host.table(), false);
         }
     }
 
     @Override
     public void onBindingChanged(Binding binding, RoutingTable<QueueProxy> table, boolean exists) {
         if (crosses(binding, table)) {
-            count(announced(binding, table), binding.destination(), exists);
+            count(announced(binding, table), binding.destination(), table, exists);
         }
     }
 
-    private void count(Binding binding, String queue, boolean added) {
-        int count = counts.merge(binding, added ? 1 : -1, Integer::sum);
-        counts.remove(binding, 0);
-        for (Peer peer : peers) {
-            if (count == (added ? 1 : 0)) {
-                peer.change(binding, LINK_QUEUE, added);
+    private void count(Binding binding, String queue, RoutingTable<QueueProxy> table, boolean added) {
+        ExchangeType type = table.typeOf(binding);
+        String pattern = type == ExchangeType.TOPIC || type == ExchangeType.DIRECT ? binding.routingKey() : "#";
+        for (Binding each : List.of(Binding.toQueue(binding.source(), SUBSCRIBER + queue, pattern), binding)) {
+            if (counts.merge(each, added ? 1 : -1, Integer::sum) == (added ? 1 : 0)) {
+                peers.forEach(peer -> peer.change(each, each.destination(), added));
             }
+            counts.remove(each, 0);
+        }
+        for (Peer peer : peers) {
             peer.gates.forEach((account, id) -> {
                 if (account.kind() == CapacityAccount.Kind.QUEUE
                         ? account.name().equals(queue)
@@ -179,7 +186,7 @@ final class BindingAnnouncer implements TopologyListener {
                     .flatMap(exchange -> requireNonNull(exchange).bindings().stream())
                     .filter(each -> each.kind() == Binding.Kind.EXCHANGE || crosses(each, host.table()))
                     .map(each -> announced(each, host.table()));
-            case VIRTUAL_HOST -> counts.keySet().stream();
+            case VIRTUAL_HOST -> counts.keySet().stream().filter(each -> each.destination().equals(LINK_QUEUE));
         };
     }
 
@@ -213,11 +220,11 @@ final class BindingAnnouncer implements TopologyListener {
         void open() {
             if (peers.isEmpty()) {
                 host.topologyListeners().add(BindingAnnouncer.this);
-                localQueues().flatMap(BindingAnnouncer.this::bindingsOf)
-                        .forEach(each -> counts.merge(each, 1, Integer::sum));
+                localQueues().forEach(queue -> bindingsOf(queue)
+                        .forEach(each -> count(each, queue.spec().name(), host.table(), true)));
             }
             peers.add(this);
-            counts.keySet().forEach(each -> change(each, LINK_QUEUE, true));
+            counts.keySet().forEach(each -> change(each, each.destination(), true));
         }
 
         void close() {

@@ -13,13 +13,19 @@ import io.sluicemq.api.topology.ServiceNames;
 import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
+import io.sluicemq.base.SnapshotRef;
 import io.sluicemq.broker.eventloop.CrossLoopCallback;
 import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.journal.TopologyRecord;
+import io.sluicemq.broker.memory.Budget;
 import io.sluicemq.broker.queue.options.BridgeQueueFilter;
 import io.sluicemq.broker.queue.options.QueueOptions;
 import io.sluicemq.broker.routing.Binding;
+import io.sluicemq.broker.routing.ExchangeType;
+import io.sluicemq.broker.routing.HeapSizeEstimator;
+import io.sluicemq.broker.routing.MessageRouter;
 import io.sluicemq.broker.routing.RoutingArguments;
+import io.sluicemq.broker.routing.SubscriberIndex;
 import io.sluicemq.broker.settings.AddressFullPolicy;
 import io.sluicemq.broker.settings.AddressLimits;
 import io.sluicemq.broker.settings.SessionQueues;
@@ -52,6 +58,9 @@ final class BindingMirror implements TopologyListener, BridgeQueueFilter.Rule {
     private final Map<String, Set<Binding>> wanted = new LinkedHashMap<>();
     /** The names that each queue stands for in the default exchange. */
     private final Map<QueueProxy, Set<String>> names = new HashMap<>();
+    private final SnapshotRef<SubscriberIndex> subscribers = new SnapshotRef<>(SubscriberIndex.EMPTY);
+    /** The topology memory that {@link #subscribers} uses. */
+    private long subscriberBytes;
     private boolean closed;
 
     /** @param onRetained runs when the queue of retained messages exists */
@@ -83,6 +92,7 @@ final class BindingMirror implements TopologyListener, BridgeQueueFilter.Rule {
     /** The queues are exclusive, so they end with the session. */
     void close() {
         closed = true;
+        chargeSubscribers(-subscriberBytes);
         host.topologyListeners().remove(this);
         List.copyOf(names.keySet()).forEach(this::onQueueRemoved);
     }
@@ -144,7 +154,23 @@ final class BindingMirror implements TopologyListener, BridgeQueueFilter.Rule {
         }
     }
 
+    /** Ignores the limit, because a missing subscriber would lose its order. The peer's own limit bounds them. */
+    private void chargeSubscribers(long deltaBytes) {
+        subscriberBytes += deltaBytes;
+        if (deltaBytes > 0) {
+            host.shares().of(Budget.TOPOLOGY).acquire(deltaBytes);
+        } else {
+            host.shares().of(Budget.TOPOLOGY).release(-deltaBytes);
+        }
+    }
+
     private void apply(TopologyRecord.Bound bound, boolean added) {
+        if (bound.destination().startsWith(BindingAnnouncer.SUBSCRIBER)) {
+            Binding entry = Binding.toQueue(bound.source(), spec.queue() + bound.destination(), bound.routingKey());
+            subscribers.publish(subscribers.get().with(entry, added));
+            chargeSubscribers((added ? 1 : -1) * HeapSizeEstimator.ofBinding(entry, ExchangeType.TOPIC));
+            return;
+        }
         boolean toGate = !bound.destination().equals(BindingAnnouncer.LINK_QUEUE);
         Binding binding = Binding.toQueue(
                 bound.source(), toGate ? gateName(bound.destination()) : spec.queue(), bound.routingKey(),
@@ -212,6 +238,16 @@ final class BindingMirror implements TopologyListener, BridgeQueueFilter.Rule {
                 message.exchange().isEmpty() ? message.extraKeys() : List.<String>of())
                 .flatMap(List::stream)
                 .toList();
+    }
+
+    /** The address counts as well, for a queue that is bound while a publish is blocked. */
+    @Override
+    public Set<String> orderKeys(Message message) {
+        Set<String> keys = subscribers.get().find(
+                MessageRouter.trace(host.table(), host.rules(), message, true),
+                Stream.concat(message.extraKeys().stream(), message.hiddenKeys().stream()).toList());
+        keys.add(spec.queue() + " " + message.exchange() + " " + message.routingKey());
+        return keys;
     }
 
     @Override

@@ -9,6 +9,7 @@ import io.sluicemq.broker.routing.Address;
 import io.sluicemq.broker.routing.BindingFilter;
 import io.sluicemq.broker.routing.TargetQueueSet;
 import java.util.Arrays;
+import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
@@ -163,6 +164,23 @@ public record RoutingResult(QueueProxy[] targets, long[] journaledIds, boolean i
         MessageFilter filter = queue.queue().options().filter();
         return filter == null || filter.cost(message) > MessageFilter.MAX_COST / targets.length
                 || filter.matches(message);
+    }
+
+    /**
+     * Returns the keys under which a producer's blocked publishes stay in order. They are the targets, except that the
+     * link queue of a shard is replaced by the queues there, so that a full one does not delay the others.
+     */
+    public static Object[] orderKeys(QueueProxy[] targets, Message message) {
+        Set<Object> keys = null;
+        for (QueueProxy target : targets) {
+            if (target.queue().options().filter() instanceof BridgeQueueFilter link
+                    && link.orderKeys(message) instanceof Set<String> remote && !remote.isEmpty()) {
+                keys = keys == null ? new LinkedHashSet<>(List.of(targets)) : keys;
+                keys.remove(target);
+                keys.addAll(remote);
+            }
+        }
+        return keys == null ? targets : keys.toArray();
     }
 
     /** Returns the number of binding filters that this route retains. */

@@ -60,7 +60,7 @@ final class PublishHandler {
     void publish(Message message, RoutingResult route, @Nullable MulticastAccounts exchange,
             @Nullable Completion completion, @Nullable Producer producer, boolean maySpool) {
         if (producer != null && producer.parkedMessages() > 0 && maySpool
-                && rejectExcess(route, completion, producer)) {
+                && rejectExcess(message, route, completion, producer)) {
             return;
         }
         RoutingResult deferred = admission.divert(message, route, exchange);
@@ -75,7 +75,7 @@ final class PublishHandler {
                 && (spool.mustTake(producer, route, message)
                         || (deferred != null && spool.shouldTake(producer, message)))) {
             spool.add(message, route, exchange, completion, producer, context.loop.nanoTime());
-        } else if (deferred != null && !admission.mustFollow(producer == null ? this : producer, route.targets())) {
+        } else if (deferred != null && !admission.mustFollow(producer == null ? this : producer, route, message)) {
             admit(message, deferred, null, completion, producer, null, false);
         } else {
             admit(message, route, exchange, completion, producer, null, maySpool);
@@ -83,9 +83,10 @@ final class PublishHandler {
     }
 
     /** A producer's first blocked publish for a queue always waits, so one that waits for each confirm never fails. */
-    private boolean rejectExcess(RoutingResult route, @Nullable Completion completion, Producer producer) {
+    private boolean rejectExcess(
+            Message message, RoutingResult route, @Nullable Completion completion, Producer producer) {
         if (!producer.exceedsParkingLimit()
-                || !(spool.covers(producer, route) || admission.mustFollow(producer, route.targets()))
+                || !(spool.covers(producer, route, message) || admission.mustFollow(producer, route, message))
                 || route.queues().stream().anyMatch(PublishHandler::prefersPause)
                 || !(producer.refuseParking() instanceof BrokerError error)) {
             return false;
@@ -113,7 +114,7 @@ final class PublishHandler {
             spool.add(message, route, exchange, completion, producer, blockedSinceNanos(credit));
             return;
         }
-        if (!admission.isIdle() && admission.mustFollow(producer, route.targets())) {
+        if (!admission.isIdle() && admission.mustFollow(producer, route, message)) {
             credit.spendBlocked();
         } else if (exchange != null && !exchange.copies().isEmpty()) {
             credit.spendUnreserved(); // credit covers one topic
@@ -137,7 +138,7 @@ final class PublishHandler {
             boolean maySpool) {
         Object key = producer == null ? this : producer;
         boolean limited = exchange != null || route.isLimited();
-        if (!limited && (admission.isIdle() || !admission.mustFollow(key, route.targets()))) {
+        if (!limited && (admission.isIdle() || !admission.mustFollow(key, route, message))) {
             proceed(message, route, null, completion, producer);
             return;
         }

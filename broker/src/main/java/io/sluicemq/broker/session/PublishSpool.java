@@ -19,7 +19,6 @@ import io.sluicemq.broker.admission.PublishDeferrer;
 import io.sluicemq.broker.admission.RouteProbe;
 import io.sluicemq.broker.capacity.CapacityAccount;
 import io.sluicemq.broker.eventloop.LoopContext;
-import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.eventloop.RoutingResult;
 import io.sluicemq.broker.journal.BrokerJournal;
 import io.sluicemq.broker.journal.MalformedRecordException;
@@ -29,7 +28,7 @@ import io.sluicemq.store.disk.RecordVersion;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Arrays;
-import java.util.IdentityHashMap;
+import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
 import java.util.List;
@@ -99,15 +98,19 @@ final class PublishSpool {
 
     /** Whether a publish must follow a spooled one, or wait here for an alarm to clear. */
     boolean mustTake(Producer producer, RoutingResult route, Message message) {
-        return covers(producer, route) || (context.alarms.isActive() && route.size() > 0 && producer.waitsForAlarms()
-                && session.alarm().reason(route, message.durable()) != null
-                && (hasCapacity(0) || (session.acceptDuringAlarm(false) && producer.sharesConnection())));
+        return covers(producer, route, message)
+                || (context.alarms.isActive() && route.size() > 0 && producer.waitsForAlarms()
+                        && session.alarm().reason(route, message.durable()) != null
+                        && (hasCapacity(0) || (session.acceptDuringAlarm(false) && producer.sharesConnection())));
     }
 
     /** Whether the producer has a publish for one of the route's queues here. */
-    boolean covers(Producer producer, RoutingResult route) {
-        return !lanes.isEmpty()
-                && lanes.getOrDefault(producer, List.of()).stream().anyMatch(lane -> lane.covers(route));
+    boolean covers(Producer producer, RoutingResult route, Message message) {
+        if (lanes.isEmpty() || !(lanes.get(producer) instanceof List<Lane> own)) {
+            return false;
+        }
+        Object[] keys = RoutingResult.orderKeys(route.targets(), message);
+        return own.stream().anyMatch(lane -> lane.covers(keys));
     }
 
     /** Whether a publish must be accounted for here if it blocks. */
@@ -124,12 +127,14 @@ final class PublishSpool {
     /** Takes a publish, which is stored at once if nothing blocks it. */
     void add(Message message, RoutingResult route, @Nullable MulticastAccounts exchange,
             @Nullable Completion completion, Producer producer, long sinceNanos) {
-        Lane lane = laneFor(producer, route);
+        Object[] keys = RoutingResult.orderKeys(route.targets(), message);
+        Lane lane = laneFor(producer, keys);
         int overheadBytes = ENTRY_BYTES + (lane.latest == null ? LANE_BYTES : 0);
-        if (lane.latest == null || !lane.latest.matches(message, route, exchange)) {
+        if (lane.latest == null || !lane.latest.matches(message, route, exchange)
+                || !Arrays.equals(lane.latest.orderKeys, keys)) {
             Message address = RouteProbe.of(message.exchange(), message.routingKey()).scope(message.scope());
-            lane.latest = new Destination(route, exchange, address);
-            overheadBytes += DESTINATION_BYTES + address.routingKey().length() + TARGET_BYTES * route.size();
+            lane.latest = new Destination(route, exchange, address, keys);
+            overheadBytes += DESTINATION_BYTES + address.routingKey().length() + TARGET_BYTES * keys.length;
         }
         Entry entry = new Entry(lane.latest, message, completion, sinceNanos, overheadBytes);
         if (completion != null) {
@@ -143,9 +148,9 @@ final class PublishSpool {
         }
     }
 
-    private Lane laneFor(Producer producer, RoutingResult route) {
+    private Lane laneFor(Producer producer, Object[] orderKeys) {
         List<Lane> all = lanes.computeIfAbsent(producer, _ -> new ArrayList<>(1));
-        List<Lane> covering = all.stream().filter(lane -> lane.covers(route)).toList();
+        List<Lane> covering = all.stream().filter(lane -> lane.covers(orderKeys)).toList();
         if (covering.isEmpty()) {
             all.add(new Lane(producer));
             return all.getLast();
@@ -288,7 +293,8 @@ final class PublishSpool {
     }
 
     /** The state that consecutive publishes share. */
-    private record Destination(RoutingResult route, @Nullable MulticastAccounts exchange, Message address) {
+    private record Destination(
+            RoutingResult route, @Nullable MulticastAccounts exchange, Message address, Object[] orderKeys) {
 
         boolean matches(Message message, RoutingResult other, @Nullable MulticastAccounts accounts) {
             return Arrays.equals(route.targets(), other.targets()) && Objects.equals(exchange, accounts)
@@ -329,8 +335,8 @@ final class PublishSpool {
 
     private final class Lane {
         final Producer producer;
-        /** The number of publishes for each queue. */
-        final Map<QueueProxy, Integer> targets = new IdentityHashMap<>(2);
+        /** The number of publishes for each of the {@link RoutingResult#orderKeys}. */
+        final Map<Object, Integer> targets = new HashMap<>(2);
         final ArrayDeque<Entry> waiting = new ArrayDeque<>(2);
         final SequencedSet<Request> requests = new LinkedHashSet<>(2);
         final List<Entry> unwritten = new ArrayList<>();
@@ -347,14 +353,14 @@ final class PublishSpool {
             this.producer = producer;
         }
 
-        boolean covers(RoutingResult route) {
-            return Arrays.stream(route.targets()).anyMatch(targets::containsKey);
+        boolean covers(Object[] orderKeys) {
+            return Arrays.stream(orderKeys).anyMatch(targets::containsKey);
         }
 
         void add(Entry entry) {
             waiting.add(entry);
             waitingBytes += entry.sizeBytes;
-            for (QueueProxy target : entry.destination.route.targets()) {
+            for (Object target : entry.destination.orderKeys) {
                 targets.merge(target, 1, Integer::sum);
             }
         }
@@ -398,7 +404,7 @@ final class PublishSpool {
             Destination to = entry.destination;
             AdmissionController admission = session.admission();
             RoutingResult deferred = admission.divert(to.address, entry.sizeBytes, to.route, to.exchange);
-            Request request = deferred == null || admission.mustFollow(producer, to.route.targets())
+            Request request = deferred == null || admission.mustFollow(producer, to.route, to.address)
                     ? new Request(this, entry, to.route, to.exchange)
                     : new Request(this, entry, deferred, null);
             requests.add(request);
@@ -455,7 +461,7 @@ final class PublishSpool {
 
         /** Releases everything that a stored, rejected or dropped publish holds. */
         void end(Entry entry) {
-            for (QueueProxy target : entry.destination.route.targets()) {
+            for (Object target : entry.destination.orderKeys) {
                 targets.computeIfPresent(target, (_, count) -> count == 1 ? null : count - 1);
             }
             if (requests.isEmpty() && waiting.isEmpty()) {
@@ -503,6 +509,12 @@ final class PublishSpool {
         @Override
         protected List<Message> routedMessages() {
             return List.of(entry.destination.address);
+        }
+
+        @Override
+        protected Object[] orderKeys() {
+            Destination to = entry.destination;
+            return route == to.route ? to.orderKeys : targets();
         }
 
         @Override

@@ -32,6 +32,8 @@ import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** Subscribers and exclusive queues that exist on one shard receive what is published on the others. */
 @Tag("full")
@@ -283,6 +285,32 @@ class ShardTopicsTest {
         assertThat(other.take(1)).containsExactly("passes");
         assertThat(full.consume().take(published)).isEqualTo(numbers(published));
         assertThat(producer.waitForConfirms(TIMEOUT.toMillis())).isTrue();
+    }
+
+    /** Large bodies make the blocked publishes move to the journal. */
+    @ParameterizedTest
+    @ValueSource(ints = {0, 100_000})
+    void shouldDelayOnlyThePublishesThatShareASubscriberWithABlockedOne(int padding) throws Exception {
+        String topic = "blocking.shared" + padding;
+        Subscriber full = Subscriber.idle("b", "amq.topic", topic);
+        Subscriber both = Subscriber.idle("b", "amq.topic", topic, "related.*");
+        Subscriber other = Subscriber.on("b", "amq.topic", "unrelated" + padding);
+        Channel producer = shards.channel("a");
+        int published = 0;
+        while (!isBlocked(producer, "amq.topic", topic, Integer.toString(published++),
+                "max-size-messages 20 of topic '" + topic + "'")) {
+            assertThat(published).isLessThan(10_000);
+        }
+
+        for (int i = 0; i < 20; i++) {
+            String key = i % 2 == 0 ? topic : "related." + i;
+            publish(producer, "amq.topic", key, published++ + " ".repeat(padding));
+        }
+        publish(producer, "amq.topic", "unrelated" + padding, "passes");
+
+        assertThat(other.take(1)).containsExactly("passes");
+        full.consume();
+        assertThat(both.consume().take(published)).map(String::strip).isEqualTo(numbers(published));
     }
 
     /** Publishes a message, and returns false once it is confirmed or true once it is blocked by shard b. */
