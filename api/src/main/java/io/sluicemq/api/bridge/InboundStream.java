@@ -10,10 +10,14 @@ import io.sluicemq.base.LoopOwned;
 public interface InboundStream {
 
     /** Returns the highest number that was durable when the stream was opened; 0 if there is none. */
-    long highWaterMark();
+    default long highWaterMark() {
+        return 0;
+    }
 
     /** Returns whether a full destination rejects messages, instead of only withholding credit. */
-    boolean mayReject();
+    default boolean mayReject() {
+        return false;
+    }
 
     /**
      * Publishes a message and spends one message of the producer's credit. The caller seals the completion, which fails
@@ -28,5 +32,5 @@ public interface InboundStream {
      *
      * @param forgetMark whether the sender has reported that nothing is in doubt
      */
-    void close(boolean forgetMark);
+    default void close(boolean forgetMark) {}
 }

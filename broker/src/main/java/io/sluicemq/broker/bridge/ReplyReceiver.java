@@ -18,16 +18,6 @@ record ReplyReceiver(BridgeSession session) implements InboundStream {
     private static final long MAX_PARKED_BYTES = 4 << 20;
 
     @Override
-    public long highWaterMark() {
-        return 0;
-    }
-
-    @Override
-    public boolean mayReject() {
-        return false;
-    }
-
-    @Override
     public void publish(Message message, long number, Completion completion, Producer producer) {
         // Any other name or routing key would let the peer reach queues that the link does not include.
         if (!session.producers().isReply(message) || exceedsParkingLimit(message, producer)) {
@@ -53,10 +43,5 @@ record ReplyReceiver(BridgeSession session) implements InboundStream {
 
     private void countDrop() {
         session.context().counters.increment(Counter.DROPPED_REPLIES);
-    }
-
-    @Override
-    public void close(boolean forgetMark) {
-        // Parked replies are admitted later or end with the session.
     }
 }

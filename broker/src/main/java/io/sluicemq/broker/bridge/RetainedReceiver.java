@@ -13,11 +13,6 @@ import io.sluicemq.broker.admission.credit.CreditReservation;
 record RetainedReceiver(BridgeSession session) implements InboundStream {
 
     @Override
-    public long highWaterMark() {
-        return 0;
-    }
-
-    @Override
     public boolean mayReject() {
         return true;
     }
@@ -34,10 +29,5 @@ record RetainedReceiver(BridgeSession session) implements InboundStream {
         });
         session.retained().put(message, stored);
         stored.seal();
-    }
-
-    @Override
-    public void close(boolean forgetMark) {
-        // No message waits here.
     }
 }

@@ -100,16 +100,6 @@ final class ShardTopicLink implements InboundStream, SessionBridgeOperations.Res
     }
 
     @Override
-    public long highWaterMark() {
-        return 0;
-    }
-
-    @Override
-    public boolean mayReject() {
-        return false;
-    }
-
-    @Override
     public void publish(Message message, long number, Completion completion, Producer producer) {
         if (producer.credit() instanceof CreditReservation credit) {
             credit.spendUnreserved();
@@ -147,11 +137,6 @@ final class ShardTopicLink implements InboundStream, SessionBridgeOperations.Res
             router.targets().clear();
             message.hiddenKeys(List.of());
         }
-    }
-
-    @Override
-    public void close(boolean forgetMark) {
-        // No message waits here, and the announcements last as long as the session.
     }
 
     @Override
