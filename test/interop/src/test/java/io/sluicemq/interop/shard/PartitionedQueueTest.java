@@ -288,6 +288,29 @@ class PartitionedQueueTest {
     }
 
     @Test
+    void shouldPullForAConsumerWhoseLocalMessagesBelongToTheGroupOfAnotherShard() throws Exception {
+        try (Connection a = connect(Client.ACTIVEMQ, "a"); Connection b = connect(Client.ACTIVEMQ, "b")) {
+            Session local = a.createSession(Session.SESSION_TRANSACTED);
+            Session remote = b.createSession(Session.SESSION_TRANSACTED);
+            MessageProducer producer = local.createProducer(local.createQueue("pinned"));
+            Message message = local.createMessage();
+            message.setStringProperty("JMSXGroupID", "g");
+            message.setIntProperty("number", 0);
+            for (int i = 0; i < 100; i++) {
+                producer.send(message);
+            }
+            local.commit();
+            String queue = "pinned?consumer.prefetchSize=1";
+            assertThat(receive(remote.createConsumer(remote.createQueue(queue), "number = 0"), 1)).containsExactly(0);
+
+            MessageConsumer idle = local.createConsumer(local.createQueue(queue));
+            send(remote, remote.createQueue("pinned"), 1, 2);
+
+            assertThat(receive(idle, 1)).containsExactly(1);
+        }
+    }
+
+    @Test
     void shouldDisconnectASlowSubscriberWhoseProducerIsOnAnotherShard() throws Exception {
         Channel a = shards.channel("a");
         Channel b = shards.channel("b");

@@ -42,12 +42,6 @@ class BridgeSimulationTest {
         assertThat(totals.forwarded()).isPositive();
     }
 
-    /** In this run, the ready messages of a partition belong to groups that a link to a full partition owns. */
-    @Test
-    void shouldPullMessagesForAConsumerThatOwnsNoneOfTheLocalGroups() {
-        assertThat(HomeSimulation.run(180, STEPS).forwarded()).isPositive();
-    }
-
     @Test
     void shouldSendNothingBetweenShardsForIdleQueuesOrLocalConsumers() {
         assertThat(ShardScaleSimulation.run(4, 100, () -> 0))
