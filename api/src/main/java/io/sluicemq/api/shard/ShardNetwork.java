@@ -27,6 +27,11 @@ public interface ShardNetwork {
      */
     CompletableFuture<byte[]> request(String shard, String service, byte[] body);
 
+    /** Returns the size of the requests that other shards have not answered yet. */
+    default long pendingBytes() {
+        return 0;
+    }
+
     /** Registers the handler of a service. Call before the network starts. */
     void serve(String service, Service handler);
 

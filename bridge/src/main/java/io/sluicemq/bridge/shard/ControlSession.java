@@ -72,7 +72,7 @@ final class ControlSession implements ControlConnection.Handler {
                 serve(frame);
             } else if ((frame.type() == Type.RESPONSE || frame.type() == Type.FAILURE)
                     && pending.remove(frame.id()) instanceof Pending request) {
-                pendingBytes -= request.bytes;
+                addPending(-request.bytes);
                 if (frame.type() == Type.RESPONSE) {
                     request.response.complete(frame.body());
                 } else {
@@ -139,10 +139,15 @@ final class ControlSession implements ControlConnection.Handler {
             response.completeExceptionally(new ShardRequestException("shard " + peer + " has too many unanswered"
                     + " requests: the limit is " + (ShardMesh.MAX_PENDING_BYTES >> 20) + " MiB"));
         } else {
-            pendingBytes += frame.bytes();
+            addPending(frame.bytes());
             pending.put(frame.id(), new Pending(response, frame.bytes()));
             send(frame);
         }
+    }
+
+    private void addPending(long deltaBytes) {
+        pendingBytes += deltaBytes;
+        mesh.pendingBytes.add(deltaBytes);
     }
 
     private void send(ControlFrame frame) {
@@ -167,6 +172,7 @@ final class ControlSession implements ControlConnection.Handler {
             mesh.onEnded(name, this, prefix + reason);
             List<Pending> unanswered = List.copyOf(pending.values());
             pending.clear();
+            addPending(-pendingBytes);
             unanswered.forEach(each -> each.response.completeExceptionally(new ShardRequestException(
                     "shard " + name + " did not answer (" + reason + "); the outcome of the request is unknown")));
         }

@@ -12,6 +12,7 @@ import io.sluicemq.api.shard.ShardRequestException;
 import io.sluicemq.api.transport.Protocol;
 import io.sluicemq.api.transport.ProtocolEngine;
 import io.sluicemq.api.transport.TransportConnection;
+import io.sluicemq.base.ConcurrentCounter;
 import io.sluicemq.base.LogEvent;
 import io.sluicemq.base.LogRateLimiter;
 import io.sluicemq.base.Loop;
@@ -62,6 +63,9 @@ public final class ShardMesh implements ShardNetwork, Protocol {
     }
 
     private record Credentials(String secret, BridgeTlsConfig tls) {}
+
+    /** The sum over all sessions. */
+    final ConcurrentCounter pendingBytes = new ConcurrentCounter();
 
     private final Loop home;
     private final OutboundConnector connector;
@@ -191,6 +195,11 @@ public final class ShardMesh implements ShardNetwork, Protocol {
             response.completeExceptionally(new ShardRequestException("shard " + list().self() + " is stopping"));
         }
         return response;
+    }
+
+    @Override
+    public long pendingBytes() {
+        return pendingBytes.sum();
     }
 
     @Override

@@ -140,6 +140,11 @@ class ShardMeshTest {
         loop.runAll();
         assertFailed(responses.removeLast(), "the limit is 32 MiB");
         assertThat(responses).noneMatch(CompletableFuture::isDone);
+        assertThat(a.pendingBytes()).isBetween(28L << 20, 32L << 20);
+
+        a.disconnect("b", "test");
+        loop.runAll();
+        assertThat(a.pendingBytes()).isZero();
     }
 
     @Test

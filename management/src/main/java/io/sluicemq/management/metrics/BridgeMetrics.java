@@ -31,6 +31,9 @@ final class BridgeMetrics {
                     (data, points) -> data.shards().ifPresent(network -> network.list().peers().forEach(
                             peer -> points.add(network.unavailable(peer.name()) == null ? 1 : 0, peer.name()))))
                     .by("shard"),
+            gauge("sluicemq_shard_pending_request_bytes",
+                    "Size of the control requests that other shards have not answered. The limit is 32 MiB per shard.",
+                    (data, points) -> data.shards().ifPresent(network -> points.add(network.pendingBytes()))),
             gauge("sluicemq_shard_draining", "1 if this shard is draining or drained, otherwise 0.",
                     (data, points) -> data.shards().map(ShardNetwork::list)
                             .ifPresent(list -> points.add(list.isDraining(list.self()) ? 1 : 0))));
