@@ -74,6 +74,11 @@ final class LocalDefinitions {
         consumed.remove(queue);
     }
 
+    /** Returns whether an auto-delete queue has had a consumer on any shard. */
+    boolean wasConsumed(QueueProxy queue) {
+        return consumed.contains(queue);
+    }
+
     /** Runs a step after the earlier ones, in a task of its own, so that a long catch-up does not stall the loop. */
     void inOrder(Consumer<Runnable> step) {
         steps.addLast(step);

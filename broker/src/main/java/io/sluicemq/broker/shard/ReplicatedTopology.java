@@ -4,6 +4,7 @@ import static java.util.Objects.requireNonNull;
 
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.Callback;
+import io.sluicemq.api.shard.ShardList;
 import io.sluicemq.api.shard.ShardNetwork;
 import io.sluicemq.api.topology.AddressSpec;
 import io.sluicemq.api.topology.Ownership;
@@ -75,14 +76,14 @@ final class ReplicatedTopology implements SharedTopology, TopologyListener {
 
     private final SnapshotRef<Boolean> caughtUp = new SnapshotRef<>(false);
     private final List<Runnable> awaitingCatchUp = new ArrayList<>();
-    private String ownerName;
+    private ShardList list;
 
     ReplicatedTopology(VirtualHost host, ShardNetwork network) {
         this.host = host;
         this.loop = host.home().loop;
         this.writer = host.topology();
         this.network = network;
-        this.ownerName = network.list().owner();
+        this.list = network.list();
         this.requests = new CommandChannel(host, network, DefinitionService.REQUESTS, REQUEST_TIMEOUT_SECONDS, _ -> {});
         this.queries = new CommandChannel(host, network, DefinitionService.REQUESTS, SHARD_TIMEOUT_SECONDS, _ -> {});
         this.local = new LocalDefinitions(host, this);
@@ -154,8 +155,14 @@ final class ReplicatedTopology implements SharedTopology, TopologyListener {
     }
 
     void onListChanged() {
-        if (!ownerName.equals(network.list().owner())) {
-            ownerName = network.list().owner();
+        ShardList before = list;
+        list = network.list();
+        if (list.isOwner() && before.shards().stream().anyMatch(each -> list.find(each.name()).isEmpty())) {
+            // The removed shard may have been the one that was to ask for a deletion.
+            host.table().queues().stream().filter(QueueProxy::isShared)
+                    .forEach(queue -> deleteWhenUnused(queue, queue.spec().durable() || !local.wasConsumed(queue)));
+        }
+        if (!before.owner().equals(list.owner())) {
             owner.resign();
             follower.onOwnerLost();
             follower.sync();

@@ -293,6 +293,22 @@ class ShardFailureTest {
         assertThat(depths()).containsOnly(-1L);
     }
 
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    void shouldDeleteAnUnusedQueueWhoseLastConsumerWasOnARemovedShard(boolean expires) {
+        declare("b", expires ? ORDERS.with("x-expires", 1_000) : new QueueSpec("orders", false, false, true, Map.of()))
+                .result();
+        declare("b", new QueueSpec("never consumed", false, false, true, Map.of())).result();
+        client("c").consumes("orders", 0);
+        shards.advanceMillis(3_000);
+
+        shards.remove("c");
+        shards.advanceMillis(1);
+
+        assertThat(depths()).startsWith(-1L, -1L);
+        assertThat(host("a").table().queue("never consumed")).isNotNull();
+    }
+
     @Test
     void shouldPauseAndResumeAShardThatWasDown() {
         declare("a", ORDERS).result();

@@ -27,6 +27,7 @@ final class TestShards {
 
     private final Map<String, Node> nodes = new TreeMap<>();
     private final Set<String> online = new HashSet<>();
+    private final List<String> members = new ArrayList<>(NAMES);
 
     /** Starts a shard that is not connected. */
     void start(String name, JournaledTestBroker broker) {
@@ -63,6 +64,14 @@ final class TestShards {
                 nodes.get(other).tell(listener -> listener.onDisconnected(name));
             }
         }
+        settle();
+    }
+
+    /** Disconnects a shard, and removes it from the list of the others. */
+    void remove(String name) {
+        disconnect(name);
+        members.remove(name);
+        online.stream().map(nodes::get).forEach(node -> node.tell(listener -> listener.onListChanged(node.list())));
         settle();
     }
 
@@ -115,7 +124,7 @@ final class TestShards {
         @Override
         public ShardList list() {
             return new ShardList(
-                    name, "a", NAMES.stream().map(each -> new ShardList.Shard(each, List.of(), false)).toList());
+                    name, "a", members.stream().map(each -> new ShardList.Shard(each, List.of(), false)).toList());
         }
 
         @Override
