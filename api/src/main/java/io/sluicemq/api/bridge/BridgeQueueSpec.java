@@ -44,6 +44,9 @@ public record BridgeQueueSpec(
     /** Followed by a shard's name, the queue that carries retained messages to it. */
     public static final String RETAINED_PREFIX = SHARD_PREFIX + "retained:";
 
+    /** Marks the name of a queue without capacity that stands for a full account of another shard. */
+    public static final String GATE_INFIX = ".full.";
+
     /** Returns whether a queue stands for the local queues of another shard. No settings or policies apply to it. */
     public static boolean isForShard(String queue) {
         return queue.startsWith(SHARD_PREFIX);

@@ -131,7 +131,7 @@ final class BindingMirror implements TopologyListener, BridgeQueueFilter.Rule {
     }
 
     private String gateName(String id) {
-        return spec.queue() + ".full." + id;
+        return spec.queue() + BridgeQueueSpec.GATE_INFIX + id;
     }
 
     private void closeGate(String name, Map<String, @Nullable Object> arguments) {

@@ -90,6 +90,10 @@ public final class TopologyWriter implements TopologyChanges {
             response.failed(home.loop, host.notFound());
             return false;
         }
+        if (session.isShard() && BridgeQueueSpec.isForShard(name) && name.contains(BridgeQueueSpec.GATE_INFIX)) {
+            budget.restore(bytes); // without the gate, nothing would limit a full queue of that shard
+            return true;
+        }
         if (budget.tryAcquire(session, bytes)) {
             return true;
         }

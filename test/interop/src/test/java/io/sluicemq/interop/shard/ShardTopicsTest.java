@@ -3,6 +3,7 @@ package io.sluicemq.interop.shard;
 import static io.sluicemq.interop.shard.ShardedBrokers.eventually;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.rabbitmq.client.AMQP.BasicProperties;
 import com.rabbitmq.client.Channel;
@@ -24,6 +25,7 @@ import java.util.Map;
 import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.stream.IntStream;
 import org.apache.activemq.artemis.jms.client.ActiveMQConnectionFactory;
 import org.apache.qpid.jms.JmsConnectionFactory;
@@ -316,6 +318,12 @@ class ShardTopicsTest {
     /** Publishes a message, and returns false once it is confirmed or true once it is blocked by shard b. */
     private static boolean isBlocked(Channel producer, String exchange, String key, String body, String cause)
             throws Exception {
+        return isBlocked(shards, producer, exchange, key, body, cause);
+    }
+
+    private static boolean isBlocked(
+            ShardedBrokers shards, Channel producer, String exchange, String key, String body, String cause)
+            throws Exception {
         List<Boolean> blocked = Collections.synchronizedList(new ArrayList<>());
         producer.clearConfirmListeners();
         producer.addConfirmListener((_, _) -> blocked.add(false), (_, _) -> {});
@@ -360,6 +368,49 @@ class ShardTopicsTest {
         channel.queueDelete("small");
 
         assertThat(producer.waitForConfirms(TIMEOUT.toMillis())).isTrue();
+    }
+
+    @Test
+    void shouldBlockForAFullQueueWhileTopologyMemoryIsExhausted(@TempDir Path directory) throws Exception {
+        ShardedBrokers small = ShardedBrokers.start(directory, "limits: {topology-memory: 1MiB}\n", "a", "b");
+        try {
+            awaitDataConnections(small);
+            Channel channel = small.channel("b");
+            channel.queueDeclare("small", false, true, false, Map.of("x-qpid-capacity", 2000));
+            channel.queueBind("small", "amq.direct", "small");
+            AtomicInteger queues = new AtomicInteger();
+            for (int before = -1; before < queues.get();) { // each connection has a share of the reserve
+                before = queues.get();
+                Channel leaking = small.channel("a");
+                assertThatThrownBy(() -> {
+                    for (; queues.get() < 1000; queues.incrementAndGet()) {
+                        leaking.queueDeclare("leak" + queues, false, false, false, null);
+                    }
+                }).hasStackTraceContaining("topology memory");
+            }
+            Channel producer = small.channel("a");
+
+            for (int i = 0; !isBlocked(small, producer, "amq.direct", "small", "m", "queue 'small'"); i++) {
+                assertThat(i).isLessThan(1000);
+            }
+            channel.queueDelete("small"); // a connection's close waits for its blocked publishes
+            assertThat(producer.waitForConfirms(TIMEOUT.toMillis())).isTrue();
+        } finally {
+            small.close();
+        }
+    }
+
+    @Test
+    void shouldCountTheMessagesThatALengthLimitRejectsAfterTheyHaveCrossed() throws Exception {
+        Channel channel = shards.channel("b");
+        channel.queueDeclare("short", false, true, false, Map.of("x-max-length", 2, "x-overflow", "reject-publish"));
+        Channel producer = shards.channel("a");
+
+        for (String body : numbers(5)) {
+            publish(producer, "", "short", body);
+        }
+
+        eventually(() -> assertThat(shards.broker("b").counters().get(Counter.DROPPED_BY_LIMIT)).isEqualTo(3));
     }
 
     @Test
