@@ -3,7 +3,7 @@ package io.sluicemq.broker.bridge;
 import static java.util.Objects.requireNonNull;
 
 import io.sluicemq.api.bridge.BridgeOperations;
-import io.sluicemq.api.shard.ShardNetwork;
+import io.sluicemq.api.shard.ShardList;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.vhost.TopologyListener;
@@ -18,7 +18,6 @@ public final class PartitionRegistry implements TopologyListener {
     private final VirtualHost host;
     private final Set<QueueProxy> announced = new LinkedHashSet<>();
     private final Set<BridgeOperations.SupplyListener> listeners = new LinkedHashSet<>();
-    private boolean draining;
 
     PartitionRegistry(VirtualHost host) {
         this.host = host;
@@ -27,29 +26,20 @@ public final class PartitionRegistry implements TopologyListener {
     /** Starts to track the present and future shared queues. */
     public void start() {
         host.topologyListeners().add(this);
-        draining = isDraining();
-        host.table().queues().forEach(this::onQueueAdded);
+        update();
     }
 
     /** Follows a change of the list of shards. */
     public void update() {
-        if (draining != isDraining()) {
-            draining = !draining;
-            host.table().queues().forEach(this::onQueueAdded);
-        }
-    }
-
-    private boolean isDraining() {
-        return host.shards() instanceof ShardNetwork network && network.list().isDraining(network.list().self());
+        host.table().queues().forEach(this::onQueueAdded);
     }
 
     @Override
     public void onQueueAdded(QueueProxy proxy) {
         if (proxy.isShared()) {
-            boolean drain = draining;
-            String self = requireNonNull(host.shards()).list().self();
-            proxy.run(host.home().loop, () -> proxy.queue().trackSupply(self,
-                    offered -> proxy.home().loop.send(host.home().loop, () -> onSupply(proxy, offered)), drain));
+            ShardList list = requireNonNull(host.shards()).list();
+            proxy.run(host.home().loop, () -> proxy.queue().trackSupply(list,
+                    offered -> proxy.home().loop.send(host.home().loop, () -> onSupply(proxy, offered))));
         }
     }
 

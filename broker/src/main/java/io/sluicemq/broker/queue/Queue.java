@@ -10,6 +10,7 @@ import io.sluicemq.api.message.Message;
 import io.sluicemq.api.message.MessageFilter;
 import io.sluicemq.api.producer.Producer;
 import io.sluicemq.api.session.RetainedMessages;
+import io.sluicemq.api.shard.ShardList;
 import io.sluicemq.api.topology.TopologyOperations.QueueLocks;
 import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
 import io.sluicemq.api.topology.TopologyOperations.QueueStatus;
@@ -18,6 +19,7 @@ import io.sluicemq.base.LoopOwned;
 import io.sluicemq.base.SnapshotRef;
 import io.sluicemq.broker.capacity.CapacityAccount;
 import io.sluicemq.broker.capacity.StoredMessageCharges;
+import io.sluicemq.broker.queue.bridge.HomeQueue;
 import io.sluicemq.broker.queue.bridge.QueueBridges;
 import io.sluicemq.broker.queue.bridge.SupplyTracker;
 import io.sluicemq.broker.queue.context.QueueDefinition;
@@ -461,8 +463,8 @@ public final class Queue {
         return parts.bridges;
     }
 
-    /** Makes the queue a partition, or updates whether its shard is draining. Only the first listener is kept. */
-    public void trackSupply(String self, SupplyTracker.Listener listener, boolean draining) {
+    /** Makes the queue a partition, or applies a new list of shards. Only the first listener is kept. */
+    public void trackSupply(ShardList list, SupplyTracker.Listener listener) {
         parts.loop().assertCurrent();
         if (parts.supply == null) {
             parts.supply = new SupplyTracker(parts, listener, parts.scheduled::releaseEarly, () -> {
@@ -470,9 +472,12 @@ public final class Queue {
                     parts.bridges.onSupplyChanged();
                 }
             });
-            shard = self;
+            shard = list.self();
             applyHomeSetting();
         }
-        parts.supply.setDraining(draining);
+        if (parts.homeQueue() instanceof HomeQueue home) {
+            home.onListChanged(list);
+        }
+        parts.supply.setDraining(list.isDraining(list.self()));
     }
 }

@@ -351,6 +351,14 @@ final class CopyStream {
         }
     }
 
+    /** Turns the copies into messages of this partition, because no home will release or deliver them any more. */
+    void onHomeRemoved() {
+        List<Returned> held = List.copyOf(returned.values());
+        returned.clear();
+        numbers.clear();
+        home.links.dispatcher.dispatchAfter(() -> held.forEach(each -> home.acks.settleRecovered(each.entry, false)));
+    }
+
     // ---- storage
 
     void restoreMark(long recovered) {

@@ -4,6 +4,7 @@ import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.bridge.BridgeConsumerSpec;
 import io.sluicemq.api.consumer.Delivery.Outcome;
 import io.sluicemq.api.message.Message;
+import io.sluicemq.api.shard.ShardList;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.journal.BridgeRecord;
@@ -38,6 +39,9 @@ public final class HomeQueue implements CopyListener {
 
     /** How long a request waits for the barrier before it is answered. A new consumer then waits without it. */
     static final long RESPONSE_NANOS = TimeUnit.SECONDS.toNanos(2);
+
+    /** The home dispatches the messages, and does not know the connections that published them on other shards. */
+    private static final String NO_LOCAL_REFUSAL = "a no-local consumer must connect to the queue's home shard";
 
     private final class Barrier {
         final long probe = ++probes;
@@ -111,6 +115,16 @@ public final class HomeQueue implements CopyListener {
         }
     }
 
+    /** Takes over the copies of homes that are no longer shards. */
+    public void onListChanged(ShardList list) {
+        List<Long> ids = list.shards().stream().map(each -> StreamSequence.idOfCopies(each.name())).toList();
+        borrowers.forEach((id, stream) -> {
+            if (!ids.contains(id)) {
+                stream.onHomeRemoved();
+            }
+        });
+    }
+
     private CopyStream borrower(long id) {
         return borrowers.computeIfAbsent(id, _ -> new CopyStream(this, id));
     }
@@ -123,7 +137,7 @@ public final class HomeQueue implements CopyListener {
 
     /** Subscribes a client's consumer; {@code response} receives the error, or null. */
     public void subscribe(QueueConsumer consumer, Consumer<@Nullable BrokerError> response) {
-        if (remote != null) {
+        if (remote != null && !consumer.spec().noLocal()) {
             remote.relay(consumer).subscribe(response);
         } else {
             admit(consumer, null, response);
@@ -132,7 +146,10 @@ public final class HomeQueue implements CopyListener {
 
     /** Makes a subscribed consumer receive from the home, if that is another shard. */
     void onSubscribed(QueueConsumer consumer) {
-        if (remote != null && consumer.isClient() && !consumer.isAdmin() && remote.find(consumer) == null) {
+        if (remote != null && consumer.spec().noLocal()) {
+            queue.cancel(consumer);
+            consumer.send(queue.loop(), () -> consumer.sink().onCancelled(NO_LOCAL_REFUSAL));
+        } else if (remote != null && consumer.isClient() && !consumer.isAdmin() && remote.find(consumer) == null) {
             remote.relay(consumer).subscribe(null);
         }
     }
@@ -185,9 +202,15 @@ public final class HomeQueue implements CopyListener {
 
     /** The consumer may have been cancelled, and the setting changed, while it waited. */
     void finishSubscribe(QueueConsumer consumer, Consumer<@Nullable BrokerError> response) {
-        BrokerError error = consumer.hasEnded()
-                ? new BrokerError.Unavailable("the consumer was cancelled")
-                : queue.subscribe(consumer);
+        BrokerError error;
+        if (consumer.hasEnded()) {
+            error = new BrokerError.Unavailable("the consumer was cancelled");
+        } else if (remote != null && consumer.spec().noLocal()) {
+            error = new BrokerError.InvalidArgument(
+                    BrokerError.Kind.QUEUE, queue.name(), queue.account().virtualHost(), "no-local", NO_LOCAL_REFUSAL);
+        } else {
+            error = queue.subscribe(consumer);
+        }
         if (error == null) {
             onSubscribed(consumer);
         } else {

@@ -64,6 +64,7 @@ public final class SupplyTracker {
 
     public void setDraining(boolean value) {
         draining = value;
+        queue.mayHaveEarly = !value;
         onOpenChanged.run();
         evaluate();
     }
@@ -121,7 +122,7 @@ public final class SupplyTracker {
 
     /**
      * Returns how many scheduled messages can leave without waiting among the ready ones. There, a length limit could
-     * drop them, and a bridge or a cancelled drain would deliver them before their time.
+     * drop them, and a bridge would deliver them before their time.
      */
     private int movableAtOnce() {
         if (queue.consumers.sizeWithoutShards() > 0) {

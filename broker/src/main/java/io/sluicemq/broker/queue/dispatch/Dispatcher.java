@@ -163,25 +163,36 @@ public final class Dispatcher {
     @Nullable
     QueueEntry nextUnexpired() {
         QueueEntry entry = head();
-        if (queue.pending.hasExpiring()) {
-            long now = queue.loop().currentTimeMillis();
-            while (entry != null && isExpired(entry, now)) {
-                queue.dequeue.evict(entry, DeadLetterEvent.Reason.EXPIRED);
-                entry = head();
-            }
+        while (entry != null && removeIfUntimely(entry)) {
+            entry = head();
         }
         return entry;
+    }
+
+    /** Evicts a resident message that has expired, or schedules one that is not due. Returns whether it did. */
+    private boolean removeIfUntimely(QueueEntry entry) {
+        if (queue.pending.hasExpiring() && isExpired(entry)) {
+            queue.dequeue.evict(entry, DeadLetterEvent.Reason.EXPIRED);
+        } else if (isEarly(entry)) {
+            queue.pending.remove(entry);
+            queue.reschedule(entry);
+            queue.expiryIndex.onRemoved(entry);
+        } else {
+            return false;
+        }
+        return true;
+    }
+
+    private boolean isEarly(QueueEntry entry) {
+        return queue.mayHaveEarly && entry.message.notBeforeMillis() != 0
+                && entry.message.notBeforeMillis() > queue.loop().currentTimeMillis() && !isExpired(entry);
     }
 
     @Nullable
     QueueEntry nextFor(QueueConsumer consumer) {
         QueueEntry entry = scanner.next(consumer);
-        if (queue.pending.hasExpiring()) {
-            long now = queue.loop().currentTimeMillis();
-            while (entry != null && isExpired(entry, now)) {
-                queue.dequeue.evict(entry, DeadLetterEvent.Reason.EXPIRED);
-                entry = scanner.next(consumer);
-            }
+        while (entry != null && removeIfUntimely(entry)) {
+            entry = scanner.next(consumer);
         }
         if (entry != null) {
             consumer.cursor().markScanned(queue.ready.level(entry), entry.sequence);
@@ -190,11 +201,7 @@ public final class Dispatcher {
     }
 
     boolean isExpired(QueueEntry entry) {
-        return isExpired(entry, queue.loop().currentTimeMillis());
-    }
-
-    private static boolean isExpired(QueueEntry entry, long nowMillis) {
-        return entry.waited && entry.expiresAtMillis <= nowMillis;
+        return entry.waited && entry.expiresAtMillis <= queue.loop().currentTimeMillis();
     }
 
     private void requestCredit() {
@@ -393,13 +400,16 @@ public final class Dispatcher {
 
     /** Delivers an entry that was extracted from the paged index. */
     public void deliverPaged(QueueEntry entry, QueueConsumer consumer) {
-        if (gets.isNext(consumer)) {
+        if (isEarly(entry)) {
+            queue.pending.onRemoved(entry);
+            queue.reschedule(entry);
+        } else if (gets.isNext(consumer)) {
             gets.completePaged(entry);
-            return;
+        } else {
+            queue.pending.onRemoved(entry);
+            assign(entry, consumer);
+            entry.deliver(queue.loop());
         }
-        queue.pending.onRemoved(entry);
-        assign(entry, consumer);
-        entry.deliver(queue.loop());
     }
 
     /** Delivers a copy to a browser. */

@@ -63,6 +63,9 @@ public abstract class QueueState implements QueueEntryOwner, TopicRing.Member {
     /** Whether the ready messages wait for a home on another shard, from which the consumers also receive. */
     public boolean isOutbox;
 
+    /** Whether a cancelled drain may have left scheduled messages among the ready ones. */
+    public boolean mayHaveEarly;
+
     /** Null until the queue exchanges messages with the consumers or the home of another shard. */
     public @Nullable CopyListener copies;
 

@@ -32,6 +32,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Random;
 import java.util.concurrent.BlockingQueue;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.IntStream;
@@ -228,6 +229,21 @@ class HomeQueueTest {
         eventually(() -> assertThat(new ShardOperator(shards, "b", "guest").get("queues/%2F/home.exclusive?shard=b")
                 .path("messages_ready").asInt()).isEqualTo(7));
         assertThat(Subscriber.on("c", "home.exclusive", 5, false).acknowledge(7)).isEqualTo(numbers(3, 10));
+    }
+
+    @Test
+    void shouldAcceptANoLocalConsumerOnlyOnTheHome() throws Exception {
+        Channel away = declare("a", "home.no-local", Map.of());
+        assertThatThrownBy(() -> away.basicConsume("home.no-local", true, "", true, false, null, (_, _) -> {}, _ -> {}))
+                .hasStackTraceContaining("PRECONDITION_FAILED").hasStackTraceContaining("home shard");
+
+        Channel channel = declare("b", "no-local", Map.of());
+        channel.basicConsume("home.no-local", true, "", true, false, null, (_, _) -> {}, _ -> {});
+        CompletableFuture<String> cancelled = new CompletableFuture<>();
+        channel.basicConsume("no-local", true, "tag", true, false, null, (_, _) -> {}, cancelled::complete);
+        shards.yaml = SETTINGS + "  - {match: no-local, home-shard: a}\n";
+        shards.reload("a");
+        assertThat(cancelled.get(TIMEOUT_MILLIS, TimeUnit.MILLISECONDS)).isEqualTo("tag");
     }
 
     @Test

@@ -4,6 +4,7 @@ import static io.sluicemq.interop.shard.ShardedBrokers.eventually;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.rabbitmq.client.Channel;
+import io.sluicemq.api.admin.Counter;
 import io.sluicemq.cli.admin.ShardCommand;
 import io.sluicemq.interop.shard.ShardOperator.Result;
 import jakarta.jms.Connection;
@@ -12,6 +13,8 @@ import jakarta.jms.MessageProducer;
 import jakarta.jms.Session;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.TimeUnit;
 import org.apache.qpid.jms.JmsConnectionFactory;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Tag;
@@ -93,6 +96,52 @@ class ShardDrainCommandTest {
         eventually(() -> assertThat(a.get("queues/%2F/lossy?shard=a").path("messages").asInt()).isEqualTo(7));
         eventually(() -> assertThat(a.get("queues/%2F/later?shard=a").path("messages").asInt()).isEqualTo(300));
         assertThat(shards.channel("a").messageCount("later")).isZero();
+    }
+
+    @Test
+    void shouldScheduleMessagesAgainAfterACancelledDrain(@TempDir Path directory) throws Exception {
+        start(directory, "{match: later, max-size-messages: 10, address-full-policy: drop}");
+        a.fill("later", 10);
+        try (Connection client = new JmsConnectionFactory(shards.url("b")).createConnection("guest", "guest")) {
+            Session session = client.createSession(Session.SESSION_TRANSACTED);
+            MessageProducer producer = session.createProducer(session.createQueue("later"));
+            producer.setDeliveryDelay(Duration.ofDays(1).toMillis());
+            for (int i = 0; i < 5; i++) {
+                producer.send(session.createMessage(), DeliveryMode.NON_PERSISTENT, 4, 0);
+            }
+            session.commit();
+        }
+        assertThat(a.send("POST", "/api/shards/b/drain", "{}").statusCode()).isEqualTo(204);
+        eventually(() -> assertThat(shards.broker("b").counters().unsettledMessages()).isEqualTo(5));
+
+        assertThat(a.run(new ShardCommand(), "drain", "b", "--cancel").exitCode()).isZero();
+        shards.stop("a"); // returns the messages that wait for capacity there
+        eventually(() -> assertThat(shards.broker("b").counters().unsettledMessages()).isZero());
+
+        assertThat(shards.channel("b").basicGet("later", true)).isNull();
+        assertThat(shards.broker("b").counters().get(Counter.DELAYED_MESSAGES)).isEqualTo(5);
+    }
+
+    @Test
+    void shouldTakeOverTheCopiesOfAHomeThatWasRemoved(@TempDir Path directory) throws Exception {
+        start(directory, "{match: orders, home-shard: b}");
+        b.fill("orders", 3);
+        Channel consumer = shards.channel("a");
+        CountDownLatch received = new CountDownLatch(3);
+        consumer.basicConsume("orders", false, (_, _) -> received.countDown(), _ -> {});
+        assertThat(received.await(60, TimeUnit.SECONDS)).isTrue();
+        shards.stop("b");
+        consumer.close();
+
+        assertThat(a.run(new ShardCommand(), "forget", "b", "--yes").exitCode()).isZero();
+        shards.yaml = ShardOperator.YAML + "address-settings: []\n";
+        shards.members.remove("b");
+        shards.reload("a");
+
+        eventually(() -> assertThat(shards.channel("a").messageCount("orders")).isEqualTo(3));
+        assertThat(shards.broker("a").counters().unsettledMessages()).isZero();
+        shards.restart("a");
+        eventually(() -> assertThat(shards.channel("a").messageCount("orders")).isEqualTo(3));
     }
 
     @Test
