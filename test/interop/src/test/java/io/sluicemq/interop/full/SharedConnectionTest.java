@@ -159,6 +159,47 @@ class SharedConnectionTest {
 
     @Test
     @Tag("full")
+    void shouldFailAnUploadToAFullDiskIfAnotherChannelWaits() throws Exception {
+        start(true);
+        Connection connection = lab.connect();
+        Channel other = connection.createChannel();
+        Channel uploading = connection.createChannel();
+        CompletableFuture<ShutdownSignalException> closed = new CompletableFuture<>();
+        uploading.addShutdownListener(closed::complete);
+
+        uploading.basicPublish("", full, MessageProperties.PERSISTENT_BASIC, new byte[300_000]);
+
+        assertThat(closed.get()).hasMessageContaining("cannot store the message body");
+        passThrough(other);
+    }
+
+    /** No consumer can free the space of a blocked body, so the broker must give it up. */
+    @Test
+    @Tag("full")
+    void shouldRejectABlockedBodyThatFillsTheDiskAndKeepItsPredecessor() throws Exception {
+        broker = EmbeddedBroker.start(builder -> builder.storage(StorageConfigKeys.SEGMENT_SIZE, 1L << 20)
+                .storage(StorageConfigKeys.STORAGE_MAX_SIZE, 16L << 20));
+        lab = InteropFixture.at(broker);
+        full = lab.queue();
+        lab.limit(blocking());
+        lab.sendNumbers(full, 1, LIMIT);
+        Channel channel = connectWithoutFlow().createChannel();
+        CompletableFuture<Long> rejected = new CompletableFuture<>();
+        channel.confirmSelect();
+        channel.addConfirmListener((_, _) -> {}, (tag, _) -> rejected.complete(tag));
+        channel.basicPublish("", full, null, new byte[10]);
+        channel.basicPublish("", full, null, new byte[10 << 20]);
+        lab.awaitParked(2);
+
+        BackgroundPublisher.start(lab.connect().createChannel(), lab.queue(), Mode.CONFIRMED,
+                MessageProperties.PERSISTENT_BASIC, 800, BODY_BYTES);
+
+        assertThat(rejected.get()).isEqualTo(2);
+        lab.awaitParked(1);
+    }
+
+    @Test
+    @Tag("full")
     void shouldKeepReadingWhileACommitWaitsForTheDisk() throws Exception {
         start(true);
         lab.limit();
