@@ -149,10 +149,13 @@ final class RelayedConnection implements ProtocolEngine {
         }
     }
 
-    /** A STOMP or MQTT client may send its messages and close the socket before a leader has accepted it. */
+    /**
+     * A STOMP or MQTT client may send its messages and close the socket before a leader has accepted it. A leader that
+     * is not reading must learn of a reset at once, because it would keep delivering.
+     */
     @Override
     public boolean peerClosed() {
-        return true;
+        return !accepted || requireNonNull(upstream).transport().isWritable();
     }
 
     @Override
