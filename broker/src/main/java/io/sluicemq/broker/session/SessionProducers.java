@@ -153,7 +153,7 @@ public final class SessionProducers
     /** Without a journal, a parked message can be so large that it keeps the memory alarm raised. */
     @Override
     public boolean acceptDuringAlarm(boolean transactional) {
-        return context.journal() != null && (!transactional || alarm.holdCommits());
+        return context.alarms.isActive() && context.journal() != null && (!transactional || alarm.holdCommits());
     }
 
     @Override
