@@ -186,8 +186,12 @@ public final class BridgeSimulation extends SimulatedBrokers {
             node.repairDisk();
             node.setLimits(AddressSettings.NONE);
         }
-        for (int i = 0; i < 10; i++) {
-            stepAll(1); // lets the clients connect
+        // A shard that has restarted holds its client's connection until it has caught up.
+        for (int round = 0; nodes.stream().anyMatch(node -> node.client.session == null); round++) {
+            InvariantViolationError.unless(round < 10_000, "a client cannot connect");
+            nodes.forEach(this::connectShard);
+            stepAll(1);
+            passTime(TICK_NANOS / 10);
         }
         onAllClients(BridgeWorkload::acknowledgeAll);
         if (!layout.onDemand()) {
