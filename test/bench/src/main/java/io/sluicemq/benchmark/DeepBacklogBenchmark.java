@@ -163,23 +163,21 @@ public final class DeepBacklogBenchmark implements Callable<Integer> {
         Map<Backlog, String> rows = new HashMap<>();
         print(MachineInfo.description());
         print(MachineInfo.disk(directory));
-        try {
-            for (Backlog backlog : Stream.concat(byQueues.stream(), byMessages.stream()).distinct().toList()) {
-                try (ProcessSandbox sandbox = new ProcessSandbox(directory)) {
-                    Runtime.getRuntime().addShutdownHook(new Thread(sandbox::close, "deep-backlog-interrupt"));
-                    rows.put(backlog, run(sandbox, backlog.queues(), backlog.messages()));
-                }
+        int exitCode = CommandLine.ExitCode.OK;
+        for (Backlog backlog : Stream.concat(byQueues.stream(), byMessages.stream()).distinct().toList()) {
+            try (ProcessSandbox sandbox = new ProcessSandbox(directory)) {
+                Runtime.getRuntime().addShutdownHook(new Thread(sandbox::close, "deep-backlog-interrupt"));
+                rows.put(backlog, run(sandbox, backlog.queues(), backlog.messages()));
+            } catch (BenchmarkTargetException | BenchmarkException e) {
+                PrintWriter err = spec.commandLine().getErr();
+                err.println(spec.name() + ": " + e.getMessage());
+                err.flush();
+                exitCode = CommandLine.ExitCode.SOFTWARE;
             }
-            return CommandLine.ExitCode.OK;
-        } catch (BenchmarkTargetException | BenchmarkException e) {
-            PrintWriter err = spec.commandLine().getErr();
-            err.println(spec.name() + ": " + e.getMessage());
-            err.flush();
-            return CommandLine.ExitCode.SOFTWARE;
-        } finally {
-            printTable(byQueues, rows);
-            printTable(byMessages, rows);
         }
+        printTable(byQueues, rows);
+        printTable(byMessages, rows);
+        return exitCode;
     }
 
     private void printTable(List<Backlog> backlogs, Map<Backlog, String> rows) {
