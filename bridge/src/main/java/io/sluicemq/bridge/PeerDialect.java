@@ -1,6 +1,6 @@
 package io.sluicemq.bridge;
 
-import io.sluicemq.protocol.common.conversion.QpidAddressConverter;
+import io.sluicemq.base.PercentEncoding;
 import java.util.Locale;
 import java.util.Map;
 import java.util.Objects;
@@ -39,7 +39,7 @@ enum PeerDialect {
     /** @param template null for the product's queue address */
     String address(@Nullable String template, String queue) {
         String usual = this == RABBITMQ ? "/queues/" + BridgeEntry.PLACEHOLDER : BridgeEntry.PLACEHOLDER;
-        String name = this == RABBITMQ ? QpidAddressConverter.encoded(queue) : queue;
+        String name = this == RABBITMQ ? PercentEncoding.encode(queue) : queue;
         return Objects.requireNonNullElse(template, usual).replace(BridgeEntry.PLACEHOLDER, name);
     }
 

@@ -1,9 +1,9 @@
 package io.sluicemq.security;
 
+import io.sluicemq.base.Crypto;
 import java.nio.charset.StandardCharsets;
 import java.security.MessageDigest;
-import java.security.NoSuchAlgorithmException;
-import java.security.SecureRandom;
+import java.util.Arrays;
 import java.util.EnumMap;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
@@ -16,7 +16,6 @@ import org.jspecify.annotations.Nullable;
  */
 final class ConfiguredPassword {
 
-    private static final SecureRandom RANDOM = new SecureRandom();
     private static final int SALT_BYTES = 16;
     /** Derives SCRAM salts from user names, so that they are stable across reloads. */
     private static final DecoyScramKeyGenerator SALTS = new DecoyScramKeyGenerator(null, false);
@@ -31,16 +30,14 @@ final class ConfiguredPassword {
             ScramHash.SHA_256, "4096:N5JhHmXaX5y42D+VYMllNA=="
                     + ":K9zIt0AHALdbRy2fV17tzBMLOFB4ho4PykIYTqPw83M=:xf7MJjCSeHY2TiYrTi0mieu39Otpy6Nh2NnpK0mkKwk=");
 
-    private final byte[] salt = new byte[SALT_BYTES];
+    private final byte[] salt = Crypto.randomBytes(SALT_BYTES);
     private final byte[] digest;
     /** Empty if SASLprep rejects the name or the password. */
     private final Map<ScramHash, ScramKeys> scramKeys = new EnumMap<>(ScramHash.class);
 
     /** Derives SCRAM keys, which is too slow for an event loop. The name is null if SASLprep rejects it. */
     ConfiguredPassword(@Nullable String preparedName, String text) {
-        RANDOM.nextBytes(salt);
-        byte[] bytes = text.getBytes(StandardCharsets.UTF_8);
-        digest = digest(bytes, 0, bytes.length);
+        digest = Crypto.sha256(salt, text.getBytes(StandardCharsets.UTF_8));
         String prepared = SaslPrep.prepare(text);
         if (GUEST.equals(preparedName) && GUEST.equals(prepared)) {
             GUEST_KEYS.forEach((hash, keys) -> scramKeys.put(hash, ScramKeys.parse(hash, keys)));
@@ -70,18 +67,7 @@ final class ConfiguredPassword {
 
     /** Compares a password in time that depends only on its length. */
     boolean matches(byte[] bytes, int from, int length) {
-        return MessageDigest.isEqual(digest, digest(bytes, from, length));
-    }
-
-    private byte[] digest(byte[] bytes, int from, int length) {
-        try {
-            MessageDigest sha = MessageDigest.getInstance("SHA-256");
-            sha.update(salt);
-            sha.update(bytes, from, length);
-            return sha.digest();
-        } catch (NoSuchAlgorithmException e) {
-            throw new IllegalStateException("SHA-256 is not available in this JVM", e);
-        }
+        return MessageDigest.isEqual(digest, Crypto.sha256(salt, Arrays.copyOfRange(bytes, from, from + length)));
     }
 
     @Override

@@ -1,8 +1,7 @@
 package io.sluicemq.security;
 
 import io.sluicemq.api.auth.ExternalLogin;
-import java.nio.ByteBuffer;
-import java.nio.charset.CharacterCodingException;
+import io.sluicemq.base.Utf8;
 import java.nio.charset.StandardCharsets;
 
 /** A user name and password from a SASL response. The password is a range of the response and is not copied. */
@@ -33,14 +32,10 @@ record Credentials(String name, byte[] response, int passwordOffset, int passwor
 
     /** Decodes a range of a response as strict UTF-8. */
     static String text(byte[] response, int from, int length) {
-        try {
-            return StandardCharsets.UTF_8
-                    .newDecoder()
-                    .decode(ByteBuffer.wrap(response, from, length))
-                    .toString();
-        } catch (CharacterCodingException e) {
-            throw AuthenticationException.malformed("user name is not valid UTF-8");
+        if (Utf8.decode(response, from, length) instanceof String text) {
+            return text;
         }
+        throw AuthenticationException.malformed("user name is not valid UTF-8");
     }
 
     @Override

@@ -2,7 +2,7 @@ package io.sluicemq.security;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
-import java.security.SecureRandom;
+import io.sluicemq.base.Crypto;
 import java.util.Arrays;
 import org.jspecify.annotations.Nullable;
 
@@ -26,9 +26,7 @@ final class DecoyScramKeyGenerator {
     }
 
     static byte[] newSecret() {
-        byte[] bytes = new byte[32];
-        new SecureRandom().nextBytes(bytes);
-        return bytes;
+        return Crypto.randomBytes(32);
     }
 
     boolean isSlow() {

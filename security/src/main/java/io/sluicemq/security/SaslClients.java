@@ -6,16 +6,12 @@ import io.sluicemq.api.bridge.BridgePeerConfig;
 import io.sluicemq.api.bridge.SaslClientExchange;
 import io.sluicemq.base.Loop;
 import java.nio.charset.StandardCharsets;
-import java.security.SecureRandom;
 import java.util.List;
 import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
 /** Logs this broker in to others: SCRAM or PLAIN with a password, otherwise EXTERNAL or ANONYMOUS. Thread-safe. */
 public final class SaslClients implements SaslClientExchange.Factory, AutoCloseable {
-
-    private static final SecureRandom RANDOM = new SecureRandom();
-    private static final int NONCE_BYTES = 24;
 
     private final SaltedPasswordCache passwords = new SaltedPasswordCache(new PasswordHashExecutor());
 
@@ -31,9 +27,7 @@ public final class SaslClients implements SaslClientExchange.Factory, AutoClosea
         String password = SaslPrep.prepare(Objects.requireNonNull(peer.password()));
         for (ScramHash hash : ScramHash.values()) {
             if (user != null && password != null && offered.contains(hash.mechanism())) {
-                byte[] nonce = new byte[NONCE_BYTES];
-                RANDOM.nextBytes(nonce);
-                return new ScramClientExchange(hash, user, password, ScramMessageParser.base64(nonce), passwords, loop);
+                return new ScramClientExchange(hash, user, password, ScramMessageParser.newNonce(), passwords, loop);
             }
         }
         return offered.contains("PLAIN")

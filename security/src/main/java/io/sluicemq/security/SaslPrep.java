@@ -1,10 +1,7 @@
 package io.sluicemq.security;
 
-import static java.nio.charset.StandardCharsets.UTF_8;
-
 import com.ongres.saslprep.SASLprep;
-import java.nio.ByteBuffer;
-import java.nio.charset.CharacterCodingException;
+import io.sluicemq.base.Utf8;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -29,10 +26,6 @@ final class SaslPrep {
 
     /** Decodes and normalizes UTF-8 bytes; returns null if either step fails. */
     static @Nullable String prepareUtf8(byte[] bytes) {
-        try {
-            return prepare(UTF_8.newDecoder().decode(ByteBuffer.wrap(bytes)).toString());
-        } catch (CharacterCodingException e) {
-            return null;
-        }
+        return Utf8.decode(bytes, 0, bytes.length) instanceof String text ? prepare(text) : null;
     }
 }

@@ -3,8 +3,8 @@ package io.sluicemq.security;
 import static io.sluicemq.security.ScramMessageParser.base64;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import io.sluicemq.base.Crypto;
 import java.security.MessageDigest;
-import java.security.SecureRandom;
 import java.util.Arrays;
 import java.util.Base64;
 
@@ -26,13 +26,10 @@ record ScramKeys(int iterations, byte[] salt, byte[] storedKey, byte[] serverKey
     private static final int MAX_SALT_BYTES = 64;
     private static final String SEPARATOR = ":";
     private static final int PARTS = 4;
-    private static final SecureRandom RANDOM = new SecureRandom();
 
     /** Derives keys with a random salt. */
     static ScramKeys of(ScramHash hash, String preparedPassword, int iterations) {
-        byte[] salt = new byte[SALT_BYTES];
-        RANDOM.nextBytes(salt);
-        return of(hash, preparedPassword, iterations, salt);
+        return of(hash, preparedPassword, iterations, Crypto.randomBytes(SALT_BYTES));
     }
 
     static ScramKeys of(ScramHash hash, String preparedPassword, int iterations, byte[] salt) {

@@ -4,7 +4,6 @@ import io.sluicemq.api.auth.Authenticator.Peer;
 import io.sluicemq.api.auth.SaslStep;
 import io.sluicemq.base.SnapshotRef;
 import java.security.MessageDigest;
-import java.security.SecureRandom;
 import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
@@ -13,9 +12,6 @@ import org.jspecify.annotations.Nullable;
  * An unknown user receives a decoy salt and fails at the same step as a wrong password.
  */
 final class ScramMechanism implements SaslMechanism {
-
-    private static final SecureRandom RANDOM = new SecureRandom();
-    private static final int NONCE_BYTES = 24;
 
     private final ScramHash hash;
     private final SnapshotRef<UserAccountsSnapshot> users;
@@ -60,9 +56,7 @@ final class ScramMechanism implements SaslMechanism {
         ScramKeys known = named == null ? null : named.scramKeys(hash);
         user = known == null ? null : named;
         keys = known == null ? all.decoys().keys(hash, name) : known;
-        byte[] random = new byte[NONCE_BYTES];
-        RANDOM.nextBytes(random);
-        nonce = message.nonce() + ScramMessageParser.base64(random);
+        nonce = message.nonce() + ScramMessageParser.newNonce();
         serverFirst = "r=" + nonce + ",s=" + ScramMessageParser.base64(keys.salt()) + ",i=" + keys.iterations();
         return new AuthenticationResult.Immediate(new SaslStep.Challenge(ScramMessageParser.bytes(serverFirst)));
     }

@@ -1,10 +1,13 @@
 package io.sluicemq.security;
 
+import io.sluicemq.base.Crypto;
 import java.nio.charset.StandardCharsets;
 import java.util.Base64;
 
 /** Parses SCRAM client messages (RFC 5802 §5, §7). Throws {@link AuthenticationException} for malformed input. */
 final class ScramMessageParser {
+
+    private static final int NONCE_BYTES = 24;
 
     private ScramMessageParser() {}
 
@@ -112,6 +115,10 @@ final class ScramMessageParser {
 
     static byte[] bytes(String text) {
         return text.getBytes(StandardCharsets.UTF_8);
+    }
+
+    static String newNonce() {
+        return base64(Crypto.randomBytes(NONCE_BYTES));
     }
 
     static String base64(byte[] bytes) {

@@ -7,14 +7,13 @@ import io.sluicemq.api.bridge.BridgeStatus;
 import io.sluicemq.api.shard.ShardMembership;
 import io.sluicemq.api.shard.ShardNetwork;
 import io.sluicemq.api.users.UserDirectory;
+import io.sluicemq.base.PercentEncoding;
 import io.sluicemq.base.option.HostPort;
 import io.sluicemq.broker.engine.BrokerEngine;
 import io.sluicemq.broker.metrics.BrokerCounters;
 import io.sluicemq.server.config.format.ConfigException;
 import io.sluicemq.server.config.listener.ListenerConfigKeys;
 import io.sluicemq.transport.ListenerCounters;
-import java.net.URLEncoder;
-import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -90,11 +89,7 @@ public final class SluiceMQ implements AutoCloseable {
 
     /** Like {@link #amqpUri()}, with URL-encoded credentials and virtual host. */
     public String amqpUri(String user, String password, String virtualHost) {
-        return localUri(escape(user) + ":" + escape(password) + "@") + "/" + escape(virtualHost);
-    }
-
-    private static String escape(String part) {
-        return URLEncoder.encode(part, StandardCharsets.UTF_8).replace("+", "%20");
+        return localUri(PercentEncoding.encode(user) + ":" + PercentEncoding.encode(password) + "@") + "/" + PercentEncoding.encode(virtualHost);
     }
 
     private String amqpListener() {

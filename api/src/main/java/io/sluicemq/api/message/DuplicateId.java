@@ -3,10 +3,9 @@ package io.sluicemq.api.message;
 import io.sluicemq.api.value.Binary;
 import io.sluicemq.api.value.LongString;
 import io.sluicemq.api.value.Symbol;
+import io.sluicemq.base.Crypto;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
-import java.security.MessageDigest;
-import java.security.NoSuchAlgorithmException;
 import java.util.UUID;
 import org.jspecify.annotations.Nullable;
 
@@ -25,12 +24,8 @@ public record DuplicateId(long scope, long high, long low) {
 
     /** Returns an application's ID: the first 128 bits of its SHA-256 hash. */
     public static DuplicateId of(byte[] id) {
-        try {
-            ByteBuffer hash = ByteBuffer.wrap(MessageDigest.getInstance("SHA-256").digest(id));
-            return new DuplicateId(0, hash.getLong(), hash.getLong());
-        } catch (NoSuchAlgorithmException e) {
-            throw new IllegalStateException("the Java platform requires SHA-256", e);
-        }
+        ByteBuffer hash = ByteBuffer.wrap(Crypto.sha256(id));
+        return new DuplicateId(0, hash.getLong(), hash.getLong());
     }
 
     /** Returns an application's ID, which equals that of its UTF-8 bytes. */

@@ -32,6 +32,11 @@ public record HostPort(String host, int port) {
         throw new InvalidOptionValueException("a host and a port, such as 127.0.0.1:5672 or [::1]:5672");
     }
 
+    /** Returns whether a host is {@code localhost} or a loopback address. Other names are not resolved. */
+    public static boolean isLoopback(String host) {
+        return host.matches("(?i)localhost|127(\\.\\d{1,3}){1,3}|\\[?::1]?");
+    }
+
     @Override
     public String toString() {
         return (host.contains(":") ? "[" + host + "]" : host) + ":" + port;

@@ -6,17 +6,15 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import io.netty.buffer.ByteBuf;
 import io.sluicemq.api.transport.ProtocolEngine;
 import io.sluicemq.api.transport.TransportConnection;
+import io.sluicemq.base.Crypto;
 import io.sluicemq.base.LogSanitizer;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.bridge.shard.ControlFrame.Type;
-import java.security.GeneralSecurityException;
 import java.security.MessageDigest;
 import java.security.SecureRandom;
 import java.util.ArrayDeque;
 import java.util.concurrent.TimeUnit;
-import javax.crypto.Mac;
-import javax.crypto.spec.SecretKeySpec;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -188,15 +186,8 @@ final class ControlConnection implements ProtocolEngine {
 
     /** Covers the role and both names, so that a proof is of no use in the other direction or for another shard. */
     private byte[] proof(boolean ofDialer, byte[] proverNonce, byte[] verifierNonce) {
-        try {
-            Mac mac = Mac.getInstance("HmacSHA256");
-            mac.init(new SecretKeySpec(secret.getBytes(UTF_8), mac.getAlgorithm()));
-            mac.update(proverNonce);
-            mac.update(verifierNonce);
-            return mac.doFinal((HEADER + " " + ofDialer + " " + names).getBytes(UTF_8));
-        } catch (GeneralSecurityException e) {
-            throw new IllegalStateException("HMAC-SHA256 is not available in this JVM", e);
-        }
+        return Crypto.hmacSha256(secret.getBytes(UTF_8), proverNonce, verifierNonce,
+                (HEADER + " " + ofDialer + " " + names).getBytes(UTF_8));
     }
 
     void send(ControlFrame frame) {

@@ -1,10 +1,9 @@
 package io.sluicemq.management.console;
 
+import io.sluicemq.base.Crypto;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.UncheckedIOException;
-import java.security.MessageDigest;
-import java.security.NoSuchAlgorithmException;
 import java.util.Arrays;
 import java.util.Base64;
 import org.jspecify.annotations.Nullable;
@@ -40,12 +39,8 @@ record StaticFile(String contentType, byte[] bytes, String etag) {
     }
 
     private static String etag(byte[] bytes) {
-        try {
-            byte[] digest = MessageDigest.getInstance("SHA-256").digest(bytes);
-            return '"' + Base64.getUrlEncoder().withoutPadding().encodeToString(Arrays.copyOf(digest, 12)) + '"';
-        } catch (NoSuchAlgorithmException e) {
-            throw new IllegalStateException("SHA-256 is not available in this JVM", e);
-        }
+        byte[] digest = Arrays.copyOf(Crypto.sha256(bytes), 12);
+        return '"' + Base64.getUrlEncoder().withoutPadding().encodeToString(digest) + '"';
     }
 
     /** Evaluates {@code If-None-Match} with weak comparison (RFC 9110 §13.1.2). */

@@ -6,10 +6,9 @@ import io.sluicemq.api.admin.OperationRejectedException;
 import io.sluicemq.api.admin.ServerAdmin;
 import io.sluicemq.api.auth.Authenticator.Peer;
 import io.sluicemq.api.auth.ExternalLogin;
+import io.sluicemq.base.Crypto;
 import io.sluicemq.management.http.route.ApiException;
 import java.nio.charset.StandardCharsets;
-import java.security.GeneralSecurityException;
-import java.security.SecureRandom;
 import java.time.Duration;
 import java.util.Base64;
 import java.util.LinkedHashMap;
@@ -17,8 +16,6 @@ import java.util.Map;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
-import javax.crypto.Mac;
-import javax.crypto.spec.SecretKeySpec;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -43,7 +40,7 @@ final class HttpAuthenticator {
     private final ServerAdmin server;
     private final long ttlNanos;
     private final Duration timeout;
-    private final SecretKeySpec key;
+    private final byte[] key = Crypto.randomBytes(32);
     private final Map<String, CachedLogin> cache = new LinkedHashMap<>() {
         private static final long serialVersionUID = 1L;
 
@@ -57,9 +54,6 @@ final class HttpAuthenticator {
         this.server = server;
         this.ttlNanos = ttl.toNanos();
         this.timeout = timeout;
-        byte[] secret = new byte[32];
-        new SecureRandom().nextBytes(secret);
-        this.key = new SecretKeySpec(secret, "HmacSHA256");
     }
 
     synchronized void clearCache() {
@@ -90,13 +84,7 @@ final class HttpAuthenticator {
     }
 
     private String cacheKey(String text) {
-        try {
-            Mac mac = Mac.getInstance(key.getAlgorithm());
-            mac.init(key);
-            return Base64.getEncoder().encodeToString(mac.doFinal(text.getBytes(StandardCharsets.UTF_8)));
-        } catch (GeneralSecurityException e) {
-            throw new IllegalStateException("HmacSHA256 is not available in this JVM", e);
-        }
+        return Base64.getEncoder().encodeToString(Crypto.hmacSha256(key, text.getBytes(StandardCharsets.UTF_8)));
     }
 
     private record Credentials(String name, String password) {}

@@ -2,6 +2,7 @@ package io.sluicemq.management.http;
 
 import io.sluicemq.api.auth.Authenticator.Peer;
 import io.sluicemq.base.LogEvent;
+import io.sluicemq.base.option.HostPort;
 import io.sluicemq.management.http.route.ApiException;
 import io.sluicemq.management.http.route.ApiRequest;
 import io.sluicemq.management.http.route.ApiResponse;
@@ -491,7 +492,7 @@ public final class HttpServer implements AutoCloseable {
 
     /** Prevents DNS rebinding: a server bound to loopback accepts only loopback host names. */
     private boolean isHostAllowed(@Nullable String host) {
-        if (isAdminSocket() || !isLoopback(options.host())) {
+        if (isAdminSocket() || !HostPort.isLoopback(options.host())) {
             return true;
         }
         if (host == null) {
@@ -499,12 +500,7 @@ public final class HttpServer implements AutoCloseable {
         }
         int colon = host.lastIndexOf(':');
         String name = colon > host.lastIndexOf(']') ? host.substring(0, colon) : host;
-        return name.equalsIgnoreCase(options.host()) || isLoopback(name);
-    }
-
-    private static boolean isLoopback(String name) {
-        return name.equalsIgnoreCase("localhost") || name.startsWith("127.") && name.matches("[0-9.]+")
-                || name.equals("::1") || name.equals("[::1]");
+        return name.equalsIgnoreCase(options.host()) || HostPort.isLoopback(name);
     }
 
     /** Reports Jetty's own errors, such as oversized headers, in the API's error format. */

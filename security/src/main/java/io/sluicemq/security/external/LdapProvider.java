@@ -16,12 +16,12 @@ import com.unboundid.ldap.sdk.SearchScope;
 import com.unboundid.ldap.sdk.extensions.StartTLSExtendedRequest;
 import io.sluicemq.api.auth.ExternalLogin;
 import io.sluicemq.api.auth.UserAccess;
+import io.sluicemq.base.Crypto;
+import io.sluicemq.base.TrustStores;
 import io.sluicemq.security.AuthenticationException;
 import io.sluicemq.security.ExternalUsers;
 import io.sluicemq.security.IdentityProvider;
 import java.io.IOException;
-import java.security.MessageDigest;
-import java.security.NoSuchAlgorithmException;
 import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.HexFormat;
@@ -30,7 +30,6 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
-import java.util.UUID;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
@@ -61,7 +60,7 @@ final class LdapProvider extends IdentityProvider {
     private final SSLContext tls;
     private final LDAPConnectionOptions options = new LDAPConnectionOptions();
     private final Semaphore connections = new Semaphore(MAX_CONNECTIONS, true);
-    private final String salt = UUID.randomUUID().toString();
+    private final byte[] salt = Crypto.randomBytes(16);
     /** The logins since the last check, by a salted hash of name and password. Core logs in for every session. */
     private volatile Map<String, Identity> cache = new ConcurrentHashMap<>();
     /** The index of the server that responded last. */
@@ -70,7 +69,7 @@ final class LdapProvider extends IdentityProvider {
     LdapProvider(LdapSettings settings) {
         super(settings);
         this.settings = settings;
-        this.tls = ProviderTrust.of(settings.trusted());
+        this.tls = TrustStores.clientContext(settings.trusted());
         options.setSSLSocketVerifier(new LdapHostNameVerifier());
         options.setConnectTimeoutMillis((int) settings.timeout().toMillis());
         options.setResponseTimeoutMillis(settings.timeout().toMillis());
@@ -86,7 +85,7 @@ final class LdapProvider extends IdentityProvider {
             throw new AuthenticationException(loginName, "the password is empty");
         }
         Map<String, Identity> recent = cache;
-        String key = hash(salt + loginName + '\0' + secret);
+        String key = HexFormat.of().formatHex(Crypto.sha256(salt, (loginName + '\0' + secret).getBytes(UTF_8)));
         if (recent.get(key) instanceof Identity cached) {
             return cached;
         }
@@ -270,13 +269,5 @@ final class LdapProvider extends IdentityProvider {
     private void bindAsService(LDAPConnection connection) throws LDAPException {
         connection.bind(Objects.requireNonNullElse(settings.bindDn(), ""),
                 Objects.requireNonNullElse(settings.bindPassword(), ""));
-    }
-
-    private static String hash(String text) {
-        try {
-            return HexFormat.of().formatHex(MessageDigest.getInstance("SHA-256").digest(text.getBytes(UTF_8)));
-        } catch (NoSuchAlgorithmException e) {
-            throw new IllegalStateException("SHA-256 is not available in this JVM", e);
-        }
     }
 }

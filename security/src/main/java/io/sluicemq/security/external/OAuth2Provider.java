@@ -15,6 +15,7 @@ import com.nimbusds.jwt.SignedJWT;
 import com.nimbusds.jwt.proc.DefaultJWTClaimsVerifier;
 import com.nimbusds.jwt.proc.DefaultJWTProcessor;
 import io.sluicemq.api.users.IdentityProviderStatus.ConsoleLogin;
+import io.sluicemq.base.TrustStores;
 import io.sluicemq.security.AuthenticationException;
 import io.sluicemq.security.IdentityProvider;
 import java.io.IOException;
@@ -74,7 +75,7 @@ final class OAuth2Provider extends IdentityProvider {
         super(settings);
         this.settings = settings;
         this.virtualHosts = virtualHosts;
-        this.tls = ProviderTrust.of(settings.trusted());
+        this.tls = TrustStores.clientContext(settings.trusted());
     }
 
     @Override

@@ -1,5 +1,6 @@
 package io.sluicemq.security.external;
 
+import io.sluicemq.base.option.HostPort;
 import io.sluicemq.security.IdentityProvider;
 import java.net.URI;
 import java.net.URISyntaxException;
@@ -22,7 +23,7 @@ public record OAuth2Settings(
             URI uri = new URI(url);
             return uri.getHost() != null && uri.getUserInfo() == null
                     && ("https".equals(uri.getScheme()) || "http".equals(uri.getScheme())
-                            && uri.getHost().matches("localhost|127(\\.\\d{1,3}){3}|\\[::1]"));
+                            && HostPort.isLoopback(uri.getHost()));
         } catch (URISyntaxException e) {
             return false;
         }

@@ -2,6 +2,7 @@ package io.sluicemq.server.config;
 
 import io.sluicemq.api.bridge.BridgeTlsConfig;
 import io.sluicemq.api.bridge.BridgeUrl;
+import io.sluicemq.base.TrustStores;
 import io.sluicemq.base.option.ConfigLocation;
 import io.sluicemq.base.option.ConfigProblem;
 import io.sluicemq.base.option.ConfigValues;
@@ -31,9 +32,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
-import java.util.regex.Pattern;
 import javax.net.ssl.KeyManagerFactory;
-import javax.net.ssl.TrustManagerFactory;
 import javax.net.ssl.X509ExtendedKeyManager;
 import javax.net.ssl.X509ExtendedTrustManager;
 import org.jspecify.annotations.Nullable;
@@ -42,7 +41,6 @@ import org.jspecify.annotations.Nullable;
 public final class ClusterConfigReader {
 
     private static final int MAX_PORT = 65535;
-    private static final Pattern LOOPBACK = Pattern.compile("(?i)localhost|127(\\.\\d{1,3}){3}|\\[?::1]?");
 
     private final ConfigValues root;
     private final ConfigValues section;
@@ -78,7 +76,7 @@ public final class ClusterConfigReader {
         String host = section.get(ClusterConfigKeys.HOST);
         if (section.has(ClusterConfigKeys.TLS)) {
             readTls(section.section(ClusterConfigKeys.TLS));
-        } else if (!LOOPBACK.matcher(host).matches()) {
+        } else if (!HostPort.isLoopback(host)) {
             report(section.location(ClusterConfigKeys.HOST), "cluster.host",
                     "is '" + host + "': expected a loopback address unless cluster.tls is set");
         }
@@ -179,25 +177,14 @@ public final class ClusterConfigReader {
 
     private static ClusterOptions.MutualTls managers(BridgeTlsConfig tls) throws GeneralSecurityException, IOException {
         char[] password = {};
-        KeyStore identity = emptyKeyStore();
+        KeyStore identity = KeyStore.getInstance(KeyStore.getDefaultType());
+        identity.load(null, null);
         identity.setKeyEntry("node", tls.key(), password, tls.chain().toArray(X509Certificate[]::new));
         KeyManagerFactory keys = KeyManagerFactory.getInstance(KeyManagerFactory.getDefaultAlgorithm());
         keys.init(identity, password);
-        KeyStore issuers = emptyKeyStore();
-        for (X509Certificate issuer : tls.trusted()) {
-            issuers.setCertificateEntry("ca" + issuers.size(), issuer);
-        }
-        TrustManagerFactory trust = TrustManagerFactory.getInstance(TrustManagerFactory.getDefaultAlgorithm());
-        trust.init(issuers);
         return new ClusterOptions.MutualTls(
                 (X509ExtendedKeyManager) keys.getKeyManagers()[0],
-                (X509ExtendedTrustManager) trust.getTrustManagers()[0]);
-    }
-
-    private static KeyStore emptyKeyStore() throws GeneralSecurityException, IOException {
-        KeyStore store = KeyStore.getInstance(KeyStore.getDefaultType());
-        store.load(null, null);
-        return store;
+                (X509ExtendedTrustManager) TrustStores.managers(tls.trusted())[0]);
     }
 
     private void report(ConfigLocation location, String key, String message) {

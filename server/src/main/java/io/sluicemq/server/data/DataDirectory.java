@@ -1,5 +1,6 @@
 package io.sluicemq.server.data;
 
+import io.sluicemq.base.FileErrorFormatter;
 import io.sluicemq.server.config.user.UserConfigKeys;
 import io.sluicemq.store.JournalInspector;
 import io.sluicemq.store.disk.DurableFiles;
@@ -7,9 +8,7 @@ import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
 import java.nio.charset.StandardCharsets;
-import java.nio.file.AccessDeniedException;
 import java.nio.file.FileAlreadyExistsException;
-import java.nio.file.FileSystemException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.ReadOnlyFileSystemException;
@@ -94,13 +93,8 @@ public final class DataDirectory implements AutoCloseable {
     }
 
     static DataDirectoryException unusable(Path path, IOException failure) {
-        String reason = switch (failure) {
-            case AccessDeniedException e -> "permission denied for " + e.getFile();
-            case FileSystemException e ->
-                e.getFile() + ": " + (e.getReason() == null ? e.getClass().getSimpleName() : e.getReason());
-            default -> failure.getMessage();
-        };
-        return new DataDirectoryException("cannot use data directory " + path + ": " + reason, failure);
+        return new DataDirectoryException(
+                "cannot use data directory " + path + ": " + FileErrorFormatter.describe(failure), failure);
     }
 
     private static DataDirectory openDirectory(Path path) throws IOException, DataDirectoryException {

@@ -1,5 +1,6 @@
 package io.sluicemq.server.data;
 
+import io.sluicemq.base.FileErrorFormatter;
 import io.sluicemq.cluster.ClusterDirectory;
 import io.sluicemq.management.AdminSocketClient;
 import io.sluicemq.management.AdminSocketUnreachableException;
@@ -60,7 +61,7 @@ public final class DataDirectoryBackup {
             err.println("sluicemq: " + e.getMessage());
             return 2;
         } catch (IOException e) {
-            err.println("sluicemq: the backup to " + target + " is incomplete: " + JournalLoader.reason(e));
+            err.println("sluicemq: the backup to " + target + " is incomplete: " + FileErrorFormatter.describe(e));
             return 1;
         } finally {
             out.flush();

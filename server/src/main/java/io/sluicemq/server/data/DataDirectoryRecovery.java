@@ -1,5 +1,6 @@
 package io.sluicemq.server.data;
 
+import io.sluicemq.base.FileErrorFormatter;
 import io.sluicemq.cluster.ClusterDirectory;
 import io.sluicemq.cluster.ForcedRecovery;
 import java.io.IOException;
@@ -27,7 +28,7 @@ public final class DataDirectoryRecovery {
             err.println("sluicemq: " + e.getMessage() + (e.isInUse() ? ": stop the node first" : ""));
             return 2;
         } catch (IOException e) {
-            err.println("sluicemq: cannot recover " + data + ": " + JournalLoader.reason(e));
+            err.println("sluicemq: cannot recover " + data + ": " + FileErrorFormatter.describe(e));
             return 1;
         }
     }

@@ -1,5 +1,6 @@
 package io.sluicemq.server.data;
 
+import io.sluicemq.base.FileErrorFormatter;
 import io.sluicemq.broker.recovery.JournalReplayer;
 import io.sluicemq.broker.recovery.RepairPlan;
 import io.sluicemq.cluster.ClusterDirectory;
@@ -45,7 +46,7 @@ public final class DataDirectoryRepair {
         } catch (DataDirectoryException e) {
             err.println("sluicemq: " + e.getMessage() + (e.isInUse() ? ": stop the broker first" : ""));
         } catch (IOException e) {
-            err.println("sluicemq: cannot repair " + dir + ": " + JournalLoader.reason(e));
+            err.println("sluicemq: cannot repair " + dir + ": " + FileErrorFormatter.describe(e));
         } finally {
             out.flush();
             err.flush();

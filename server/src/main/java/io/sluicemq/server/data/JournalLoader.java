@@ -2,6 +2,7 @@ package io.sluicemq.server.data;
 
 import io.sluicemq.api.message.BodyStore;
 import io.sluicemq.base.CountFormat;
+import io.sluicemq.base.FileErrorFormatter;
 import io.sluicemq.base.LogEvent;
 import io.sluicemq.broker.recovery.RecoveredBrokerState;
 import io.sluicemq.cluster.ClusterDirectory;
@@ -18,8 +19,6 @@ import io.sluicemq.store.disk.Disk;
 import io.sluicemq.store.disk.DurableFiles;
 import io.sluicemq.store.disk.FileSystemDisk;
 import java.io.IOException;
-import java.nio.file.AccessDeniedException;
-import java.nio.file.FileSystemException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.UUID;
@@ -57,7 +56,7 @@ public final class JournalLoader {
             }
             Files.createDirectories(path);
         } catch (IOException e) {
-            throw new DataDirectoryException(prefix + reason(e), e);
+            throw new DataDirectoryException(prefix + FileErrorFormatter.describe(e), e);
         }
         RecoveredBrokerState store = open(dir, new FileSystemDisk(path), config);
         try {
@@ -87,7 +86,7 @@ public final class JournalLoader {
         } catch (UnsupportedJournalFormatException e) {
             throw new DataDirectoryException(prefix + e.getMessage(), e);
         } catch (IOException e) {
-            throw new DataDirectoryException(prefix + reason(e), e);
+            throw new DataDirectoryException(prefix + FileErrorFormatter.describe(e), e);
         }
         for (String host : store.virtualHosts()) {
             if (!config.virtualHosts().contains(host)) {
@@ -103,15 +102,6 @@ public final class JournalLoader {
     private static boolean isEmpty(Path journal) throws IOException {
         return Files.notExists(journal)
                 || new FileSystemDisk(journal).list().stream().allMatch(each -> each.name().equals("lost+found"));
-    }
-
-    static String reason(IOException e) {
-        return switch (e) {
-            case AccessDeniedException denied -> "permission denied for " + denied.getFile();
-            case FileSystemException failure when failure.getReason() == null ->
-                failure.getFile() + ": " + failure.getClass().getSimpleName();
-            default -> e.getMessage() == null ? e.getClass().getSimpleName() : e.getMessage();
-        };
     }
 
     private static JournalOptions options(StorageConfig config, LimitsConfig limits) {

@@ -1,10 +1,8 @@
 package io.sluicemq.importer;
 
-import static java.nio.charset.StandardCharsets.UTF_8;
-
+import io.sluicemq.base.PercentEncoding;
 import io.sluicemq.importer.ImportNote.Kind;
 import io.sluicemq.security.ResourceNamePattern;
-import java.net.URLEncoder;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.LinkedHashMap;
@@ -109,10 +107,6 @@ final class RabbitMqBridgeTranslator {
         return link;
     }
 
-    private static String encode(String name) {
-        return URLEncoder.encode(name, UTF_8).replace("+", "%20");
-    }
-
     /** A link's patterns cannot escape wildcards. */
     private static String literal(SourceNode source, String name) {
         if (name.matches(".*[*#].*")) {
@@ -156,7 +150,7 @@ final class RabbitMqBridgeTranslator {
     }
 
     private static @Nullable String remoteQueue(String remote, String local) {
-        return remote.equals(local) ? null : "/queues/" + encode(remote);
+        return remote.equals(local) ? null : "/queues/" + PercentEncoding.encode(remote);
     }
 
     private static String remoteTarget(SourceNode value) {
@@ -165,8 +159,8 @@ final class RabbitMqBridgeTranslator {
                 throw value.unsupported("a link cannot keep the routing key; set dest-queue, or dest-exchange with"
                         + " dest-exchange-key");
             }
-            return "/exchanges/" + encode(value.get("dest-exchange").text()) + "/"
-                    + encode(value.get("dest-exchange-key").text());
+            return "/exchanges/" + PercentEncoding.encode(value.get("dest-exchange").text()) + "/"
+                    + PercentEncoding.encode(value.get("dest-exchange-key").text());
         });
     }
 

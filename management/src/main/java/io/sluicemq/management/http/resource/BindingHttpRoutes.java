@@ -3,6 +3,7 @@ package io.sluicemq.management.http.resource;
 import io.sluicemq.api.admin.BrokerAdmin;
 import io.sluicemq.api.topology.TopologyOperations.BindingSpec;
 import io.sluicemq.api.users.AdminRole;
+import io.sluicemq.base.Crypto;
 import io.sluicemq.management.http.route.ApiException;
 import io.sluicemq.management.http.route.ApiJson;
 import io.sluicemq.management.http.route.ApiRequest;
@@ -12,8 +13,6 @@ import io.sluicemq.management.http.route.ListPaginator;
 import java.net.URLDecoder;
 import java.net.URLEncoder;
 import java.nio.charset.StandardCharsets;
-import java.security.MessageDigest;
-import java.security.NoSuchAlgorithmException;
 import java.util.ArrayList;
 import java.util.Base64;
 import java.util.List;
@@ -105,13 +104,8 @@ public record BindingHttpRoutes(BrokerAdmin broker) {
     }
 
     private static String hash(Map<String, @Nullable Object> arguments) {
-        try {
-            byte[] digest = MessageDigest.getInstance("SHA-256")
-                    .digest(ApiJson.bytes(ApiJson.map(new TreeMap<>(arguments))));
-            return Base64.getUrlEncoder().withoutPadding().encodeToString(digest).substring(0, 16);
-        } catch (NoSuchAlgorithmException e) {
-            throw new IllegalStateException("SHA-256 is not available in this JVM", e);
-        }
+        byte[] digest = Crypto.sha256(ApiJson.bytes(ApiJson.map(new TreeMap<>(arguments))));
+        return Base64.getUrlEncoder().withoutPadding().encodeToString(digest).substring(0, 16);
     }
 
     // ---- lists

@@ -10,11 +10,10 @@ import io.sluicemq.api.message.PortableMessage;
 import io.sluicemq.api.message.PortableMessage.Body;
 import io.sluicemq.api.message.PortableMessage.Property;
 import io.sluicemq.api.value.Binary;
+import io.sluicemq.base.Utf8;
 import io.sluicemq.management.http.route.ApiException;
 import io.sluicemq.management.http.route.ApiJson;
 import io.sluicemq.management.http.route.ApiRequest;
-import java.nio.ByteBuffer;
-import java.nio.charset.CharacterCodingException;
 import java.nio.charset.StandardCharsets;
 import java.time.Instant;
 import java.util.Arrays;
@@ -99,12 +98,8 @@ final class MessageJsonCodec {
     private static @Nullable String text(byte[] bytes, boolean truncated) {
         // Truncation may have split the last character, which has at most four bytes.
         for (int trim = 0; trim < (truncated ? Math.min(4, bytes.length + 1) : 1); trim++) {
-            try {
-                return StandardCharsets.UTF_8.newDecoder()
-                        .decode(ByteBuffer.wrap(bytes, 0, bytes.length - trim))
-                        .toString();
-            } catch (CharacterCodingException e) {
-                continue; // retry with one byte fewer
+            if (Utf8.decode(bytes, 0, bytes.length - trim) instanceof String text) {
+                return text;
             }
         }
         return null;

@@ -1,9 +1,6 @@
 package io.sluicemq.management.http.route;
 
-import java.io.ByteArrayOutputStream;
-import java.nio.ByteBuffer;
-import java.nio.charset.CharacterCodingException;
-import java.nio.charset.StandardCharsets;
+import io.sluicemq.base.PercentEncoding;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
@@ -138,33 +135,11 @@ public final class HttpRouter {
         }
         List<String> segments = new ArrayList<>();
         for (String each : path.split("/", -1)) {
-            segments.add(decoded(each));
+            if (!(PercentEncoding.decode(each) instanceof String segment)) {
+                throw ApiException.badRequest("the path is not percent-encoded UTF-8");
+            }
+            segments.add(segment);
         }
         return segments;
-    }
-
-    private static String decoded(String segment) {
-        if (segment.indexOf('%') < 0) {
-            return segment;
-        }
-        ByteArrayOutputStream bytes = new ByteArrayOutputStream();
-        for (int i = 0; i < segment.length(); i++) {
-            char c = segment.charAt(i);
-            if (c == '%') {
-                if (i + 2 >= segment.length() || Character.digit(segment.charAt(i + 1), 16) < 0
-                        || Character.digit(segment.charAt(i + 2), 16) < 0) {
-                    throw ApiException.badRequest("invalid percent-encoding in the path");
-                }
-                bytes.write(Integer.parseInt(segment.substring(i + 1, i + 3), 16));
-                i += 2;
-            } else {
-                bytes.writeBytes(String.valueOf(c).getBytes(StandardCharsets.UTF_8));
-            }
-        }
-        try {
-            return StandardCharsets.UTF_8.newDecoder().decode(ByteBuffer.wrap(bytes.toByteArray())).toString();
-        } catch (CharacterCodingException e) {
-            throw ApiException.badRequest("the path is not UTF-8");
-        }
     }
 }

@@ -1,10 +1,9 @@
 package io.sluicemq.management.http.route;
 
 import io.sluicemq.api.shard.ShardNetwork;
+import io.sluicemq.base.PercentEncoding;
 import java.io.IOException;
 import java.io.UncheckedIOException;
-import java.net.URLEncoder;
-import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Comparator;
@@ -44,7 +43,7 @@ public final class ShardRequests {
         /** Returns a GET for the path that has these segments after {@code /api}. */
         public static Outgoing get(String... segments) {
             return new Outgoing("GET", Stream.of(segments)
-                    .map(each -> URLEncoder.encode(each, StandardCharsets.UTF_8).replace("+", "%20"))
+                    .map(PercentEncoding::encode)
                     .collect(Collectors.joining("/", "/api/", "")), Map.of(), new byte[0]);
         }
 

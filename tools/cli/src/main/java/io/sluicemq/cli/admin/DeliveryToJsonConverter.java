@@ -2,10 +2,8 @@ package io.sluicemq.cli.admin;
 
 import com.rabbitmq.client.AMQP.BasicProperties;
 import com.rabbitmq.client.Envelope;
+import io.sluicemq.base.Utf8;
 import io.sluicemq.cli.text.JsonYamlCodec;
-import java.nio.ByteBuffer;
-import java.nio.charset.CharacterCodingException;
-import java.nio.charset.StandardCharsets;
 import java.util.Base64;
 import java.util.Collection;
 import java.util.Date;
@@ -70,11 +68,8 @@ final class DeliveryToJsonConverter {
 
     /** Adds the body as text if it is valid UTF-8, otherwise in Base64. */
     static void putPayload(ObjectNode message, byte[] body) {
-        try {
-            message.put("payload", StandardCharsets.UTF_8.newDecoder().decode(ByteBuffer.wrap(body)).toString())
-                    .put("payload_encoding", "string");
-        } catch (CharacterCodingException e) {
-            message.put("payload", Base64.getEncoder().encodeToString(body)).put("payload_encoding", "base64");
-        }
+        String text = Utf8.decode(body, 0, body.length);
+        message.put("payload", text == null ? Base64.getEncoder().encodeToString(body) : text)
+                .put("payload_encoding", text == null ? "base64" : "string");
     }
 }

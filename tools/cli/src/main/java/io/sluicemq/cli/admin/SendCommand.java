@@ -1,10 +1,10 @@
 package io.sluicemq.cli.admin;
 
+import io.sluicemq.base.FileErrorFormatter;
 import io.sluicemq.base.option.SpellingSuggester;
 import io.sluicemq.cli.http.BrokerConnectionOptions;
 import io.sluicemq.cli.http.HttpApiClient;
 import io.sluicemq.cli.http.RequestFailedException;
-import io.sluicemq.cli.text.FileErrorFormatter;
 import io.sluicemq.cli.text.JsonYamlCodec;
 import io.sluicemq.cli.text.TerminalEscaper;
 import io.sluicemq.cli.text.UnitFormat;

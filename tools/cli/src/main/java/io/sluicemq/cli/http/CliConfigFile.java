@@ -1,7 +1,7 @@
 package io.sluicemq.cli.http;
 
+import io.sluicemq.base.FileErrorFormatter;
 import io.sluicemq.base.option.ConfigProblem;
-import io.sluicemq.cli.text.FileErrorFormatter;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

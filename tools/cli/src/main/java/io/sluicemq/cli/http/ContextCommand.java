@@ -1,6 +1,6 @@
 package io.sluicemq.cli.http;
 
-import io.sluicemq.cli.text.FileErrorFormatter;
+import io.sluicemq.base.FileErrorFormatter;
 import io.sluicemq.cli.text.JsonYamlCodec;
 import java.io.IOException;
 import java.nio.file.Files;

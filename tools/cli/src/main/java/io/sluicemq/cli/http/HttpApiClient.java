@@ -1,5 +1,6 @@
 package io.sluicemq.cli.http;
 
+import io.sluicemq.base.PercentEncoding;
 import io.sluicemq.cli.text.JsonYamlCodec;
 import io.sluicemq.cli.text.TerminalEscaper;
 import io.sluicemq.management.AdminSocketClient;
@@ -11,7 +12,6 @@ import java.io.InputStream;
 import java.io.PrintWriter;
 import java.net.ConnectException;
 import java.net.URI;
-import java.net.URLEncoder;
 import java.net.http.HttpClient;
 import java.net.http.HttpConnectTimeoutException;
 import java.net.http.HttpRequest;
@@ -20,7 +20,6 @@ import java.net.http.HttpResponse;
 import java.net.http.HttpResponse.BodyHandlers;
 import java.net.http.HttpTimeoutException;
 import java.nio.channels.UnresolvedAddressException;
-import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.security.cert.CertPathBuilderException;
 import java.security.cert.CertPathValidatorException;
@@ -93,7 +92,7 @@ public final class HttpApiClient implements AutoCloseable {
     private String target(String path) {
         return shard == null
                 ? path
-                : path + (path.contains("?") ? '&' : '?') + ShardRequests.PARAMETER + '=' + encoded(shard);
+                : path + (path.contains("?") ? '&' : '?') + ShardRequests.PARAMETER + '=' + PercentEncoding.encode(shard);
     }
 
     public HttpClientConfig config() {
@@ -108,7 +107,7 @@ public final class HttpApiClient implements AutoCloseable {
     public static String path(String... names) {
         StringBuilder path = new StringBuilder("/api");
         for (String name : names) {
-            path.append('/').append(encoded(name));
+            path.append('/').append(PercentEncoding.encode(name));
         }
         return path.toString();
     }
@@ -116,10 +115,6 @@ public final class HttpApiClient implements AutoCloseable {
     /** Like {@link #path}, for a resource of a kind such as {@code queues} in the default virtual host. */
     public String pathInHost(String kind, String... names) {
         return path(Stream.concat(Stream.of(kind, virtualHost()), Stream.of(names)).toArray(String[]::new));
-    }
-
-    private static String encoded(String text) {
-        return URLEncoder.encode(text, StandardCharsets.UTF_8).replace("+", "%20");
     }
 
     public JsonNode get(String path) {
@@ -181,8 +176,8 @@ public final class HttpApiClient implements AutoCloseable {
 
     private static String query(Map<String, String> query) {
         StringBuilder text = new StringBuilder();
-        query.forEach((name, value) -> text.append(text.isEmpty() ? '?' : '&').append(encoded(name)).append('=')
-                .append(encoded(value)));
+        query.forEach((name, value) -> text.append(text.isEmpty() ? '?' : '&').append(PercentEncoding.encode(name)).append('=')
+                .append(PercentEncoding.encode(value)));
         return text.toString();
     }
 

@@ -1,6 +1,7 @@
 package io.sluicemq.cli.http;
 
-import io.sluicemq.cli.text.FileErrorFormatter;
+import io.sluicemq.base.FileErrorFormatter;
+import io.sluicemq.base.option.HostPort;
 import java.io.IOException;
 import java.net.URI;
 import java.net.URISyntaxException;
@@ -134,7 +135,7 @@ record HttpClientConfigResolver(
                 return read(Path.of(context.get("password-file")));
             }
         }
-        if (user.equals(GUEST) && isLoopback(url.getHost())) {
+        if (user.equals(GUEST) && HostPort.isLoopback(url.getHost())) {
             return GUEST;
         }
         String typed = prompt.apply(user);
@@ -144,10 +145,6 @@ record HttpClientConfigResolver(
         throw new InvalidClientConfigException(
                 "no password for user '" + user + "': set SLUICEMQ_PASSWORD, use --password-file,"
                         + " or run in a terminal to be prompted");
-    }
-
-    private static boolean isLoopback(String host) {
-        return host.equals("localhost") || host.startsWith("127.") || host.equals("[::1]");
     }
 
     private static String read(Path file) throws InvalidClientConfigException {

@@ -1,19 +1,17 @@
 package io.sluicemq.cli.http;
 
-import io.sluicemq.cli.text.FileErrorFormatter;
+import io.sluicemq.base.FileErrorFormatter;
+import io.sluicemq.base.TrustStores;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
-import java.security.GeneralSecurityException;
-import java.security.KeyStore;
 import java.security.cert.Certificate;
 import java.security.cert.CertificateException;
 import java.security.cert.CertificateFactory;
 import java.util.Collection;
 import javax.net.ssl.SSLContext;
-import javax.net.ssl.TrustManagerFactory;
 
 /** Loads trusted certificates to use instead of the JVM trust store. */
 public final class TrustStoreLoader {
@@ -31,24 +29,13 @@ public final class TrustStoreLoader {
             if (found.isEmpty()) {
                 throw new InvalidClientConfigException(file + " contains no PEM certificate");
             }
-            KeyStore store = KeyStore.getInstance(KeyStore.getDefaultType());
-            store.load(null, null);
-            for (Certificate each : found) {
-                store.setCertificateEntry("issuer " + store.size(), each);
-            }
-            TrustManagerFactory managers = TrustManagerFactory.getInstance(TrustManagerFactory.getDefaultAlgorithm());
-            managers.init(store);
-            SSLContext context = SSLContext.getInstance("TLS");
-            context.init(null, managers.getTrustManagers(), null);
-            return context;
+            return TrustStores.clientContext(found);
         } catch (NoSuchFileException e) {
             throw new InvalidClientConfigException("CA certificate file not found: " + file);
         } catch (IOException e) {
             throw new InvalidClientConfigException("cannot read " + file + ": " + FileErrorFormatter.describe(e));
         } catch (CertificateException e) {
             throw new InvalidClientConfigException(file + " is not a valid PEM certificate file");
-        } catch (GeneralSecurityException e) {
-            throw new IllegalStateException("X.509 or TLS is not available in this JVM", e);
         }
     }
 }

@@ -12,9 +12,9 @@ import io.sluicemq.api.value.FieldValueConverter;
 import io.sluicemq.api.value.UnsignedInteger;
 import io.sluicemq.api.value.UnsignedLong;
 import io.sluicemq.base.LoopOwned;
+import io.sluicemq.base.PercentEncoding;
 import io.sluicemq.protocol.amqp10.message.ManagementRequest;
 import io.sluicemq.protocol.amqp10.terminus.Amqp10Error;
-import io.sluicemq.protocol.common.conversion.QpidAddressConverter;
 import java.nio.charset.StandardCharsets;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -160,9 +160,9 @@ public final class ManagementOperation {
     }
 
     private static Map<String, Object> toMap(BindingSpec binding) {
-        String location = "/bindings/src=" + QpidAddressConverter.encoded(binding.source())
-                + (binding.toExchange() ? ";dste=" : ";dstq=") + QpidAddressConverter.encoded(binding.destination())
-                + ";key=" + QpidAddressConverter.encoded(binding.routingKey()) + ";args=" + argumentsHash(binding);
+        String location = "/bindings/src=" + PercentEncoding.encode(binding.source())
+                + (binding.toExchange() ? ";dste=" : ";dstq=") + PercentEncoding.encode(binding.destination())
+                + ";key=" + PercentEncoding.encode(binding.routingKey()) + ";args=" + argumentsHash(binding);
         return Map.of(
                 "source", binding.source(),
                 binding.toExchange() ? "destination_exchange" : "destination_queue", binding.destination(),

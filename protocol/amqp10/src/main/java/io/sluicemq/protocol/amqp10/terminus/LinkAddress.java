@@ -6,9 +6,7 @@ import static io.sluicemq.api.topology.RoutingType.MULTICAST;
 import io.sluicemq.api.topology.AddressOperations;
 import io.sluicemq.api.topology.Destination;
 import io.sluicemq.api.topology.PublishDestination;
-import java.nio.ByteBuffer;
-import java.nio.charset.CharacterCodingException;
-import java.nio.charset.StandardCharsets;
+import io.sluicemq.base.PercentEncoding;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -84,7 +82,7 @@ sealed interface LinkAddress {
     private static @Nullable LinkAddress path(String text) {
         if (text.startsWith("/queues/")) {
             String queue = text.substring(8);
-            String name = decoded(queue);
+            String name = PercentEncoding.decode(queue);
             return queue.indexOf('/') >= 0 || name == null
                     ? malformed(text)
                     : new Named(Destination.exact(name, ANYCAST));
@@ -92,8 +90,8 @@ sealed interface LinkAddress {
         if (text.startsWith("/exchanges/")) {
             String rest = text.substring(11);
             int slash = rest.indexOf('/');
-            String name = decoded(slash < 0 ? rest : rest.substring(0, slash));
-            String key = slash < 0 ? "" : decoded(rest.substring(slash + 1));
+            String name = PercentEncoding.decode(slash < 0 ? rest : rest.substring(0, slash));
+            String key = slash < 0 ? "" : PercentEncoding.decode(rest.substring(slash + 1));
             return name == null || key == null || slash != rest.lastIndexOf('/')
                     ? malformed(text)
                     : new Exchange(name, key, true);
@@ -120,32 +118,5 @@ sealed interface LinkAddress {
     private static Invalid malformed(String text) {
         return new Invalid("'" + text + "' is not of the form /queues/:queue, /exchanges/:exchange or"
                 + " /exchanges/:exchange/:routing-key with percent-encoded parts");
-    }
-
-    /** Decodes percent-encoded UTF-8; returns null if malformed. */
-    private static @Nullable String decoded(String text) {
-        if (text.indexOf('%') < 0) {
-            return text;
-        }
-        byte[] in = text.getBytes(StandardCharsets.UTF_8);
-        ByteBuffer out = ByteBuffer.allocate(in.length);
-        for (int i = 0; i < in.length; i++) {
-            if (in[i] != '%') {
-                out.put(in[i]);
-                continue;
-            }
-            int high = i + 2 < in.length ? Character.digit(in[i + 1], 16) : -1;
-            int low = i + 2 < in.length ? Character.digit(in[i + 2], 16) : -1;
-            if (high < 0 || low < 0) {
-                return null;
-            }
-            out.put((byte) (high << 4 | low));
-            i += 2;
-        }
-        try {
-            return StandardCharsets.UTF_8.newDecoder().decode(out.flip()).toString();
-        } catch (CharacterCodingException e) {
-            return null;
-        }
     }
 }

@@ -2,8 +2,8 @@ package io.sluicemq.protocol.common.conversion;
 
 import io.sluicemq.api.topology.AddressOperations;
 import io.sluicemq.api.topology.TopologyOperations;
+import io.sluicemq.base.PercentEncoding;
 import java.net.URLDecoder;
-import java.net.URLEncoder;
 import java.nio.charset.StandardCharsets;
 import java.util.Objects;
 import org.jspecify.annotations.Nullable;
@@ -53,7 +53,7 @@ public final class QpidAddressConverter {
         if (exchange.isEmpty() || exchange.equals("amq.direct")) {
             return key;
         }
-        return EXCHANGES + encoded(exchange) + (key.isEmpty() ? "" : "/" + encoded(key));
+        return EXCHANGES + PercentEncoding.encode(exchange) + (key.isEmpty() ? "" : "/" + PercentEncoding.encode(key));
     }
 
     /** The inverse of {@link #toPlain(String, String)}. A bare name is a queue, unless {@code topic} is set. */
@@ -90,11 +90,6 @@ public final class QpidAddressConverter {
         int from = options < 0 ? -1 : address.indexOf(KEY, options);
         int to = from < 0 ? -1 : address.indexOf('\'', from + KEY.length());
         return to < 0 ? "" : address.substring(from + KEY.length(), to);
-    }
-
-    /** Percent-encodes one part of a RabbitMQ 4 address. */
-    public static String encoded(String segment) {
-        return URLEncoder.encode(segment, StandardCharsets.UTF_8).replace("+", "%20");
     }
 
     /** Extracts the name from a RabbitMQ 4 address {@code /queues/name}. Other values are unchanged. */

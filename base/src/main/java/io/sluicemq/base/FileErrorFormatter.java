@@ -1,4 +1,4 @@
-package io.sluicemq.cli.text;
+package io.sluicemq.base;
 
 import java.io.IOException;
 import java.nio.file.AccessDeniedException;
@@ -6,6 +6,7 @@ import java.nio.file.FileSystemException;
 import java.nio.file.FileSystemLoopException;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.NotDirectoryException;
+import java.util.Objects;
 
 /** Formats file system exceptions for the user. */
 public final class FileErrorFormatter {
@@ -18,9 +19,9 @@ public final class FileErrorFormatter {
             case AccessDeniedException denied -> "permission denied: " + denied.getFile();
             case NotDirectoryException file -> "not a directory: " + file.getFile();
             case FileSystemLoopException loop -> "symbolic link loop: " + loop.getFile();
-            case FileSystemException other when other.getReason() != null ->
-                other.getFile() + ": " + other.getReason();
-            default -> failure.getMessage() == null ? "unknown I/O error" : failure.getMessage();
+            case FileSystemException other -> other.getFile() + ": "
+                    + Objects.requireNonNullElse(other.getReason(), other.getClass().getSimpleName());
+            default -> Objects.requireNonNullElse(failure.getMessage(), failure.getClass().getSimpleName());
         };
     }
 }
