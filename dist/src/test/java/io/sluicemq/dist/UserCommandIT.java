@@ -1,17 +1,16 @@
 package io.sluicemq.dist;
 
-import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatCode;
 
+import com.rabbitmq.client.ConnectionFactory;
 import io.sluicemq.api.users.UserLimit;
 import io.sluicemq.api.users.UserView;
 import io.sluicemq.server.SluiceMQ;
 import java.io.PrintWriter;
 import java.io.StringWriter;
-import java.net.InetSocketAddress;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.time.Duration;
 import java.util.Map;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -68,9 +67,7 @@ class UserCommandIT {
                 """);
         try (SluiceMQ broker = SluiceMQ.builder().port(0).data(data).start()) {
             assertThat(broker.users().list()).extracting(UserView::name).containsExactly("ann", "app");
-            assertThat(
-                    broker.users().login("ann", "correct horse".getBytes(UTF_8), new InetSocketAddress("192.0.2.7", 1)))
-                    .succeedsWithin(Duration.ofSeconds(20)).matches(user -> user.isPresent());
+            assertLogsIn(broker, "ann", "correct horse");
         }
     }
 
@@ -104,6 +101,16 @@ class UserCommandIT {
         }
     }
 
+    private static void assertLogsIn(SluiceMQ broker, String user, String password) {
+        ConnectionFactory factory = new ConnectionFactory();
+        factory.setHost("127.0.0.1");
+        factory.setPort(broker.amqpPort());
+        factory.setUsername(user);
+        factory.setPassword(password);
+        factory.setHandshakeTimeout(60_000);
+        assertThatCode(() -> factory.newConnection().close()).doesNotThrowAnyException();
+    }
+
     @Test
     void shouldKeepWhatAnEditOfARunningBrokerDoesNotName() {
         try (SluiceMQ broker = SluiceMQ.builder().port(0).data(data).start()) {
@@ -116,9 +123,7 @@ class UserCommandIT {
 
             assertThat(user("list")).isZero();
             assertThat(out.toString()).isEqualTo("ann: no role, may run links\n  in /: configure #, write #, read #\n");
-            assertThat(
-                    broker.users().login("ann", "correct horse".getBytes(UTF_8), new InetSocketAddress("192.0.2.7", 1)))
-                    .succeedsWithin(Duration.ofSeconds(20)).matches(user -> user.isPresent());
+            assertLogsIn(broker, "ann", "correct horse");
         }
     }
 

@@ -17,8 +17,6 @@ import io.sluicemq.base.Loop;
 import io.sluicemq.base.SnapshotRef;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Optional;
-import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.LongAdder;
@@ -47,7 +45,6 @@ public final class SaslAuthenticator implements Authenticator, AutoCloseable {
     /** The delay for logins with a user name that has too many recent failures. */
     private static final long DELAY_NANOS = TimeUnit.SECONDS.toNanos(1);
     private static final String NEW_SECRET = "update-secret";
-    private static final String CHECK = "password";
 
     /** More round trips than any supported mechanism needs. */
     private static final int MAX_RESPONSES = 4;
@@ -213,49 +210,6 @@ public final class SaslAuthenticator implements Authenticator, AutoCloseable {
                 failure -> refuse(failure, NEW_SECRET, peer, loop, callback));
     }
 
-    /** Verifies a name and UTF-8 password. On failure, logs the reason and yields an empty result. Thread-safe. */
-    public CompletableFuture<Optional<User>> check(String name, byte[] password, Peer peer, long nowNanos) {
-        return switch (throttle.decide(peer, name, nowNanos)) {
-            case ALLOW -> verify(name, password, peer, nowNanos);
-            case REJECT -> rejected(throttled(name), peer, nowNanos);
-            case DELAY -> CompletableFuture
-                    .runAsync(() -> {}, CompletableFuture.delayedExecutor(DELAY_NANOS, TimeUnit.NANOSECONDS))
-                    .thenCompose(waited -> verify(name, password, peer, nowNanos));
-        };
-    }
-
-    private CompletableFuture<Optional<User>> rejected(AuthenticationException failure, Peer peer, long nowNanos) {
-        recordFailure(failure, CHECK, peer, nowNanos);
-        return CompletableFuture.completedFuture(Optional.empty());
-    }
-
-    private CompletableFuture<Optional<User>> verify(String name, byte[] password, Peer peer, long nowNanos) {
-        try {
-            UserAccountsSnapshot all = users.get();
-            AuthenticationResult result = all.authenticate(new Credentials(name, password, 0, password.length), peer);
-            if (result instanceof AuthenticationResult.Immediate) {
-                throttle.onSuccess(peer, name);
-                return CompletableFuture.completedFuture(Optional.ofNullable(all.find(name)));
-            }
-            CompletableFuture<Optional<User>> future = new CompletableFuture<>();
-            boolean submitted = hashExecutor.tryRun(() -> {
-                try {
-                    verifyAndRehash((AuthenticationResult.Deferred) result);
-                    throttle.onSuccess(peer, name);
-                    future.complete(Optional.ofNullable(all.find(name)));
-                } catch (AuthenticationException e) {
-                    recordFailure(e, CHECK, peer, nowNanos);
-                    future.complete(Optional.empty());
-                } catch (RuntimeException | Error e) {
-                    future.completeExceptionally(e);
-                }
-            });
-            return submitted ? future : rejected(overloaded(name), peer, nowNanos);
-        } catch (AuthenticationException e) {
-            return rejected(e, peer, nowNanos);
-        }
-    }
-
     /** Reports a result on the event loop, subject to login throttling. */
     private void complete(
             AuthenticationResult result, Peer peer, Loop loop, Consumer<SaslStep> done,
@@ -289,7 +243,8 @@ public final class SaslAuthenticator implements Authenticator, AutoCloseable {
         switch (throttle.decide(peer, user, loop.nanoTime())) {
             case ALLOW -> proceed.run();
             case DELAY -> loop.schedule(DELAY_NANOS, proceed);
-            case REJECT -> refused.accept(throttled(user));
+            case REJECT -> refused.accept(
+                    AuthenticationException.notEvaluated(user, "too many recent failed logins from this address"));
         }
     }
 
@@ -301,7 +256,8 @@ public final class SaslAuthenticator implements Authenticator, AutoCloseable {
             done.accept(step);
         }, refused));
         if (!submitted) {
-            refused.accept(overloaded(deferred.user()));
+            refused.accept(AuthenticationException.notEvaluated(
+                    deferred.user(), "too many logins are waiting for password verification"));
         }
     }
 
@@ -340,14 +296,6 @@ public final class SaslAuthenticator implements Authenticator, AutoCloseable {
             return () -> refused
                     .accept(new AuthenticationException(null, "internal error during password verification"));
         }
-    }
-
-    private static AuthenticationException overloaded(String user) {
-        return AuthenticationException.notEvaluated(user, "too many logins are waiting for password verification");
-    }
-
-    private static AuthenticationException throttled(String user) {
-        return AuthenticationException.notEvaluated(user, "too many recent failed logins from this address");
     }
 
     /** Stops the hashing threads. Queued logins never complete. */
@@ -450,7 +398,13 @@ public final class SaslAuthenticator implements Authenticator, AutoCloseable {
 
     /** Logs the actual reason and sends the peer a generic one. */
     private void refuse(AuthenticationException failure, String mechanism, Peer peer, Loop loop, Callback<?> callback) {
-        recordFailure(failure, mechanism, peer, loop.nanoTime());
+        if (failure.isClientFault()) {
+            throttle.onFailure(peer, failure.user(), loop.nanoTime());
+        }
+        LogEvent.LOGIN_REFUSED.log(AUDIT, refusalLimiter, loop.nanoTime(),
+                "Login refused for user '{}' from {} using {}: {}",
+                LogSanitizer.sanitize(failure.user() == null ? "" : failure.user()), peer.address(),
+                LogSanitizer.sanitize(mechanism), failure.getMessage());
         if (failure.isProviderFault()) {
             callback.onFailure(new BrokerError.Unavailable("the identity provider is unavailable; try again later"));
             return;
@@ -459,14 +413,5 @@ public final class SaslAuthenticator implements Authenticator, AutoCloseable {
         callback.onFailure(failure.isMissingCredentials()
                 ? BrokerError.LoginRefused.MISSING_CREDENTIALS
                 : new BrokerError.LoginRefused("invalid user name or password"));
-    }
-
-    private void recordFailure(AuthenticationException failure, String mechanism, Peer peer, long nowNanos) {
-        if (failure.isClientFault()) {
-            throttle.onFailure(peer, failure.user(), nowNanos);
-        }
-        LogEvent.LOGIN_REFUSED.log(AUDIT, refusalLimiter, nowNanos, "Login refused for user '{}' from {} using {}: {}",
-                LogSanitizer.sanitize(failure.user() == null ? "" : failure.user()), peer.address(),
-                LogSanitizer.sanitize(mechanism), failure.getMessage());
     }
 }

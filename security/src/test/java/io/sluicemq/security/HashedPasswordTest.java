@@ -198,14 +198,4 @@ class HashedPasswordTest {
         assertThatThrownBy(() -> HashedPassword.of("bell\u0007")).isInstanceOf(IllegalArgumentException.class)
                 .hasMessageNotContaining("bell");
     }
-
-    @Test
-    void shouldVerifyCredentialsOutsideSasl() {
-        var right = authenticator.check("ann", "pencil".getBytes(UTF_8), REMOTE, 0);
-        var wrong = authenticator.check("ann", "wrong".getBytes(UTF_8), REMOTE, 0);
-        hash();
-        assertThat(right.join()).map(User::name).contains("ann");
-        assertThat(wrong.join()).isEmpty();
-        assertThat(authenticator.check("ann", new byte[0], REMOTE, 0).join()).isEmpty();
-    }
 }

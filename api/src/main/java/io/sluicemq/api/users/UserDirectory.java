@@ -1,12 +1,9 @@
 package io.sluicemq.api.users;
 
-import java.net.InetSocketAddress;
 import java.util.Collection;
 import java.util.List;
 import java.util.Map;
-import java.util.Optional;
 import java.util.Set;
-import java.util.concurrent.CompletableFuture;
 import org.jspecify.annotations.Nullable;
 
 /** Manages the users of a running broker. */
@@ -38,14 +35,6 @@ public interface UserDirectory extends AccountDirectory {
 
     /** Returns the password hashes of the stored users by name, in the form of {@link UserChange#importedHash}. */
     Map<String, String> passwordHashes();
-
-    /**
-     * Verifies credentials like a PLAIN login: failures are throttled, and hashing runs on another thread.
-     *
-     * @param password in UTF-8
-     * @return the user, or empty if authentication fails; the reason is logged
-     */
-    CompletableFuture<Optional<UserView>> login(String name, byte[] password, InetSocketAddress from);
 
     /**
      * Decides by the permissions of a user and the user's groups. Rights that follow from ownership are not considered.

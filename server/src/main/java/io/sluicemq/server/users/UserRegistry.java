@@ -1,7 +1,6 @@
 package io.sluicemq.server.users;
 
 import io.sluicemq.api.admin.ClusterUnavailableException;
-import io.sluicemq.api.auth.Authenticator.Peer;
 import io.sluicemq.api.auth.PatternVariables;
 import io.sluicemq.api.auth.Permission;
 import io.sluicemq.api.auth.UserAccess;
@@ -34,7 +33,6 @@ import io.sluicemq.server.config.user.ConfiguredAccounts;
 import io.sluicemq.server.config.user.UserConfig;
 import io.sluicemq.server.config.user.UserConfigKeys;
 import java.io.IOException;
-import java.net.InetSocketAddress;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Collection;
@@ -48,7 +46,6 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
-import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
 import java.util.function.Predicate;
 import java.util.function.UnaryOperator;
@@ -557,13 +554,6 @@ public final class UserRegistry extends EditedAccounts implements UserDirectory,
             throw new UserChangeException(UserChangeException.Reason.NOT_CHANGEABLE,
                     file.path() + " is invalid: " + e.problems(), e);
         }
-    }
-
-    @Override
-    public CompletableFuture<Optional<UserView>> login(String name, byte[] password, InetSocketAddress from) {
-        Peer peer = new Peer(from.getHostString() + ":" + from.getPort(), from.getAddress().isLoopbackAddress());
-        return authenticator.check(name, password, peer, System.nanoTime())
-                .thenApply(user -> user.flatMap(found -> find(found.name())));
     }
 
     @Override
