@@ -206,22 +206,15 @@ public final class HttpApi {
             return leader == null ? dispatch(request, part) : forward(request, leader);
         } catch (ClusterUnavailableException e) {
             return ApiResponse.error(503, "cluster_unavailable", e.getMessage()).withHeader("Retry-After", "1");
-        } catch (HttpRouter.MethodNotAllowedException e) {
-            return e.toResponse();
         } catch (ApiException e) {
-            return respond(e);
+            return e.toResponse();
         } catch (OperationRejectedException e) {
-            return respond(ApiException.of(e.error()));
+            return ApiException.of(e.error()).toResponse();
         } catch (RuntimeException e) {
             LogEvent.REQUEST_FAILED.log(LOG, failures, System.nanoTime(), "Internal error in HTTP request {} {}",
                     request.method(), printable(request.rawPath()), e);
             return ApiResponse.error(500, "internal_error", "internal error; see the broker log");
         }
-    }
-
-    private static ApiResponse respond(ApiException error) {
-        ApiResponse response = error.toResponse();
-        return error.status() == 401 ? response.withHeader("WWW-Authenticate", "Basic realm=\"SluiceMQ\"") : response;
     }
 
     /** The leader authenticates the request. This node's users may lag, so they only guard the memory for bodies. */
@@ -239,7 +232,7 @@ public final class HttpApi {
         try {
             HttpRouter table = request.isFromAdminSocket() ? adminSocketRouter : router;
             match = table.find(request.method(), request.rawPath());
-        } catch (ApiException | HttpRouter.MethodNotAllowedException e) {
+        } catch (ApiException e) {
             if (HEALTH.contains(request.rawPath())) {
                 throw ApiException.notFound("health checks are at /health/live and /health/ready");
             }

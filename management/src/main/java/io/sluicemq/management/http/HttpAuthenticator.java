@@ -66,7 +66,7 @@ final class HttpAuthenticator {
      */
     AdminLogin authenticate(@Nullable String authorization, Peer peer) {
         if (authorization == null) {
-            throw new ApiException(401, "not_authorised", "HTTP Basic or Bearer authentication is required");
+            throw ApiException.unauthorized("HTTP Basic or Bearer authentication is required");
         }
         String cacheKey = cacheKey(authorization + (peer.loopback() ? " local" : " remote"));
         synchronized (this) {
@@ -110,7 +110,7 @@ final class HttpAuthenticator {
     }
 
     private static ApiException malformed() {
-        return new ApiException(401, "not_authorised", "malformed Authorization header");
+        return ApiException.unauthorized("malformed Authorization header");
     }
 
     private AdminLogin verify(Credentials credentials, Peer peer) {
@@ -124,7 +124,7 @@ final class HttpAuthenticator {
         } catch (ExecutionException e) {
             if (e.getCause() instanceof OperationRejectedException refused) {
                 throw refused.error() instanceof BrokerError.LoginRefused
-                        ? new ApiException(401, "not_authorised", "Login failed")
+                        ? ApiException.unauthorized("Login failed")
                         : ApiException.of(refused.error());
             }
             throw new IllegalStateException("internal error during authentication", e.getCause());

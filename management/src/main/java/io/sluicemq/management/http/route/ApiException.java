@@ -3,6 +3,7 @@ package io.sluicemq.management.http.route;
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.users.UserChangeException;
 import java.util.Collection;
+import java.util.Map;
 import java.util.Objects;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
@@ -11,16 +12,25 @@ import org.jspecify.annotations.Nullable;
 public final class ApiException extends RuntimeException {
 
     private static final long serialVersionUID = 1L;
-    private static final String BUSY = "busy";
 
     private final int status;
     private final String error;
+    private final transient Map<String, String> headers;
 
     /** @param error a machine-readable code, such as {@code bad_request} */
     public ApiException(int status, String error, @Nullable String reason) {
+        this(status, error, reason, switch (error) {
+            case "busy" -> Map.of("Retry-After", "1");
+            case "not_authorised" -> Map.of("WWW-Authenticate", "Basic realm=\"SluiceMQ\"");
+            default -> Map.of();
+        });
+    }
+
+    private ApiException(int status, String error, @Nullable String reason, Map<String, String> headers) {
         super(reason, null, false, false);
         this.status = status;
         this.error = error;
+        this.headers = headers;
     }
 
     public static ApiException badRequest(@Nullable String reason) {
@@ -40,6 +50,14 @@ public final class ApiException extends RuntimeException {
         return new ApiException(403, "forbidden", reason);
     }
 
+    public static ApiException unauthorized(String reason) {
+        return new ApiException(401, "not_authorised", reason);
+    }
+
+    static ApiException methodNotAllowed(String allowed) {
+        return new ApiException(405, "method_not_allowed", "expected one of " + allowed, Map.of("Allow", allowed));
+    }
+
     public static ApiException conflict(@Nullable String reason) {
         return new ApiException(409, "conflict", reason);
     }
@@ -51,7 +69,7 @@ public final class ApiException extends RuntimeException {
     }
 
     public static ApiException busy(@Nullable String reason) {
-        return new ApiException(503, BUSY, reason);
+        return new ApiException(503, "busy", reason);
     }
 
     /** Runs an admin operation, reporting an invalid argument as 400 and an invalid state as 409. */
@@ -109,7 +127,7 @@ public final class ApiException extends RuntimeException {
             case BrokerError.NotAllowed e ->
                 badRequest(e.kind().label() + " '" + e.name() + "'" + in(e.virtualHost()) + ": " + e.reason());
             case BrokerError.AccessRefused e -> forbidden(e.reason());
-            case BrokerError.LoginRefused e -> new ApiException(401, "not_authorised", e.reason());
+            case BrokerError.LoginRefused e -> unauthorized(e.reason());
             case BrokerError.IdentityInUse e -> conflict("'" + e.identity() + "' is in use" + in(e.virtualHost()));
             case BrokerError.LimitReached e ->
                 new ApiException(409, "limit_reached", e.resource() + " of '" + e.name() + "'" + in(e.virtualHost())
@@ -143,6 +161,6 @@ public final class ApiException extends RuntimeException {
 
     public ApiResponse toResponse() {
         ApiResponse response = ApiResponse.error(status, error, getMessage());
-        return error.equals(BUSY) ? response.withHeader("Retry-After", "1") : response;
+        return new ApiResponse(status, response.contentType(), response.bytes(), headers);
     }
 }

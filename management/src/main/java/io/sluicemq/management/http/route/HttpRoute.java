@@ -11,7 +11,7 @@ import org.jspecify.annotations.Nullable;
  * An HTTP endpoint and its OpenAPI description.
  *
  * @param method {@code GET} (which also serves {@code HEAD}), {@code PUT}, {@code POST} or {@code DELETE}
- * @param path a template: {@code {name}} matches one decoded segment, and {@code {name*}} the rest of the path
+ * @param path a template: {@code {name}} matches one decoded segment
  * @param role the required role; null if no authentication is required
  * @param anonymous whether a request without credentials is served despite {@code role}
  * @param body a description of the request body, which defines the {@link #bodyFields}; null if there is none

@@ -13,7 +13,6 @@ public final class HttpRouter {
 
     private final List<HttpRoute> routes;
     private final Map<Integer, List<Pattern>> byLength = new HashMap<>();
-    private final List<Pattern> wildcards = new ArrayList<>();
 
     private record Pattern(HttpRoute route, List<String> segments) {}
 
@@ -29,12 +28,7 @@ public final class HttpRouter {
                 throw new IllegalArgumentException("duplicate route " + route.method() + " " + route.path());
             }
             List<String> segments = route.segments();
-            Pattern pattern = new Pattern(route, segments);
-            if (segments.getLast().endsWith("*}")) {
-                wildcards.add(pattern);
-            } else {
-                byLength.computeIfAbsent(segments.size(), size -> new ArrayList<>()).add(pattern);
-            }
+            byLength.computeIfAbsent(segments.size(), _ -> new ArrayList<>()).add(new Pattern(route, segments));
         }
     }
 
@@ -42,14 +36,14 @@ public final class HttpRouter {
         return routes;
     }
 
-    /** @throws ApiException 404 if no path matches, or 400 if the path is malformed */
+    /** @throws ApiException 404 if no path matches, 405 if no method does, or 400 if the path is malformed */
     public Match find(String method, String rawPath) {
         List<String> segments = segments(rawPath);
         Match best = null;
         int bestLiteral = -1;
         TreeSet<String> others = new TreeSet<>();
         String wanted = method.equals("HEAD") ? "GET" : method;
-        for (Pattern pattern : candidates(segments)) {
+        for (Pattern pattern : byLength.getOrDefault(segments.size(), List.of())) {
             Map<String, String> path = match(pattern, segments);
             if (path == null) {
                 continue;
@@ -68,33 +62,9 @@ public final class HttpRouter {
             return best;
         }
         if (!others.isEmpty()) {
-            throw new MethodNotAllowedException(String.join(", ", others));
+            throw ApiException.methodNotAllowed(String.join(", ", others));
         }
         throw ApiException.notFound("no resource at this path");
-    }
-
-    /** Thrown when the path exists but does not support the request method. */
-    public static final class MethodNotAllowedException extends RuntimeException {
-
-        private static final long serialVersionUID = 1L;
-
-        private final String allowed;
-
-        MethodNotAllowedException(String allowed) {
-            super(null, null, false, false);
-            this.allowed = allowed;
-        }
-
-        public ApiResponse toResponse() {
-            return ApiResponse.error(405, "method_not_allowed", "expected one of " + allowed).withHeader("Allow",
-                    allowed);
-        }
-    }
-
-    private List<Pattern> candidates(List<String> segments) {
-        List<Pattern> all = new ArrayList<>(byLength.getOrDefault(segments.size(), List.of()));
-        all.addAll(wildcards);
-        return all;
     }
 
     private static int literal(Pattern pattern) {
@@ -110,14 +80,6 @@ public final class HttpRouter {
         List<String> expected = pattern.segments();
         for (int i = 0; i < expected.size(); i++) {
             String each = expected.get(i);
-            if (each.endsWith("*}")) {
-                path.put(each.substring(1, each.length() - 2), String.join("/", segments.subList(
-                        Math.min(i, segments.size()), segments.size())));
-                return segments.size() >= i ? path : null;
-            }
-            if (i >= segments.size()) {
-                return null;
-            }
             if (each.startsWith("{")) {
                 path.put(each.substring(1, each.length() - 1), segments.get(i));
             } else if (!each.equals(segments.get(i))) {

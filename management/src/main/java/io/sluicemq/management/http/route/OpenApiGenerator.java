@@ -2,6 +2,7 @@ package io.sluicemq.management.http.route;
 
 import io.sluicemq.api.users.AdminRole;
 import java.util.List;
+import java.util.Locale;
 import java.util.Objects;
 import java.util.function.Supplier;
 import java.util.regex.Matcher;
@@ -40,9 +41,8 @@ public final class OpenApiGenerator {
             if (route.path().equals("/") || route.path().startsWith("/console/")) {
                 continue; // the web console is not part of the API
             }
-            String path = route.path().replace("*}", "}");
-            ObjectNode at = paths.withObjectProperty(path);
-            describe(at.putObject(route.method().toLowerCase(java.util.Locale.ROOT)), route);
+            ObjectNode at = paths.withObjectProperty(route.path());
+            describe(at.putObject(route.method().toLowerCase(Locale.ROOT)), route);
         }
         return document;
     }
@@ -58,7 +58,7 @@ public final class OpenApiGenerator {
         Matcher names = NAME.matcher(route.path());
         while (names.find()) {
             parameters.addObject()
-                    .put("name", names.group(1).replace("*", ""))
+                    .put("name", names.group(1))
                     .put("in", "path")
                     .put("required", true)
                     .putObject("schema")

@@ -20,8 +20,7 @@ class HttpRouterTest {
             route("GET", "/api/queues/{vhost}"),
             route("GET", "/api/queues/{vhost}/{name}"),
             route("PUT", "/api/queues/{vhost}/{name}"),
-            route("GET", "/api/queues/{vhost}/bindings"),
-            route("GET", "/ui/{file*}")));
+            route("GET", "/api/queues/{vhost}/bindings")));
 
     private HttpRouter.Match get(String path) {
         return router.find("GET", path);
@@ -39,13 +38,12 @@ class HttpRouterTest {
     void shouldPreferMoreSpecificRoute() {
         assertThat(get("/api/queues/v/bindings").route().path()).isEqualTo("/api/queues/{vhost}/bindings");
         assertThat(get("/api/queues/v/x").route().path()).isEqualTo("/api/queues/{vhost}/{name}");
-        assertThat(get("/ui/a/b.js").path()).isEqualTo(Map.of("file", "a/b.js"));
     }
 
     @Test
     void shouldListAllowedMethods() {
         assertThatThrownBy(() -> router.find("DELETE", "/api/queues/v/x"))
-                .isInstanceOfSatisfying(HttpRouter.MethodNotAllowedException.class, e -> {
+                .isInstanceOfSatisfying(ApiException.class, e -> {
                     assertThat(e.toResponse().status()).isEqualTo(405);
                     assertThat(e.toResponse().headers()).containsEntry("Allow", "GET, PUT");
                 });
