@@ -5,6 +5,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import ch.qos.logback.classic.Level;
+import io.sluicemq.api.Callback;
+import io.sluicemq.api.auth.Authenticator.Peer;
+import io.sluicemq.api.auth.SaslStep;
 import io.sluicemq.api.users.AdminRole;
 import io.sluicemq.api.users.PermissionPatterns;
 import io.sluicemq.api.users.UserChange;
@@ -14,12 +17,14 @@ import io.sluicemq.api.users.UserLimits;
 import io.sluicemq.api.users.UserView;
 import io.sluicemq.server.SluiceMQ;
 import io.sluicemq.testkit.LogCapture;
-import java.net.InetSocketAddress;
+import io.sluicemq.testkit.ThreadLoop;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -27,8 +32,8 @@ import org.junit.jupiter.api.io.TempDir;
 
 class UserRegistryIT {
 
-    private static final InetSocketAddress LOCAL = new InetSocketAddress("127.0.0.1", 50123);
-    private static final InetSocketAddress REMOTE = new InetSocketAddress("192.0.2.7", 50123);
+    private static final Peer LOCAL = new Peer("127.0.0.1:50123", true);
+    private static final Peer REMOTE = new Peer("192.0.2.7:50123", false);
     private static final String ACTOR = "the test";
 
     /** Avoids the cost of hashing where no test logs in. */
@@ -40,6 +45,7 @@ class UserRegistryIT {
     private SluiceMQ broker;
     private UserDirectory users;
     private final LogCapture log = new LogCapture();
+    private final ThreadLoop loop = new ThreadLoop(0);
 
     @BeforeEach
     void start() {
@@ -48,8 +54,9 @@ class UserRegistryIT {
     }
 
     @AfterEach
-    void stop() {
+    void stop() throws InterruptedException {
         broker.stop();
+        loop.close();
         log.close();
     }
 
@@ -57,8 +64,14 @@ class UserRegistryIT {
         return new UserChange(Optional.of(password), null, null);
     }
 
-    private Optional<String> login(String name, String password, InetSocketAddress peer) {
-        return users.login(name, password.getBytes(UTF_8), peer).join().map(UserView::name);
+    /** Returns the name of the user if a PLAIN login succeeds. */
+    private Optional<String> login(String name, String password, Peer peer) {
+        CompletableFuture<Optional<String>> user = new CompletableFuture<>();
+        loop.execute(() -> ((UserRegistry) users).authenticator().begin("PLAIN", peer, loop).respond(
+                ("\0" + name + "\0" + password).getBytes(UTF_8),
+                Callback.of(step -> user.complete(Optional.of(((SaslStep.Success) step).user().name())),
+                        _ -> user.complete(Optional.empty()))));
+        return user.orTimeout(60, TimeUnit.SECONDS).join();
     }
 
     @Test
