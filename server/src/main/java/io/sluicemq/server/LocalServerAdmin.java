@@ -214,13 +214,6 @@ final class LocalServerAdmin implements ServerAdmin {
     }
 
     @Override
-    public void setAddressLimits(AdminCaller actor, String match, Map<String, String> limits) {
-        broker.settings().limitAddresses(match, limits);
-        AuditLogger.logChange(LogEvent.LIMITS_SET, actor.toString(),
-                "set limits of addresses '" + match + "': " + limits);
-    }
-
-    @Override
     public boolean clearAddressLimits(AdminCaller actor, String match) {
         boolean found = broker.settings().clearAddressLimits(match);
         if (found) {
@@ -241,8 +234,7 @@ final class LocalServerAdmin implements ServerAdmin {
                 LogEvent.VIRTUAL_HOST_AUDIT, actor.toString(),
                 (created ? "created" : "updated") + " vhost '" + name + "'");
         if (created && users().find(actor.user().name()).filter(UserView::changeable).isPresent()) {
-            List<String> all = List.of("#");
-            users().grant(actor.user().name(), name, new PermissionPatterns(all, all, all), actor.toString());
+            users().grant(actor.user().name(), name, PermissionPatterns.ALL, actor.toString());
         }
         return created;
     }

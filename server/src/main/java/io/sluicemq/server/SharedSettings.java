@@ -416,10 +416,6 @@ final class SharedSettings {
 
     // ---- run-time changes; see ServerAdmin for their contracts
 
-    synchronized void limitAddresses(String match, Map<String, String> values) {
-        change(stored -> stored.overrideAddresses(match, SettingOverrides.checkAddress(match, values)));
-    }
-
     synchronized boolean clearAddressLimits(String match) {
         boolean found = stored().addressSettings().containsKey(match);
         change(stored -> stored.addressSettings().remove(match));

@@ -69,8 +69,8 @@ class ConfigReloadIT {
         Path file = Files.writeString(dir.resolve("a.yaml"),
                 "address-settings: [{match: orders, max-size-messages: 10, address-full-policy: block}]\n");
         try (SluiceMQ broker = SluiceMQ.builder().config(file).port(0).start()) {
-            broker.settings().limitAddresses("orders", Map.of("max-size-messages", "40"));
-            broker.settings().limitAddresses("bills", Map.of("max-size-bytes", "1MiB"));
+            limitAddresses(broker, "orders", Map.of("max-size-messages", "40"));
+            limitAddresses(broker, "bills", Map.of("max-size-bytes", "1MiB"));
             broker.settings().limitVirtualHost("/", "max-queues", Optional.of(5L));
             assertThat(broker.settings().stored().addressSettings()).isEqualTo(
                     Map.of("orders", Map.of("max-size-messages", "40"), "bills", Map.of("max-size-bytes", "1MiB")));
@@ -86,7 +86,7 @@ class ConfigReloadIT {
             assertThat(broker.settings().stored().addressSettings()).containsOnlyKeys("bills");
             assertThat(broker.settings().virtualHostLimits().get("/")).isEqualTo(Map.of("max-queues", 6L));
 
-            broker.settings().limitAddresses("orders", Map.of("max-size-messages", "20"));
+            limitAddresses(broker, "orders", Map.of("max-size-messages", "20"));
             Files.writeString(file,
                     "address-settings: [{match: orders, max-size-messages: 20, address-full-policy: block}]\n");
             assertThat(broker.reload().applied()).as("an override that matches the file is not reverted")
@@ -96,6 +96,10 @@ class ConfigReloadIT {
             assertThat(broker.reload().applied())
                     .containsExactly("address-settings (reverted: settings of the embedding application)");
         }
+    }
+
+    private static void limitAddresses(SluiceMQ broker, String match, Map<String, String> limits) {
+        broker.settings().define(new SettingDefinitions(Map.of(), Map.of(), Map.of(match, limits), List.of()));
     }
 
     @Test

@@ -78,14 +78,6 @@ public interface ServerAdmin {
      */
     ReloadView reload(AdminCaller caller);
 
-    /**
-     * Overrides limits for an address pattern, durably. Its other settings are unchanged.
-     *
-     * @param limits values by {@code address-settings} key
-     * @throws IllegalArgumentException if a limit is invalid; nothing is changed
-     */
-    void setAddressLimits(AdminCaller caller, String match, Map<String, String> limits);
-
     /** Removes the overrides of an address pattern, and returns whether it had any. */
     boolean clearAddressLimits(AdminCaller caller, String match);
 
@@ -108,7 +100,7 @@ public interface ServerAdmin {
      */
     boolean deleteVirtualHost(AdminCaller caller, String name);
 
-    /** Returns the values of {@link #setAddressLimits} that are in effect, by pattern. */
+    /** Returns the address settings that are overridden at run time, by pattern and key. */
     Map<String, Map<String, String>> runtimeLimits();
 
     /** Returns each virtual host's effective limits, by {@code virtual-host-limits} key. */

@@ -17,6 +17,8 @@ import java.util.TreeMap;
 public record PermissionPatterns(
         List<String> configure, List<String> write, List<String> read, Map<String, PermissionPatterns> topics) {
 
+    public static final PermissionPatterns ALL = new PermissionPatterns(List.of("#"), List.of("#"), List.of("#"));
+
     public PermissionPatterns {
         configure = List.copyOf(configure);
         write = List.copyOf(write);

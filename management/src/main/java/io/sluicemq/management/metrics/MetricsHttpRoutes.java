@@ -31,7 +31,7 @@ public final class MetricsHttpRoutes {
 
     private ApiResponse metrics(ApiRequest call) {
         if (!call.isAnonymous()
-                && !server.virtualHostLimits().keySet().stream().allMatch(call.login().user()::canAccess)) {
+                && !server.virtualHostLimits().keySet().stream().allMatch(call::canAccess)) {
             throw ApiException.forbidden("metrics require access to all virtual hosts, which user '"
                     + call.login().user().name() + "' does not have");
         }

@@ -1,6 +1,7 @@
 package io.sluicemq.server.users;
 
 import io.sluicemq.api.users.AccountKind;
+import io.sluicemq.api.users.PermissionPatterns;
 import io.sluicemq.security.HashedPassword;
 import io.sluicemq.security.PermissionGrant;
 import io.sluicemq.server.config.ServerConfig;
@@ -17,7 +18,7 @@ final class DefaultGuest {
 
     private static final UserConfig GUEST = ServerConfig.GUEST;
     private static final String PASSWORD = Objects.requireNonNull(GUEST.password());
-    private static final PermissionGrant ALL = PermissionGrant.of(List.of("#"), List.of("#"), List.of("#"));
+    private static final PermissionGrant ALL = PermissionGrant.of(PermissionPatterns.ALL);
 
     /** Bound while guest is to be kept, to the virtual hosts that guest may then use. */
     static final ScopedValue<Collection<String>> KEPT_IN = ScopedValue.newInstance();

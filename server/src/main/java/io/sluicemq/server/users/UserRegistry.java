@@ -381,9 +381,8 @@ public final class UserRegistry extends EditedAccounts implements UserDirectory,
         if (user.permissions() != null) {
             permissions = Optional.of(StoredUser.patterns(user.permissions()));
         } else if (user.virtualHosts() != null) {
-            PermissionPatterns all = new PermissionPatterns(List.of("#"), List.of("#"), List.of("#"));
             Map<String, PermissionPatterns> inside = new TreeMap<>();
-            user.virtualHosts().forEach(host -> inside.put(host, all));
+            user.virtualHosts().forEach(host -> inside.put(host, PermissionPatterns.ALL));
             permissions = Optional.of(inside);
         } else {
             permissions = Optional.empty();

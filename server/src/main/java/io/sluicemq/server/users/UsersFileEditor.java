@@ -102,10 +102,9 @@ public final class UsersFileEditor {
 
     /** Adds a new user with all permissions in {@code virtualHosts}. */
     public int add(String name, UserChange change, List<String> virtualHosts) {
-        List<String> all = List.of("#");
         return change(subject(name) + " added",
                 new UserEdit(UserEdit.Kind.CREATE, kind, name, change, virtualHosts,
-                        new PermissionPatterns(all, all, all), null));
+                        PermissionPatterns.ALL, null));
     }
 
     /** Adds or updates a user with a new random password, and prints that password as the last line. */

@@ -22,7 +22,6 @@ import io.sluicemq.management.http.route.ApiException;
 import io.sluicemq.management.http.route.ApiJson;
 import io.sluicemq.management.http.route.ApiRequest;
 import io.sluicemq.management.http.route.ApiResponse;
-import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.HashMap;
@@ -48,7 +47,6 @@ final class DefinitionsImport {
     static final String GUEST = "guest";
 
     private static final int MAX_REPORTED = 100;
-    private static final int MAX_NAME_BYTES = 255;
 
     /** Top-level fields that only describe the origin, or repeat what {@code parameters} and {@code metadata} hold. */
     private static final Set<String> DESCRIPTIVE = Set.of(
@@ -139,7 +137,7 @@ final class DefinitionsImport {
         List<String> added = hosts.stream().filter(host -> !broker.virtualHosts().contains(host)).toList();
         if (call.login().user().name().equals(GUEST) && !added.isEmpty() && !definesGuest()
                 && server.users().hasStoredDefaultGuest()) {
-            added.forEach(host -> permissionsOf(AccountKind.USER, GUEST).putIfAbsent(host, UserHttpRoutes.ALL));
+            added.forEach(host -> permissionsOf(AccountKind.USER, GUEST).putIfAbsent(host, PermissionPatterns.ALL));
         }
     }
 
@@ -248,11 +246,7 @@ final class DefinitionsImport {
 
     /** AMQP 0-9-1 cannot carry a longer name or key. */
     private static String name(ApiRequest item, String field) {
-        String name = item.text(field);
-        if (name.getBytes(StandardCharsets.UTF_8).length > MAX_NAME_BYTES) {
-            throw ApiException.badRequest(field + " is longer than " + MAX_NAME_BYTES + " bytes");
-        }
-        return name;
+        return ApiRequest.checkLength(field, item.text(field));
     }
 
     static Map<String, Long> numbers(ApiRequest item, String field) {

@@ -49,9 +49,7 @@ public record PolicyHttpRoutes(ServerAdmin server, boolean operator) {
     }
 
     private PolicyDefinition require(ApiRequest call) {
-        return find(call).orElseThrow(
-                () -> ApiException
-                        .notFound("no policy '" + call.path("name") + "' in vhost '" + call.path("vhost") + "'"));
+        return find(call).orElseThrow(() -> call.notFound("policy"));
     }
 
     static ObjectNode json(PolicyDefinition policy) {

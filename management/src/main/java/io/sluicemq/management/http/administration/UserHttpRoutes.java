@@ -45,8 +45,6 @@ public record UserHttpRoutes(BrokerAdmin broker, UserDirectory users, AccountDir
     private static final Pattern TAGS = Pattern.compile("[\\p{L}\\p{N}_.:/@=, -]{0,1024}");
     private static final String REGEX = "regex:";
     private static final String PATTERNS = "_patterns";
-    static final PermissionPatterns ALL =
-            new PermissionPatterns(List.of("#"), List.of("#"), List.of("#"));
 
     UserHttpRoutes ofGroups() {
         return new UserHttpRoutes(broker, users, users.groups(), changed);
@@ -230,7 +228,7 @@ public record UserHttpRoutes(BrokerAdmin broker, UserDirectory users, AccountDir
     List<ObjectNode> permissionsOf(UserView user) {
         List<ObjectNode> all = new ArrayList<>();
         for (String host : broker.virtualHosts()) {
-            PermissionPatterns patterns = user.permissions().isEmpty() ? ALL : user.permissions().get().get(host);
+            PermissionPatterns patterns = user.permissions().isEmpty() ? PermissionPatterns.ALL : user.permissions().get().get(host);
             if (patterns != null) {
                 all.add(json(user.name(), host, patterns));
             }

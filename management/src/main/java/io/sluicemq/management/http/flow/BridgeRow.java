@@ -23,7 +23,7 @@ record BridgeRow(BridgeStatus entry, BridgeStatus.Destination link) {
     /** Returns the rows of the virtual hosts that the caller may access. */
     static Stream<BridgeRow> visible(ApiRequest call, ServerAdmin server) {
         return call.await(server.links().status()).stream()
-                .filter(entry -> call.login().user().canAccess(entry.virtualHost()))
+                .filter(entry -> call.canAccess(entry.virtualHost()))
                 .flatMap(BridgeRow::of);
     }
 

@@ -6,6 +6,7 @@ import io.sluicemq.api.admin.BrokerAdmin;
 import io.sluicemq.api.admin.BrokerEvent;
 import io.sluicemq.api.admin.ClusterUnavailableException;
 import io.sluicemq.api.admin.LimitsView;
+import io.sluicemq.api.admin.ProvisioningAdmin.SettingDefinitions;
 import io.sluicemq.api.admin.QueueDescriptor;
 import io.sluicemq.api.admin.ResourceAlarmView;
 import io.sluicemq.api.admin.ResourceHolderView;
@@ -57,7 +58,7 @@ public record FlowControlHttpRoutes(
         return List.of(
                 HttpRoute.get("/api/addresses", AdminRole.MONITOR,
                         "The usage, limits, blocked producers and consumers of all addresses",
-                        call -> addresses(call, call.login().user()::canAccess)).paged().withInternal(),
+                        call -> addresses(call, call::canAccess)).paged().withInternal(),
                 HttpRoute
                         .get("/api/addresses/{vhost}", AdminRole.MONITOR, "The addresses of a virtual host",
                                 call -> addresses(call, call.existingVirtualHost()::equals))
@@ -128,7 +129,7 @@ public record FlowControlHttpRoutes(
         String host = call.existingVirtualHost();
         List<AddressView> found = call.await(broker.addresses(host, call.path("name"), false));
         if (found.isEmpty() && broker.address(host, call.path("name")).isEmpty()) {
-            throw ApiException.notFound("no address '" + call.path("name") + "' in vhost '" + host + "'");
+            throw call.notFound("address");
         }
         return ApiResponse.ofEach(found, RecordJson::write);
     }
@@ -166,7 +167,7 @@ public record FlowControlHttpRoutes(
             found = findBySubject(call, subject);
         }
         List<AddressView> visible = found.stream()
-                .filter(each -> call.login().user().canAccess(each.virtualHost()))
+                .filter(each -> call.canAccess(each.virtualHost()))
                 .sorted(Comparator.comparing((AddressView each) -> each.blockedProducers().isEmpty())
                         .thenComparing(AddressView::virtualHost)
                         .thenComparing(AddressView::address))
@@ -177,7 +178,7 @@ public record FlowControlHttpRoutes(
                 .orElse(null);
         ObjectNode report = new AddressReport(visible, omitted, alarm).toJson();
         report.setAll(WaitReport.of(snapshots.connections(call).stream()
-                .filter(each -> call.login().user().canAccess(each.virtualHost()))
+                .filter(each -> call.canAccess(each.virtualHost()))
                 .filter(each -> subject == null || each.label().contains(subject))
                 .toList()).toJson());
         links.explain(call, visible, report);
@@ -186,7 +187,7 @@ public record FlowControlHttpRoutes(
 
     private List<ResourceHolderView> visibleHolders(ApiRequest call) {
         return call.await(broker.resourceHolders()).stream()
-                .filter(each -> call.login().user().canAccess(each.virtualHost()))
+                .filter(each -> call.canAccess(each.virtualHost()))
                 .toList();
     }
 
@@ -208,7 +209,7 @@ public record FlowControlHttpRoutes(
     private ApiResponse unrouted(ApiRequest call) {
         ArrayNode all = ApiJson.array();
         call.await(broker.unrouted()).stream()
-                .filter(each -> call.login().user().canAccess(each.virtualHost()))
+                .filter(each -> call.canAccess(each.virtualHost()))
                 .forEach(each -> all.addObject()
                         .put("vhost", each.virtualHost())
                         .put("kind", each.kind())
@@ -221,7 +222,7 @@ public record FlowControlHttpRoutes(
     private ApiResponse events(ApiRequest call) {
         String kind = call.query("kind");
         int count = call.number("count", 1, 10_000, 200);
-        if (kind != null && java.util.Arrays.stream(BrokerEvent.Kind.values()).noneMatch(
+        if (kind != null && Stream.of(BrokerEvent.Kind.values()).noneMatch(
                 each -> each.inHistory() && CommonJsonFields.lowerCase(each).equals(kind))) {
             throw ApiException.badRequest("unknown event kind '" + kind + "'");
         }
@@ -231,7 +232,7 @@ public record FlowControlHttpRoutes(
                 .filter(each -> kind == null || CommonJsonFields.lowerCase(each.kind()).equals(kind))
                 .filter(each -> each.virtualHost().isEmpty()
                         ? wholeBroker || each.kind() == BrokerEvent.Kind.RESOURCE_ALARM
-                        : call.login().user().canAccess(each.virtualHost()))
+                        : call.canAccess(each.virtualHost()))
                 .limit(count)
                 .forEach(each -> all.addObject()
                         .put("at", each.atMillis())
@@ -260,7 +261,8 @@ public record FlowControlHttpRoutes(
         if (limits.isEmpty()) {
             throw ApiException.badRequest("the request body contains no limit");
         }
-        ApiException.run(() -> server.setAddressLimits(call.actor(), call.path("match"), limits));
+        ApiException.run(() -> server.provisioning().define(call.actor(),
+                new SettingDefinitions(Map.of(), Map.of(), Map.of(call.path("match"), limits), List.of())));
         broker.recordEvent(
                 BrokerEvent.Kind.RELOADED, "", call.path("match"),
                 call.actor() + " set address limits: " + limits);

@@ -111,7 +111,7 @@ public record HistoryHttpRoutes(BrokerAdmin broker, ServerAdmin server) {
     }
 
     private static boolean isVisible(ApiRequest call, String virtualHost) {
-        return virtualHost.isEmpty() || call.login().user().canAccess(virtualHost);
+        return virtualHost.isEmpty() || call.canAccess(virtualHost);
     }
 
     /** Alarms, the cluster and virtual host limits can block the producers of any address, so they always match. */

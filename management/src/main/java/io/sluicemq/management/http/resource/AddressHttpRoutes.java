@@ -40,9 +40,7 @@ public record AddressHttpRoutes(BrokerAdmin broker) {
     }
 
     private AddressDescriptor find(ApiRequest call) {
-        return broker.address(call.virtualHost(), call.path("name"))
-                .orElseThrow(() -> ApiException.notFound(
-                        "no address '" + call.path("name") + "' in vhost '" + call.path("vhost") + "'"));
+        return broker.address(call.virtualHost(), call.path("name")).orElseThrow(() -> call.notFound("address"));
     }
 
     private ApiResponse describe(ApiRequest call) {

@@ -114,7 +114,7 @@ public record ConnectionHttpRoutes(BrokerAdmin broker, BrokerSnapshotCache snaps
     }
 
     private static List<ConnectionView> visible(ApiRequest call, List<ConnectionView> all) {
-        return all.stream().filter(each -> call.login().user().canAccess(each.virtualHost())).toList();
+        return all.stream().filter(each -> call.canAccess(each.virtualHost())).toList();
     }
 
     private ApiResponse ofUser(ApiRequest call) {

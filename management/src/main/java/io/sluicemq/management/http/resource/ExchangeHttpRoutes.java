@@ -68,9 +68,7 @@ public record ExchangeHttpRoutes(BrokerAdmin broker, ProvisioningAdmin provision
     }
 
     private ExchangeView find(ApiRequest call) {
-        return broker.exchange(call.virtualHost(), name(call))
-                .orElseThrow(() -> ApiException.notFound(
-                        "no exchange '" + call.path("name") + "' in vhost '" + call.path("vhost") + "'"));
+        return broker.exchange(call.virtualHost(), name(call)).orElseThrow(() -> call.notFound("exchange"));
     }
 
     private ApiResponse all(ApiRequest call) {

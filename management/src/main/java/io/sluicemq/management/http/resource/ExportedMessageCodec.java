@@ -9,7 +9,6 @@ import io.sluicemq.api.value.FieldValueConverter;
 import io.sluicemq.management.http.route.ApiException;
 import io.sluicemq.management.http.route.ApiJson;
 import io.sluicemq.management.http.route.ApiRequest;
-import java.util.Base64;
 import java.util.List;
 import java.util.stream.Stream;
 import tools.jackson.databind.JsonNode;
@@ -61,7 +60,7 @@ final class ExportedMessageCodec {
         line.requireOnly(FIELDS, _ -> false);
         MessageFormat format = broker.messageFormat(line.text("format"))
                 .orElseThrow(() -> ApiException.badRequest("unknown format '" + line.text("format") + "'"));
-        byte[] header = bytes(line, "header");
+        byte[] header = line.base64( "header");
         if (!format.isValidHeader(header)) {
             throw ApiException.badRequest("header is not valid in the format " + format.name());
         }
@@ -92,13 +91,5 @@ final class ExportedMessageCodec {
                 death.bodyNumber("time_ms", 0, MAX_MILLIS, 0), death.text("exchange", ""), keys,
                 death.textOrNull("original_expiration"), death.flag("sender_supplied", false),
                 death.textOrNull("description"));
-    }
-
-    static byte[] bytes(ApiRequest line, String name) {
-        try {
-            return Base64.getDecoder().decode(line.text(name));
-        } catch (IllegalArgumentException e) {
-            throw ApiException.badRequest(name + " is not base64");
-        }
     }
 }

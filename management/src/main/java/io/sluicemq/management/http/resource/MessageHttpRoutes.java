@@ -22,7 +22,6 @@ import java.io.ByteArrayInputStream;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.OutputStream;
-import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.Arrays;
 import java.util.Enumeration;
@@ -184,18 +183,10 @@ public final class MessageHttpRoutes {
                     + "': expected auto or base64");
         };
         return stream(call, messageResponses, ApiResponse.JSON, read, (result, out) -> {
-            if (envelope != null) {
-                byte[] head = ApiJson.bytes(envelope.apply(result));
-                out.write(head, 0, head.length - 1); // omits the closing brace
-                out.write(",\"items\":".getBytes(StandardCharsets.UTF_8));
-            }
-            ApiJson.writeArray(out, items.apply(result), each -> {
+            ApiJson.writeItems(out, envelope == null ? null : envelope.apply(result), items.apply(result), each -> {
                 ObjectNode json = MessageJsonCodec.json(each, base64, truncate(call));
                 return call.part() instanceof ShardPart part ? json.put("shard", part.shard()) : json;
             });
-            if (envelope != null) {
-                out.write('}');
-            }
         });
     }
 

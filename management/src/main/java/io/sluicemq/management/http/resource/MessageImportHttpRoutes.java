@@ -58,7 +58,7 @@ public final class MessageImportHttpRoutes {
 
     private ApiResponse importLines(ApiRequest call) {
         if (broker.queue(call.virtualHost(), call.path("name")).isEmpty()) {
-            throw ApiException.notFound("no queue '" + call.path("name") + "' in vhost '" + call.virtualHost() + "'");
+            throw call.notFound("queue");
         }
         call.acquire(parsing, "too many concurrent imports");
         Import work = new Import(call);
@@ -111,7 +111,7 @@ public final class MessageImportHttpRoutes {
         private void read(ApiRequest line) {
             if (upload != null) {
                 line.requireOnly(List.of("body"), _ -> false);
-                append(upload, ExportedMessageCodec.bytes(line, "body"));
+                append(upload, line.base64( "body"));
                 return;
             }
             Message message = ExportedMessageCodec.read(line, broker);
@@ -119,7 +119,7 @@ public final class MessageImportHttpRoutes {
                     && !call.login().user().maySendAs(user) && !call.login().hasRole(AdminRole.ADMINISTRATOR)) {
                 throw ApiException.forbidden("only an administrator may import a message of the user '" + user + "'");
             }
-            byte[] body = ExportedMessageCodec.bytes(line, "body");
+            byte[] body = line.base64( "body");
             int bodyBytes = (int) line.bodyNumber("body_bytes", body.length, BodyStore.MAX_BYTES, body.length);
             Predicate<byte[]> validator = message.format().bodyValidator(bodyBytes);
             if (bodyBytes > BodyStore.THRESHOLD_BYTES) {

@@ -10,10 +10,12 @@ import io.sluicemq.api.message.PortableMessage;
 import io.sluicemq.api.message.PortableMessage.Body;
 import io.sluicemq.api.message.PortableMessage.Property;
 import io.sluicemq.api.value.Binary;
+import io.sluicemq.api.value.FieldValueConverter;
 import io.sluicemq.base.Utf8;
 import io.sluicemq.management.http.route.ApiException;
 import io.sluicemq.management.http.route.ApiJson;
 import io.sluicemq.management.http.route.ApiRequest;
+import io.sluicemq.management.http.route.CommonJsonFields;
 import java.nio.charset.StandardCharsets;
 import java.time.Instant;
 import java.util.Arrays;
@@ -112,23 +114,13 @@ final class MessageJsonCodec {
         }
         message.properties().forEach((property, value) -> {
             switch (property) {
-                case MESSAGE_ID -> json.set("message_id", ApiJson.value(value));
-                case USER_ID ->
-                    json.put("user_id", value instanceof Binary binary
-                            ? new String(binary.bytes(), StandardCharsets.UTF_8)
-                            : value.toString());
-                case TO -> json.set("to", ApiJson.value(value));
+                case USER_ID -> json.put("user_id", value instanceof Binary binary
+                        ? new String(binary.bytes(), StandardCharsets.UTF_8)
+                        : value.toString());
                 case SUBJECT -> json.set("type", ApiJson.value(value));
-                case REPLY_TO -> json.set("reply_to", ApiJson.value(value));
-                case CORRELATION_ID -> json.set("correlation_id", ApiJson.value(value));
-                case CONTENT_TYPE -> json.set("content_type", ApiJson.value(value));
-                case CONTENT_ENCODING -> json.set("content_encoding", ApiJson.value(value));
                 case EXPIRY_TIME -> json.set("absolute_expiry_time", ApiJson.value(value));
-                case CREATION_TIME ->
-                    json.put("timestamp", value instanceof Instant time ? time.getEpochSecond() : 0);
-                case GROUP_ID -> json.set("group_id", ApiJson.value(value));
-                case GROUP_SEQUENCE -> json.set("group_sequence", ApiJson.value(value));
-                case REPLY_TO_GROUP_ID -> json.set("reply_to_group_id", ApiJson.value(value));
+                case CREATION_TIME -> json.put("timestamp", value instanceof Instant time ? time.getEpochSecond() : 0);
+                default -> json.set(CommonJsonFields.lowerCase(property), ApiJson.value(value));
             }
         });
         Object appId = message.annotations().get(APP_ID);
@@ -180,13 +172,7 @@ final class MessageJsonCodec {
         String payload = call.text("payload");
         return switch (call.text("payload_encoding", "string")) {
             case "string" -> payload.getBytes(StandardCharsets.UTF_8);
-            case "base64" -> {
-                try {
-                    yield Base64.getDecoder().decode(payload);
-                } catch (IllegalArgumentException e) {
-                    throw ApiException.badRequest("payload is not base64");
-                }
-            }
+            case "base64" -> call.base64("payload");
             default ->
                 throw ApiException.badRequest("payload_encoding is '" + call.text("payload_encoding")
                         + "': expected string or base64");
@@ -204,13 +190,13 @@ final class MessageJsonCodec {
 
         void read(ApiRequest call, String name, JsonNode value, Map<Property, Object> properties) {
             switch (name) {
-                case "delivery_mode" -> durable = number(name, value, 1, 2) == 2;
-                case "priority" -> priority = (int) number(name, value, 0, 255);
-                case "expiration" -> ttlMillis = number(name, value, 0, 0xFFFF_FFFFL);
+                case "delivery_mode" -> durable = ApiRequest.number(name, value, 1, 2) == 2;
+                case "priority" -> priority = (int) ApiRequest.number(name, value, 0, 255);
+                case "expiration" -> ttlMillis = ApiRequest.number(name, value, 0, 0xFFFF_FFFFL);
                 case "timestamp" ->
                     properties.put(
                             Property.CREATION_TIME,
-                            Instant.ofEpochSecond(number(name, value, 0, 253_402_300_799L)));
+                            Instant.ofEpochSecond(ApiRequest.number(name, value, 0, 253_402_300_799L)));
                 case "content_type" -> properties.put(Property.CONTENT_TYPE, text(name, value));
                 case "content_encoding" -> properties.put(Property.CONTENT_ENCODING, text(name, value));
                 case "correlation_id" -> properties.put(Property.CORRELATION_ID, text(name, value));
@@ -237,24 +223,10 @@ final class MessageJsonCodec {
         }
 
         private static String text(String name, JsonNode value) {
-            if (!value.isString() || value.asString().getBytes(StandardCharsets.UTF_8).length > 255) {
+            if (!value.isString() || !FieldValueConverter.fitsShortString(value.asString())) {
                 throw ApiException.badRequest(name + " is " + value + ": expected a string of at most 255 bytes");
             }
             return value.asString();
-        }
-
-        private static long number(String name, JsonNode value, long min, long max) {
-            long number = min - 1;
-            if (value.isIntegralNumber() && value.canConvertToLong()) {
-                number = value.asLong();
-            } else if (value.isString() && value.asString().matches("\\d{1,18}")) {
-                number = Long.parseLong(value.asString());
-            }
-            if (number < min || number > max) {
-                throw ApiException.badRequest(
-                        name + " is " + value + ": expected a number from " + min + " to " + max);
-            }
-            return number;
         }
     }
 }

@@ -34,7 +34,6 @@ public final class QueueHttpRoutes {
 
     private final BrokerAdmin broker;
     private final BrokerSnapshotCache snapshots;
-    private final String node;
     private final ServerAdmin server;
 
     /** Sort keys that are available without querying the queue's event loop. */
@@ -80,7 +79,6 @@ public final class QueueHttpRoutes {
     public QueueHttpRoutes(BrokerAdmin broker, BrokerSnapshotCache snapshots, ServerAdmin server) {
         this.broker = broker;
         this.snapshots = snapshots;
-        this.node = server.nodeName();
         this.server = server;
     }
 
@@ -88,7 +86,8 @@ public final class QueueHttpRoutes {
         return List.of(
                 HttpRoute.get("/api/queues", AdminRole.MONITOR, "All queues",
                         call -> list(call, call.visibleVirtualHosts())).paged().withInternal(),
-                HttpRoute.get("/api/queues/{vhost}", AdminRole.MONITOR, "The queues of a virtual host", this::ofHost)
+                HttpRoute.get("/api/queues/{vhost}", AdminRole.MONITOR, "The queues of a virtual host", 
+                        call -> list(call, List.of(call.existingVirtualHost())))
                         .paged().withInternal(),
                 HttpRoute.get(ONE, AdminRole.MONITOR, "A queue", this::one).withInternal(),
                 HttpRoute.get(ONE + "/settings", AdminRole.MONITOR, "The settings of a queue and their sources",
@@ -107,12 +106,6 @@ public final class QueueHttpRoutes {
     }
 
     // ---- lists
-
-    private ApiResponse ofHost(ApiRequest call) {
-        String host = call.virtualHost();
-        broker.queueCount(host); // throws if the virtual host does not exist
-        return list(call, List.of(host));
-    }
 
     /** Keeps only the sort key of each queue, then fetches full statistics for the requested page. */
     private ApiResponse list(ApiRequest call, List<String> hosts) {
@@ -137,9 +130,7 @@ public final class QueueHttpRoutes {
     }
 
     private QueueDescriptor find(ApiRequest call) {
-        return broker.queue(call.virtualHost(), call.path("name"))
-                .orElseThrow(() -> ApiException.notFound(
-                        "no queue '" + call.path("name") + "' in vhost '" + call.path("vhost") + "'"));
+        return broker.queue(call.virtualHost(), call.path("name")).orElseThrow(() -> call.notFound("queue"));
     }
 
     private ApiResponse one(ApiRequest call) {
@@ -168,7 +159,7 @@ public final class QueueHttpRoutes {
                 .put("name", queue.name())
                 .put("vhost", queue.descriptor().virtualHost())
                 .put("type", spec.type())
-                .put("node", node)
+                .put("node", server.nodeName())
                 .put("durable", spec.durable())
                 .put("auto_delete", spec.autoDelete())
                 .put("exclusive", spec.exclusive())

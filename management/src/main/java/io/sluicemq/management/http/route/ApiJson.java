@@ -6,6 +6,7 @@ import io.sluicemq.api.value.Symbol;
 import io.sluicemq.api.value.UnsignedInteger;
 import java.io.IOException;
 import java.io.OutputStream;
+import java.nio.charset.StandardCharsets;
 import java.util.Base64;
 import java.util.Collection;
 import java.util.LinkedHashMap;
@@ -71,6 +72,20 @@ public final class ApiJson {
         } catch (JacksonIOException e) {
             throw e.getCause();
         }
+    }
+
+    /** Like {@link #writeArray}, but wraps the array in the envelope, if there is one, as its field {@code items}. */
+    public static <T> void writeItems(OutputStream out, @Nullable ObjectNode envelope, List<T> items,
+            Function<T, @Nullable JsonNode> toJson) throws IOException {
+        if (envelope == null) {
+            writeArray(out, items, toJson);
+            return;
+        }
+        byte[] head = bytes(envelope);
+        out.write(head, 0, head.length - 1); // omits the closing brace
+        out.write(",\"items\":".getBytes(StandardCharsets.UTF_8));
+        writeArray(out, items, toJson);
+        out.write('}');
     }
 
     public static JsonNode tree(Object value) {

@@ -7,8 +7,10 @@ import io.sluicemq.api.auth.Authenticator.Peer;
 import io.sluicemq.api.users.AdminRole;
 import io.sluicemq.api.value.FieldValueConverter;
 import java.time.Duration;
+import java.util.Base64;
 import java.util.Collection;
 import java.util.List;
+import java.util.Locale;
 import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
@@ -115,6 +117,10 @@ public final class ApiRequest {
         return new AdminCaller(login().user(), peer);
     }
 
+    public boolean canAccess(String virtualHost) {
+        return login().user().canAccess(virtualHost);
+    }
+
     /** Returns a decoded path parameter. */
     public String path(String name) {
         String value = path.get(name);
@@ -127,7 +133,7 @@ public final class ApiRequest {
     /** Returns the path's virtual host after checking access. Only administrators can tell missing from forbidden. */
     public String virtualHost() {
         String name = path("vhost");
-        if (!login().user().canAccess(name)) {
+        if (!canAccess(name)) {
             if (login().hasRole(AdminRole.ADMINISTRATOR)) {
                 requireVirtualHost(name);
             }
@@ -156,6 +162,11 @@ public final class ApiRequest {
             throw ApiException.notFound("no vhost '" + name + "'");
         }
         return name;
+    }
+
+    /** Returns the error for a missing resource that the path parameters {@code vhost} and {@code name} refer to. */
+    public ApiException notFound(String kind) {
+        return ApiException.notFound("no " + kind + " '" + path("name") + "' in vhost '" + path("vhost") + "'");
     }
 
     /** All virtual hosts for an administrator, otherwise those that the user may use. */
@@ -199,7 +210,7 @@ public final class ApiRequest {
 
     /** Returns null if the header is absent. */
     public @Nullable String header(String name) {
-        return headers.get(name.toLowerCase(java.util.Locale.ROOT));
+        return headers.get(name.toLowerCase(Locale.ROOT));
     }
 
     public byte[] body() {
@@ -244,6 +255,15 @@ public final class ApiRequest {
         return checkLength("routing_key", text("routing_key", ""));
     }
 
+    /** Returns a required body field that contains bytes in Base64. */
+    public byte[] base64(String name) {
+        try {
+            return Base64.getDecoder().decode(text(name));
+        } catch (IllegalArgumentException e) {
+            throw ApiException.badRequest(name + " is not base64");
+        }
+    }
+
     /** Returns a name that is about to be stored or routed, unless it is too long for the protocols. */
     public static String checkLength(String parameter, String name) {
         if (!FieldValueConverter.fitsShortString(name)) {
@@ -270,9 +290,11 @@ public final class ApiRequest {
     /** Returns an integer field of the body within inclusive bounds. Accepts strings, which some tools send. */
     public long bodyNumber(String name, long min, long max, long fallback) {
         JsonNode value = json().path(name);
-        if (value.isMissingNode() || value.isNull()) {
-            return fallback;
-        }
+        return value.isMissingNode() || value.isNull() ? fallback : number(name, value, min, max);
+    }
+
+    /** Reads an integer, or a string that contains one. {@code min} must be above {@link Long#MIN_VALUE}. */
+    public static long number(String name, JsonNode value, long min, long max) {
         long number = min - 1;
         if (value.isIntegralNumber() && value.canConvertToLong()) {
             number = value.asLong();
@@ -353,12 +375,12 @@ public final class ApiRequest {
 
     /** The virtual hosts that the user may use. */
     public List<String> visibleVirtualHosts() {
-        return virtualHosts.get().stream().filter(login().user()::canAccess).toList();
+        return virtualHosts.get().stream().filter(this::canAccess).toList();
     }
 
     /** Returns whether the user may see data that spans all virtual hosts. */
     public boolean seesWholeBroker() {
         return login().hasRole(AdminRole.ADMINISTRATOR)
-                || virtualHosts.get().stream().allMatch(login().user()::canAccess);
+                || virtualHosts.get().stream().allMatch(this::canAccess);
     }
 }

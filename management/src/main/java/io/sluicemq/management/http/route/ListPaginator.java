@@ -1,8 +1,5 @@
 package io.sluicemq.management.http.route;
 
-import java.io.IOException;
-import java.io.OutputStream;
-import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.LinkedHashMap;
@@ -13,7 +10,6 @@ import java.util.function.Function;
 import java.util.function.Predicate;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
-import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.node.ObjectNode;
 
 /** Filters, sorts and paginates a list according to a request's query. Thread-safe once its keys are registered. */
@@ -59,10 +55,6 @@ public final class ListPaginator<T> {
 
     public record Page<T>(List<T> items, int total, int filtered, int number, int size) {
 
-        boolean isUnpaged() {
-            return size == 0;
-        }
-
         <R> Page<R> of(List<R> others) {
             return new Page<>(others, total, filtered, number, size);
         }
@@ -73,27 +65,14 @@ public final class ListPaginator<T> {
          * @param row returns null for an item that no longer exists
          */
         public ApiResponse toResponse(Function<T, @Nullable ObjectNode> row, ColumnSelection columns) {
-            return ApiResponse.streamedJson(
-                    out -> write(out,
-                            each -> row.apply(each) instanceof ObjectNode json ? columns.project(json) : null));
+            return ApiResponse.streamedJson(out -> ApiJson.writeItems(out, size == 0 ? null : envelope(), items,
+                    each -> row.apply(each) instanceof ObjectNode json ? columns.project(json) : null));
         }
 
-        private void write(OutputStream out, Function<T, @Nullable JsonNode> row) throws IOException {
-            if (!isUnpaged()) {
-                byte[] head = ApiJson.bytes(ApiJson.object()
-                        .put("page", number)
-                        .put("page_size", size)
-                        .put("page_count", Math.max(1, (filtered + size - 1) / size))
-                        .put("item_count", items.size())
-                        .put("filtered_count", filtered)
-                        .put("total_count", total));
-                out.write(head, 0, head.length - 1); // omit the closing brace
-                out.write(",\"items\":".getBytes(StandardCharsets.UTF_8));
-            }
-            ApiJson.writeArray(out, items, row);
-            if (!isUnpaged()) {
-                out.write('}');
-            }
+        private ObjectNode envelope() {
+            return ApiJson.object().put("page", number).put("page_size", size)
+                    .put("page_count", Math.max(1, (filtered + size - 1) / size)).put("item_count", items.size())
+                    .put("filtered_count", filtered).put("total_count", total);
         }
     }
 

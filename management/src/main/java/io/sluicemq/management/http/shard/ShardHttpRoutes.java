@@ -85,7 +85,7 @@ public record ShardHttpRoutes(BrokerAdmin broker, BrokerSnapshotCache snapshots,
     private ObjectNode load(ApiRequest call) {
         List<BridgeStatus> links = call.await(server.links().status()).stream()
                 .filter(each -> each.mode() == BridgePolicy.Mode.SHARD
-                        && call.login().user().canAccess(each.virtualHost()))
+                        && call.canAccess(each.virtualHost()))
                 .toList();
         ShardNetwork network = network();
         List<String> lost = network.list().peers().stream().map(ShardList.Shard::name)
@@ -98,7 +98,7 @@ public record ShardHttpRoutes(BrokerAdmin broker, BrokerSnapshotCache snapshots,
                         .sum())
                 .put("connections", snapshots.connections(call).stream().filter(
                         each -> !each.user().equals(ShardNetwork.USER)
-                                && call.login().user().canAccess(each.virtualHost()))
+                                && call.canAccess(each.virtualHost()))
                         .count())
                 .put("sent", links.stream().mapToLong(BridgeStatus::sent).sum())
                 .put("received", links.stream().mapToLong(BridgeStatus::received).sum());

@@ -30,7 +30,7 @@ public record QueueHealth(Map<List<String>, List<String>> links) {
                     ? List.of("")
                     : entry.links().stream().filter(link -> link.state().isBlocked())
                             .map(BridgeStatus.Destination::queue).toList();
-            if (call.login().user().canAccess(entry.virtualHost())) {
+            if (call.canAccess(entry.virtualHost())) {
                 queues.forEach(queue -> links
                         .computeIfAbsent(List.of(entry.virtualHost(), queue), _ -> new ArrayList<>())
                         .add(entry.mode().kind() + " " + entry.name() + " blocked"));
