@@ -95,11 +95,12 @@ record ReloadableConfig(@Nullable Path file, ConfigLocation location, List<Confi
         for (ConfigOverride override : overrides) {
             override.apply(settings, problems);
         }
-        supplied.removeAll(RequiredOptionValidator.missing(settings));
+        List<ConfigProblem> missing = RequiredOptionValidator.missing(settings);
+        supplied.removeAll(missing);
         problems.removeAll(supplied); // the file may leave a required key to an override
         if (problems.isEmpty()) {
             // The YAML reader has checked the file, but an override may have added an incomplete section.
-            RequiredOptionValidator.check(settings, problems);
+            problems.addAll(missing);
         }
         ServerConfig config = ServerConfig.of(settings, problems);
         ClusterConfig cluster = ClusterConfigReader.read(settings, config, ProductVersion.get());
@@ -148,9 +149,7 @@ record ReloadableConfig(@Nullable Path file, ConfigLocation location, List<Confi
         }
         read(HTTP, config.http().tls(), settings.section(HttpConfigKeys.HTTP), HttpConfigKeys.HTTP_TLS,
                 HttpConfigKeys.HTTP.key() + "." + HttpConfigKeys.HTTP_TLS.key(), read, problems);
-        if (!problems.isEmpty()) {
-            throw new ConfigException(problems);
-        }
+        ConfigException.throwIfAny(problems);
         return Map.copyOf(read);
     }
 

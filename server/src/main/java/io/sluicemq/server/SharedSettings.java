@@ -377,9 +377,7 @@ final class SharedSettings {
                                     && old.locations().containsKey(rejection.spec())))
                     .forEach(rejection -> problems.add(declared.problem(rejection)));
         }
-        if (!problems.isEmpty()) {
-            throw new ConfigException(problems);
-        }
+        ConfigException.throwIfAny(problems);
     }
 
     private State rebase(ServerConfig base, ObjectNode configuration, List<String> applied) {

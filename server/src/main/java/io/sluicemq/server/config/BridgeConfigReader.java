@@ -64,9 +64,7 @@ public final class BridgeConfigReader {
                 }
             }
         }
-        if (!problems.isEmpty()) {
-            throw new ConfigException(problems);
-        }
+        ConfigException.throwIfAny(problems);
         return List.copyOf(links.values());
     }
 

@@ -80,9 +80,7 @@ public final class ClusterConfigReader {
             report(section.location(ClusterConfigKeys.HOST), "cluster.host",
                     "is '" + host + "': expected a loopback address unless cluster.tls is set");
         }
-        if (!problems.isEmpty()) {
-            throw new ConfigException(problems);
-        }
+        ConfigException.throwIfAny(problems);
         ClusterOptions options = new ClusterOptions(
                 Objects.requireNonNull(config.data()),
                 node,

@@ -94,9 +94,7 @@ public record ServerConfig(
     public static ServerConfig of(ConfigValues settings, List<ConfigProblem> problems) throws ConfigException {
         List<ConfigProblem> all = new ArrayList<>(problems);
         ServerConfig config = assemble(settings, all);
-        if (!all.isEmpty()) {
-            throw new ConfigException(all);
-        }
+        ConfigException.throwIfAny(all);
         return config;
     }
 

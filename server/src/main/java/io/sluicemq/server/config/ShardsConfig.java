@@ -88,9 +88,7 @@ public record ShardsConfig(ShardList list, String secret, BridgeTlsConfig tls) {
     public static @Nullable ShardsConfig read(ConfigValues settings) throws ConfigException {
         if (!settings.has(SHARDS)) {
             List<ConfigProblem> homes = checkHomes(settings, List.of());
-            if (!homes.isEmpty()) {
-                throw new ConfigException(homes);
-            }
+            ConfigException.throwIfAny(homes);
             return null;
         }
         ConfigValues section = settings.section(SHARDS);

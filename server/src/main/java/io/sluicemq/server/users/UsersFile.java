@@ -135,9 +135,7 @@ public final class UsersFile {
                     PermissionsReader.limits(section), section.get(UserConfigKeys.USER_LINK), List.of(), List.of())));
         }
         byte[] secret = secret(settings, problems);
-        if (!problems.isEmpty()) {
-            throw new ConfigException(problems);
-        }
+        ConfigException.throwIfAny(problems);
         return new UsersFileContents(secret, users, groups);
     }
 

@@ -21,7 +21,6 @@ import io.sluicemq.base.option.ConfigProblem;
 import io.sluicemq.base.option.ConfigSectionList;
 import io.sluicemq.base.option.ConfigValues;
 import io.sluicemq.base.option.Option;
-import io.sluicemq.base.option.SpellingSuggester;
 import io.sluicemq.broker.config.VirtualHostQuotas;
 import io.sluicemq.broker.settings.AddressFullPolicy;
 import io.sluicemq.broker.settings.AddressLimits;
@@ -89,8 +88,7 @@ public final class AddressSettingsReader {
         }
 
         void reject(Option<?> option, String text, List<ConfigProblem> problems) {
-            String key = path + "." + option.key();
-            problems.add(ConfigProblem.of(settings.location(option), key, key + " " + text));
+            AddressSettingsReader.reject(settings, option, path, text, problems);
         }
     }
 
@@ -108,10 +106,7 @@ public final class AddressSettingsReader {
             String path = path(ADDRESS_SETTINGS, i);
             Optional<String> error = WildcardPattern.validate(match.get());
             if (error.isPresent()) {
-                String key = path + "." + MATCH.key();
-                problems.add(ConfigProblem.of(
-                        settings.location(MATCH), key,
-                        key + " '" + match.get() + "' " + error.get()));
+                reject(settings, MATCH, path, "'" + match.get() + "' " + error.get(), problems);
                 continue;
             }
             // Duplicate patterns were already reported by the YAML reader or the builder.
@@ -279,12 +274,8 @@ public final class AddressSettingsReader {
             }
             String path = path(VhostConfigKeys.VIRTUAL_HOST_LIMITS, i);
             if (!virtualHosts.contains(name.get())) {
-                String hint = SpellingSuggester.suggest(name.get(), virtualHosts)
-                        .map(nearest -> "did you mean '" + nearest + "'?")
-                        .orElse("expected one of virtual-hosts: " + String.join(", ", virtualHosts));
-                String key = path + "." + VhostConfigKeys.HOST_NAME.key();
-                problems.add(ConfigProblem.of(settings.location(VhostConfigKeys.HOST_NAME), key,
-                        key + " is '" + name.get() + "', which does not exist: " + hint));
+                reject(settings, VhostConfigKeys.HOST_NAME, path, "is '" + name.get() + "', which does not exist: "
+                        + VhostConfigKeys.hintForUnknown(name.get(), virtualHosts), problems);
             }
             Optional<Long> bytes = settings.find(VhostConfigKeys.HOST_MAX_SIZE_BYTES);
             Optional<Long> messages = settings.find(VhostConfigKeys.HOST_MAX_SIZE_MESSAGES);
@@ -319,5 +310,11 @@ public final class AddressSettingsReader {
 
     static String path(ConfigSectionList list, int index) {
         return list.key() + "[" + index + "]";
+    }
+
+    static void reject(
+            ConfigValues settings, Option<?> option, String path, String text, List<ConfigProblem> problems) {
+        String key = path + "." + option.key();
+        problems.add(ConfigProblem.of(settings.location(option), key, key + " " + text));
     }
 }

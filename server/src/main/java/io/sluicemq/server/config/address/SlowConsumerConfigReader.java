@@ -1,5 +1,7 @@
 package io.sluicemq.server.config.address;
 
+import static io.sluicemq.server.config.address.AddressSettingsReader.reject;
+
 import io.sluicemq.base.WildcardPattern;
 import io.sluicemq.base.option.ConfigProblem;
 import io.sluicemq.base.option.ConfigValues;
@@ -126,12 +128,6 @@ final class SlowConsumerConfigReader {
                 "is invalid: " + reason, problems);
     }
 
-    private static void reject(
-            ConfigValues settings, Option<?> option, String path, String text, List<ConfigProblem> problems) {
-        String key = path + "." + option.key();
-        problems.add(ConfigProblem.of(settings.location(option), key, key + " " + text));
-    }
-
     static SlowConsumerTopicRules topics(List<ConfigValues> list, List<ConfigProblem> problems) {
         Map<String, TopicRule> rules = new LinkedHashMap<>();
         for (int i = 0; i < list.size(); i++) {
@@ -146,11 +142,8 @@ final class SlowConsumerConfigReader {
                         + "thresholds and a policy"));
                 continue;
             }
-            String keyPath = path + "." + AddressConfigKeys.TOPIC_KEY.key();
             Optional<String> error = validateKey(key.get(), rules.keySet());
-            error.ifPresent(text -> problems.add(ConfigProblem.of(
-                    settings.location(AddressConfigKeys.TOPIC_KEY), keyPath,
-                    keyPath + " '" + key.get() + "' " + text)));
+            error.ifPresent(text -> reject(settings, AddressConfigKeys.TOPIC_KEY, path, "'" + key.get() + "' " + text, problems));
             SlowConsumerSettings rule = read(settings, path, problems);
             if (rule != null && error.isEmpty()) {
                 rules.put(key.get(), new TopicRule(key.get(), rule));

@@ -5,6 +5,8 @@ import io.sluicemq.base.option.ConfigSectionList;
 import io.sluicemq.base.option.NameOptionType;
 import io.sluicemq.base.option.Option;
 import io.sluicemq.base.option.OptionType;
+import io.sluicemq.base.option.SpellingSuggester;
+import java.util.List;
 
 /** Declares the {@code virtual-host-limits} options. */
 public final class VhostConfigKeys {
@@ -55,4 +57,10 @@ public final class VhostConfigKeys {
                     HOST_MAX_CONNECTIONS, HOST_MAX_QUEUES, HOST_MAX_MESSAGE_SIZE));
 
     private VhostConfigKeys() {}
+
+    /** Ends the error message for the name of a virtual host that is not configured. */
+    public static String hintForUnknown(String name, List<String> virtualHosts) {
+        return SpellingSuggester.suggest(name, virtualHosts).map(nearest -> "did you mean '" + nearest + "'?")
+                .orElse("expected one of virtual-hosts: " + String.join(", ", virtualHosts));
+    }
 }

@@ -26,6 +26,12 @@ public final class ConfigException extends Exception {
                 .toList();
     }
 
+    public static void throwIfAny(List<ConfigProblem> problems) throws ConfigException {
+        if (!problems.isEmpty()) {
+            throw new ConfigException(problems);
+        }
+    }
+
     /** Prints the problems, one per line, and returns the exit code for an invalid configuration. */
     public int report(PrintWriter err) {
         problems().forEach(err::println);

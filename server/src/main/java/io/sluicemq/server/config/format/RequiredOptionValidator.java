@@ -16,15 +16,10 @@ public final class RequiredOptionValidator {
 
     private RequiredOptionValidator() {}
 
-    /** Checks every section that is present, recursively. */
-    public static void check(ConfigValues settings, List<ConfigProblem> problems) {
-        check("", settings, problems);
-    }
-
     /** Returns the problems that {@link #check} would report. */
     public static List<ConfigProblem> missing(ConfigValues settings) {
         List<ConfigProblem> problems = new ArrayList<>();
-        check(settings, problems);
+        check("", settings, problems);
         return problems;
     }
 

@@ -78,16 +78,10 @@ public final class YamlConfigReader {
         if (node == null) {
             return;
         }
-        ConfigLocation location = ConfigLocation.of(source);
-        switch (entry) {
-            case Option<?> option -> reader.readOption(node, path, option, settings);
-            case ConfigSection inner -> reader.readInner(node, path, inner, settings, location);
-            case ConfigSectionMap named -> reader.readNamed(node, path, named, settings, location);
-            case ConfigSectionList list -> {
-                settings.remove(list);
-                reader.readList(node, path, list, settings);
-            }
+        if (entry instanceof ConfigSectionList list) {
+            settings.remove(list);
         }
+        reader.readEntry(node, path, entry, settings, ConfigLocation.of(source));
     }
 
     private static String unreadable(Path file, IOException e) {
@@ -107,8 +101,7 @@ public final class YamlConfigReader {
                 readSection(mapping, "", root, settings);
             } else {
                 String expected = "keys and values, such as 'io-threads: 4'";
-                problems.add(
-                        ConfigProblem.wrongShape(location(node.get()), "the file", describe(node.get()), expected));
+                reportShape(node.get(), "the file", expected);
             }
         }
         return settings;
@@ -147,24 +140,28 @@ public final class YamlConfigReader {
                 problems.add(ConfigProblem.unknownKey(location, prefix, key, section.keys()));
                 continue;
             }
-            String path = path(prefix, entry.get().key());
-            Node value = tuple.getValueNode();
-            switch (entry.get()) {
-                case Option<?> option -> readOption(value, path, option, settings);
-                case ConfigSection inner -> readInner(value, path, inner, settings, location);
-                case ConfigSectionMap named -> readNamed(value, path, named, settings, location);
-                case ConfigSectionList list -> readList(value, path, list, settings);
-            }
+            readEntry(tuple.getValueNode(), path(prefix, entry.get().key()), entry.get(), settings, location);
         }
         RequiredOptionValidator.checkOne(prefix, settings, seen.keySet(), problems);
+    }
+
+    private void readEntry(Node node, String path, ConfigEntry entry, ConfigValues settings, ConfigLocation location) {
+        switch (entry) {
+            case Option<?> option -> readOption(node, path, option, settings);
+            case ConfigSection inner -> readInner(node, path, inner, settings, location);
+            case ConfigSectionMap named -> readNamed(node, path, named, settings, location);
+            case ConfigSectionList list -> readList(node, path, list, settings);
+        }
+    }
+
+    private void reportShape(Node node, String subject, String expected) {
+        problems.add(ConfigProblem.wrongShape(location(node), subject, describe(node), expected));
     }
 
     /** Returns null for a non-scalar or duplicate key. */
     private @Nullable String readKey(Node node, String prefix, Map<String, ConfigLocation> seen) {
         if (!(node instanceof ScalarNode scalar)) {
-            problems.add(ConfigProblem.wrongShape(location(node), prefix.isEmpty() ? "a key" : "a key in " + prefix,
-                    describe(node),
-                    "a word"));
+            reportShape(node, prefix.isEmpty() ? "a key" : "a key in " + prefix, "a word");
             return null;
         }
         String key = scalar.getValue();
@@ -191,7 +188,7 @@ public final class YamlConfigReader {
                     settings.set(option, option.type().ofElements(elements), location(node));
                 }
             } else {
-                problems.add(ConfigProblem.wrongShape(location(node), path, describe(node), option.expected()));
+                reportShape(node, path, option.expected());
             }
         } catch (InvalidOptionValueException e) {
             String value = ((ScalarNode) node).getValue();
@@ -214,7 +211,7 @@ public final class YamlConfigReader {
         for (Node node : sequence.getValue()) {
             if (!(node instanceof ScalarNode scalar) || isNull(node)) {
                 String subject = "an element of " + path;
-                problems.add(ConfigProblem.wrongShape(location(node), subject, describe(node), type.description()));
+                reportShape(node, subject, type.description());
                 continue;
             }
             try {
@@ -231,7 +228,7 @@ public final class YamlConfigReader {
         if (node instanceof MappingNode mapping) {
             readSection(mapping, path, inner, settings.getOrCreate(inner, location));
         } else if (!isNull(node)) {
-            problems.add(ConfigProblem.wrongShape(location(node), path, describe(node), "a section of keys"));
+            reportShape(node, path, "a section of keys");
         }
     }
 
@@ -239,7 +236,7 @@ public final class YamlConfigReader {
             ConfigLocation location) {
         if (!(node instanceof MappingNode mapping)) {
             if (!isNull(node)) {
-                problems.add(ConfigProblem.wrongShape(location(node), path, describe(node), "a section for each name"));
+                reportShape(node, path, "a section for each name");
             }
             return;
         }
@@ -262,7 +259,7 @@ public final class YamlConfigReader {
             if (value instanceof MappingNode inner) {
                 readSection(inner, itemPath, named.item(), item);
             } else if (!isNull(value)) {
-                problems.add(ConfigProblem.wrongShape(location(value), itemPath, describe(value), "a section of keys"));
+                reportShape(value, itemPath, "a section of keys");
             }
         }
     }
@@ -273,8 +270,7 @@ public final class YamlConfigReader {
         }
         if (!(node instanceof SequenceNode sequence)) {
             if (!isNull(node)) {
-                problems.add(ConfigProblem.wrongShape(location(node), path, describe(node),
-                        "a list, each element after a '- '"));
+                reportShape(node, path, "a list, each element after a '- '");
             }
             return;
         }
@@ -283,8 +279,7 @@ public final class YamlConfigReader {
         for (Node element : sequence.getValue()) {
             String itemPath = path + "[" + index++ + "]";
             if (!(element instanceof MappingNode mapping)) {
-                problems.add(
-                        ConfigProblem.wrongShape(location(element), itemPath, describe(element), "a section of keys"));
+                reportShape(element, itemPath, "a section of keys");
                 continue;
             }
             ConfigValues item = settings.add(list, location(element));

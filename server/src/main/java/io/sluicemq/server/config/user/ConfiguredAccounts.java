@@ -4,9 +4,9 @@ import io.sluicemq.api.users.AccountKind;
 import io.sluicemq.base.option.ConfigLocation;
 import io.sluicemq.base.option.ConfigProblem;
 import io.sluicemq.base.option.ConfigValues;
-import io.sluicemq.base.option.SpellingSuggester;
 import io.sluicemq.security.HashedPassword;
 import io.sluicemq.security.PermissionGrant;
+import io.sluicemq.server.config.address.VhostConfigKeys;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -49,9 +49,7 @@ public record ConfiguredAccounts(List<UserConfig> users, List<UserConfig> groups
             ConfigLocation location = section.location(UserConfigKeys.USER_VIRTUAL_HOSTS);
             for (String virtualHost : allowed.orElse(List.of())) {
                 if (!virtualHosts.contains(virtualHost)) {
-                    String hint = SpellingSuggester.suggest(virtualHost, virtualHosts)
-                            .map(nearest -> "did you mean '" + nearest + "'?")
-                            .orElse("expected one of virtual-hosts: " + String.join(", ", virtualHosts));
+                    String hint = VhostConfigKeys.hintForUnknown(virtualHost, virtualHosts);
                     problems.add(ConfigProblem.of(
                             location,
                             UserConfigKeys.USERS.key(),
