@@ -4,6 +4,7 @@ import io.sluicemq.base.option.SpellingSuggester;
 import io.sluicemq.cli.text.TerminalEscaper;
 import java.util.Arrays;
 import java.util.List;
+import java.util.Locale;
 import java.util.Map;
 import java.util.Optional;
 import java.util.stream.Collectors;
@@ -118,7 +119,7 @@ public final class UsageErrorHandler implements IParameterExceptionHandler {
         }
         if (type.isEnum()) {
             List<String> known = Arrays.stream(type.getEnumConstants())
-                    .map(each -> each.toString().toLowerCase(java.util.Locale.ROOT))
+                    .map(each -> each.toString().toLowerCase(Locale.ROOT))
                     .toList();
             return name + " is '" + value + "': expected " + alternatives(known) + suggestion(value, known);
         }

@@ -13,7 +13,9 @@ import io.sluicemq.cli.text.JsonYamlCodec;
 import io.sluicemq.cli.text.TerminalEscaper;
 import java.io.IOException;
 import java.io.OutputStream;
+import java.io.PrintStream;
 import java.nio.charset.StandardCharsets;
+import java.util.Locale;
 import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.function.Supplier;
@@ -32,7 +34,7 @@ abstract class AmqpConsumerCommand extends BrokerCommand {
 
         @Override
         public String toString() {
-            return name().toLowerCase(java.util.Locale.ROOT);
+            return name().toLowerCase(Locale.ROOT);
         }
     }
 
@@ -110,7 +112,7 @@ abstract class AmqpConsumerCommand extends BrokerCommand {
         out.write(bytes);
         out.write('\n');
         out.flush();
-        if (out instanceof java.io.PrintStream stream && stream.checkError()) {
+        if (out instanceof PrintStream stream && stream.checkError()) {
             throw new IOException("standard output is closed");
         }
     }

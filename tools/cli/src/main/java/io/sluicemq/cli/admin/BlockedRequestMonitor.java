@@ -26,7 +26,6 @@ final class BlockedRequestMonitor implements AutoCloseable {
 
     private final HttpClientConfig config;
     private final Map<String, String> subject;
-    private final String fallback;
     private final PrintWriter err;
     private final long delayNanos;
     private final ScheduledExecutorService scheduler = Executors.newSingleThreadScheduledExecutor(
@@ -36,13 +35,11 @@ final class BlockedRequestMonitor implements AutoCloseable {
 
     /**
      * @param queue the target queue; null when publishing to an exchange
-     * @param fallback printed if the broker reports no reason; empty to print nothing
      */
     BlockedRequestMonitor(
-            HttpClientConfig config, @Nullable String queue, String fallback, PrintWriter err, Duration delay) {
+            HttpClientConfig config, @Nullable String queue,  PrintWriter err, Duration delay) {
         this.config = config;
         this.subject = queue == null ? Map.of() : Map.of("subject", queue);
-        this.fallback = fallback;
         this.err = err;
         this.delayNanos = delay.toNanos();
         long period = Math.max(1, delayNanos / 2);
@@ -64,12 +61,12 @@ final class BlockedRequestMonitor implements AutoCloseable {
             return;
         }
         String reason = fetchReason();
-        if (scheduler.isShutdown() || reason.isEmpty() && fallback.isEmpty()) {
-            return; // closed during the query, or nothing to report yet
+        if (scheduler.isShutdown()) {
+            return; // closed during the query
         }
         reportedReason = reason;
         err.println((InteractiveTerminal.isAttached() ? "\r\u001b[K" : "") + TerminalEscaper.escape(reason.isEmpty()
-                ? "waiting: " + fallback
+                ? "waiting: the broker has not accepted the message yet"
                 : "blocked: " + reason + "; see 'sluicemq why'"));
     }
 

@@ -16,13 +16,10 @@ final class ConnectionLookup {
 
     /** @throws RequestFailedException unless exactly one connection matches */
     static JsonNode find(HttpApiClient api, String name) {
-        try {
-            return api.get(HttpApiClient.path("connections", name));
-        } catch (RequestFailedException e) {
-            if (e.status() != 404) {
-                throw e;
-            }
-        }
+        return api.find(HttpApiClient.path("connections", name)).orElseGet(() -> findByPart(api, name));
+    }
+
+    private static JsonNode findByPart(HttpApiClient api, String name) {
         HttpApiClient.ListResult found =
                 api.list(HttpApiClient.path("connections"), Map.of("name", name, "columns", "name"), MAX_LISTED + 1);
         List<String> names = found.items().stream().map(each -> each.path("name").asString()).toList();

@@ -4,6 +4,8 @@ import com.rabbitmq.client.AMQP.BasicProperties;
 import com.rabbitmq.client.Envelope;
 import io.sluicemq.base.Utf8;
 import io.sluicemq.cli.text.JsonYamlCodec;
+import io.sluicemq.management.http.route.ApiJson;
+import java.math.BigDecimal;
 import java.util.Base64;
 import java.util.Collection;
 import java.util.Date;
@@ -49,20 +51,16 @@ final class DeliveryToJsonConverter {
 
     private static JsonNode of(@Nullable Object value) {
         return switch (value) {
-            case null -> JsonYamlCodec.object().nullNode();
             case Map<?, ?> map -> {
                 ObjectNode object = JsonYamlCodec.object();
                 map.forEach((name, each) -> object.set(name.toString(), of(each)));
                 yield object;
             }
             case Collection<?> list -> JsonYamlCodec.array().addAll(list.stream().map(each -> of(each)).toList());
-            case Boolean bool -> JsonYamlCodec.object().booleanNode(bool);
             case Date time -> JsonYamlCodec.object().numberNode(time.getTime() / 1000);
             case Float number -> JsonYamlCodec.object().numberNode(number);
-            case Double number -> JsonYamlCodec.object().numberNode(number);
-            case Number number -> JsonYamlCodec.object().numberNode(number.longValue());
-            case byte[] bytes -> JsonYamlCodec.text(Base64.getEncoder().encodeToString(bytes));
-            default -> JsonYamlCodec.text(value.toString());
+            case BigDecimal number -> JsonYamlCodec.object().numberNode(number);
+            case null, default -> ApiJson.value(value);
         };
     }
 

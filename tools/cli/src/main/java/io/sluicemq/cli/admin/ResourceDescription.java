@@ -1,7 +1,6 @@
 package io.sluicemq.cli.admin;
 
 import io.sluicemq.cli.http.HttpApiClient;
-import io.sluicemq.cli.http.RequestFailedException;
 import io.sluicemq.cli.text.JsonYamlCodec;
 import io.sluicemq.cli.text.TerminalEscaper;
 import io.sluicemq.management.http.flow.AddressReport;
@@ -9,7 +8,6 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
-import java.util.Optional;
 import java.util.function.Function;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -179,7 +177,7 @@ final class ResourceDescription {
         if (!found.isEmpty()) {
             out.lines.addAll(flowControl(found.valueStream().toList(), name));
         }
-        ifFound(api, api.pathInHost("addresses", name, "routing")).ifPresent(routing -> {
+        api.find( api.pathInHost("addresses", name, "routing")).ifPresent(routing -> {
             out.section("Routing");
             out.field("Routing types", CellFormat.text("routing_types"), out.include("routing", routing));
             out.field("Declared", CellFormat.flag("declared"), routing);
@@ -235,17 +233,6 @@ final class ResourceDescription {
                 .toList();
     }
 
-    private static Optional<JsonNode> ifFound(HttpApiClient api, String path) {
-        try {
-            return Optional.of(api.get(path));
-        } catch (RequestFailedException e) {
-            if (e.status() != 404) {
-                throw e;
-            }
-            return Optional.empty();
-        }
-    }
-
     private void indent(List<String> text) {
         text.forEach(line -> lines.add("  " + line));
     }
@@ -259,7 +246,7 @@ final class ResourceDescription {
 
     /** Adds the limits, blocked producers and slow-consumer thresholds of the resource's address. */
     private void address(HttpApiClient api, String name, String kind) {
-        List<JsonNode> found = ifFound(api, api.pathInHost("addresses", name)).stream()
+        List<JsonNode> found = api.find( api.pathInHost("addresses", name)).stream()
                 .flatMap(JsonNode::valueStream)
                 .filter(each -> each.path("kind").asString().equals(kind))
                 .toList();

@@ -15,6 +15,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
@@ -140,7 +141,7 @@ public final class SendCommand extends BrokerCommand {
         for (int i = 0; i <= all.length; i++) {
             if (i == all.length ? from < i : all[i] == '\n') {
                 int to = i > from && all[i - 1] == '\r' ? i - 1 : i;
-                each.add(java.util.Arrays.copyOfRange(all, from, to));
+                each.add(Arrays.copyOfRange(all, from, to));
                 from = i + 1;
             }
         }
@@ -157,7 +158,7 @@ public final class SendCommand extends BrokerCommand {
         }
         ProgressReporter progress = new ProgressReporter(err());
         BlockedRequestMonitor monitor = new BlockedRequestMonitor(
-                api.config(), usesDefaultExchange() ? key : null, "the broker has not accepted the message yet", err(),
+                api.config(), usesDefaultExchange() ? key : null,  err(),
                 noticeDelay);
         long total = count * bodies.size();
         long sent = 0;

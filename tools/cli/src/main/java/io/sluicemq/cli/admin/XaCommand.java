@@ -1,10 +1,10 @@
 package io.sluicemq.cli.admin;
 
+import static io.sluicemq.cli.admin.JsonColumn.number;
+import static io.sluicemq.cli.admin.JsonColumn.text;
+
 import io.sluicemq.cli.CommandGroup;
 import io.sluicemq.cli.text.JsonYamlCodec;
-import io.sluicemq.cli.text.TextTable;
-import io.sluicemq.cli.text.TextTable.Column;
-import io.sluicemq.cli.text.UnitFormat;
 import java.util.List;
 import java.util.Map;
 import picocli.CommandLine.Command;
@@ -43,20 +43,14 @@ public final class XaCommand extends CommandGroup {
         }
 
         private int print(JsonNode branches) {
-            TextTable table = new TextTable(List.of(
-                    Column.text("XID"), Column.text("STATE"), Column.text("USER"), Column.number("AGE"),
-                    Column.number("SENDS"), Column.number("ACKS"), Column.text("QUEUES")));
-            for (JsonNode branch : branches) {
-                table.add(List.of(
-                        branch.path("xid").asString(),
-                        branch.path("state").asString(),
-                        branch.path("user").asString(),
-                        UnitFormat.millis(branch.path("age_ms").asLong()),
-                        branch.path("sends").asString(),
-                        branch.path("acknowledgements").asString(),
-                        String.join(",", branch.path("queues").valueStream().map(JsonNode::asString).toList())));
-            }
-            output.print(branches, table);
+            output.print(branches, JsonColumn.table(branches, false, List.of(
+                    text("XID", CellFormat.text("xid")),
+                    text("STATE", CellFormat.text("state")),
+                    text("USER", CellFormat.text("user")),
+                    number("AGE", CellFormat.millis("age_ms")),
+                    number("SENDS", CellFormat.text("sends")),
+                    number("ACKS", CellFormat.text("acknowledgements")),
+                    text("QUEUES", CellFormat.text("queues")))));
             return 0;
         }
     }

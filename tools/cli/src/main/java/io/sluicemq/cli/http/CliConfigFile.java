@@ -1,6 +1,5 @@
 package io.sluicemq.cli.http;
 
-import io.sluicemq.base.FileErrorFormatter;
 import io.sluicemq.base.option.ConfigProblem;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -35,7 +34,7 @@ final class CliConfigFile {
             throw new InvalidClientConfigException(
                     file + " is not valid YAML: " + String.valueOf(e.getMessage()).lines().findFirst().orElse(""));
         } catch (IOException e) {
-            throw new InvalidClientConfigException("cannot read " + file + ": " + FileErrorFormatter.describe(e));
+            throw InvalidClientConfigException.unreadable(file, e);
         }
         Map<String, String> values = new LinkedHashMap<>();
         if (read == null) {
@@ -69,7 +68,7 @@ final class CliConfigFile {
                 throw new InvalidClientConfigException(file + " is accessible to other users; run chmod 600 " + file);
             }
         } catch (IOException e) {
-            throw new InvalidClientConfigException("cannot read " + file + ": " + FileErrorFormatter.describe(e));
+            throw InvalidClientConfigException.unreadable(file, e);
         }
     }
 }

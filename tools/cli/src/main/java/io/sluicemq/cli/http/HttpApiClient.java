@@ -26,6 +26,7 @@ import java.security.cert.CertPathValidatorException;
 import java.security.cert.CertificateException;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
@@ -125,6 +126,18 @@ public final class HttpApiClient implements AutoCloseable {
         return call("GET", path + query(query), null, Map.of()).json();
     }
 
+    /** Like {@link #get}, but returns an empty result if the resource does not exist. */
+    public Optional<JsonNode> find(String path) {
+        try {
+            return Optional.of(get(path));
+        } catch (RequestFailedException e) {
+            if (e.status() != 404) {
+                throw e;
+            }
+            return Optional.empty();
+        }
+    }
+
     /** Returns the JSON body of a health check with status 200 or 503; otherwise empty. */
     public Optional<JsonNode> health(String path) {
         HttpResponse<byte[]> response = exchange(request("GET", path, null, Map.of()));
@@ -188,7 +201,7 @@ public final class HttpApiClient implements AutoCloseable {
         for (long page = 1, pages = 1; page <= pages && found.size() < max; page++) {
             // The page size must stay constant, or pages would overlap.
             long size = Math.min(MAX_PAGE_SIZE, max);
-            Map<String, String> all = new java.util.LinkedHashMap<>(query);
+            Map<String, String> all = new LinkedHashMap<>(query);
             all.put("page", Long.toString(page));
             all.put("page_size", Long.toString(size));
             JsonNode response;

@@ -1,6 +1,5 @@
 package io.sluicemq.cli.http;
 
-import io.sluicemq.base.FileErrorFormatter;
 import io.sluicemq.base.option.HostPort;
 import java.io.IOException;
 import java.net.URI;
@@ -152,7 +151,7 @@ record HttpClientConfigResolver(
         try {
             return Files.readString(file).stripTrailing();
         } catch (IOException e) {
-            throw new InvalidClientConfigException("cannot read " + file + ": " + FileErrorFormatter.describe(e));
+            throw InvalidClientConfigException.unreadable(file, e);
         }
     }
 }

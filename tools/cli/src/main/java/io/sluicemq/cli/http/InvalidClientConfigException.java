@@ -1,5 +1,9 @@
 package io.sluicemq.cli.http;
 
+import io.sluicemq.base.FileErrorFormatter;
+import java.io.IOException;
+import java.nio.file.Path;
+
 /** Thrown when the broker URL, credentials or context file are invalid. */
 public final class InvalidClientConfigException extends Exception {
 
@@ -7,5 +11,9 @@ public final class InvalidClientConfigException extends Exception {
 
     InvalidClientConfigException(String message) {
         super(message, null, false, false);
+    }
+
+    static InvalidClientConfigException unreadable(Path file, IOException failure) {
+        return new InvalidClientConfigException("cannot read " + file + ": " + FileErrorFormatter.describe(failure));
     }
 }

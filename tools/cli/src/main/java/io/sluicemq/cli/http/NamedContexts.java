@@ -1,6 +1,5 @@
 package io.sluicemq.cli.http;
 
-import io.sluicemq.base.FileErrorFormatter;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -69,8 +68,7 @@ record NamedContexts(Path directory) {
         try {
             return Files.exists(currentFile()) ? Files.readString(currentFile()).strip() : DEFAULT;
         } catch (IOException e) {
-            throw new InvalidClientConfigException(
-                    "cannot read " + currentFile() + ": " + FileErrorFormatter.describe(e));
+            throw InvalidClientConfigException.unreadable(currentFile(), e);
         }
     }
 

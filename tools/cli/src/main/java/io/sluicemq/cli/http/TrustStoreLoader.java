@@ -1,6 +1,5 @@
 package io.sluicemq.cli.http;
 
-import io.sluicemq.base.FileErrorFormatter;
 import io.sluicemq.base.TrustStores;
 import java.io.IOException;
 import java.io.InputStream;
@@ -33,7 +32,7 @@ public final class TrustStoreLoader {
         } catch (NoSuchFileException e) {
             throw new InvalidClientConfigException("CA certificate file not found: " + file);
         } catch (IOException e) {
-            throw new InvalidClientConfigException("cannot read " + file + ": " + FileErrorFormatter.describe(e));
+            throw InvalidClientConfigException.unreadable(file, e);
         } catch (CertificateException e) {
             throw new InvalidClientConfigException(file + " is not a valid PEM certificate file");
         }

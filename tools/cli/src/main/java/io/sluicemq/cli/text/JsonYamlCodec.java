@@ -1,5 +1,6 @@
 package io.sluicemq.cli.text;
 
+import java.util.Locale;
 import java.util.Map;
 import java.util.Set;
 import java.util.regex.Pattern;
@@ -112,7 +113,7 @@ public final class JsonYamlCodec {
 
     /** Quotes ambiguous strings with JSON syntax, which is valid YAML. */
     private static String quoted(String text) {
-        return PLAIN.matcher(text).matches() && !RESERVED_WORDS.contains(text.toLowerCase(java.util.Locale.ROOT))
+        return PLAIN.matcher(text).matches() && !RESERVED_WORDS.contains(text.toLowerCase(Locale.ROOT))
                 ? text
                 : COMPACT.writeValueAsString(text);
     }
