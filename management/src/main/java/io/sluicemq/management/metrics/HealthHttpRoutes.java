@@ -75,7 +75,7 @@ public record HealthHttpRoutes(BrokerAdmin broker, ServerAdmin server, Duration 
     }
 
     private ApiResponse ready(ApiRequest call) {
-        // One tenant's alarm must not make a load balancer turn away the others.
+        // One tenant's alarm must not make a load balancer reject the others.
         Set<NotReadyReason> causes = notReadyReasons(ResourceAlarmView::blocksAllProducers);
         return causes.isEmpty()
                 ? ApiResponse.of(withProviderWarnings(withWarnings("ready", server.storageWarnings())))

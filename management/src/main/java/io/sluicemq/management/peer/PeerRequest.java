@@ -45,7 +45,7 @@ record PeerRequest(
      */
     record Permits(Semaphore requests, Semaphore operations) {}
 
-    /** The most messages that one request returns, as replies or in a list. */
+    /** The maximum number of messages that one request returns, as replies or in a list. */
     static final int MAX_MESSAGES = 1000;
     static final int MAX_REPLY_BYTES = 1 << 20;
 

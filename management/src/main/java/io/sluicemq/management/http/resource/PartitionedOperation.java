@@ -20,7 +20,7 @@ import tools.jackson.databind.node.ObjectNode;
 
 /**
  * Runs an operation on messages in one partition of a queue after the other, so that its count holds for the whole
- * queue. It goes on after a partition has failed, and completes only if it has covered every selected message.
+ * queue. It continues after a partition has failed, and completes only if it has covered every selected message.
  */
 final class PartitionedOperation {
 

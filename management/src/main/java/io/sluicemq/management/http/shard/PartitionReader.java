@@ -18,7 +18,7 @@ import tools.jackson.databind.node.ArrayNode;
 /** Serves the routes that read a queue's messages, one partition after the other in the order of the shards' names. */
 final class PartitionReader {
 
-    /** A browse without a cursor asks no further shard once it has this much. */
+    /** A browse without a cursor queries no further shard once it has read this many bytes. */
     private static final int MAX_BROWSE_BYTES = 1 << 20;
 
     /** A browse without a cursor parses the responses. */

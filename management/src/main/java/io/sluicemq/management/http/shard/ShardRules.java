@@ -30,7 +30,7 @@ public final class ShardRules {
         OWNER("(PUT|POST|DELETE) (users|groups|[a-z-]*permissions|[a-z]+-limits|vhosts|[a-z-]*policies|address-settings"
                 + "|definitions|internal/users)(/.*)?|(POST|DELETE) shards/_/drain"),
 
-        /** The handler asks the shards itself. */
+        /** The handler queries the shards itself. */
         HANDLER("GET shards|POST queues/_/_/(count|move|copy|retry|delete|deliver)"),
 
         /** Like {@link #HANDLER}, but cannot be restricted to one shard. */

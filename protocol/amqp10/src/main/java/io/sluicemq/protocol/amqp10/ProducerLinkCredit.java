@@ -26,7 +26,7 @@ final class ProducerLinkCredit extends ProducerWindow {
     /** The highest delivery-count ever permitted. Transfers up to it remain valid after credit is revoked. */
     private int highestLimit;
 
-    /** The most credit that the peer has held. */
+    /** The highest credit that the peer has held. */
     private int peakCredit;
     private boolean throttled;
     /** The size of the messages awaiting address lookup. */

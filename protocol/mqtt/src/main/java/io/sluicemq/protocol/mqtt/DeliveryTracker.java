@@ -103,7 +103,7 @@ final class DeliveryTracker {
     private boolean notifying;
     private boolean stopped;
     /** Not null while an awaited message may still arrive from another shard. */
-    private Loop.@Nullable Timer patience;
+    private Loop.@Nullable Timer remoteMessageTimer;
 
     /** @param onQuotaAvailable runs in a later task, after deliveries have completed or have been sent */
     DeliveryTracker(MqttConnection connection, ResumableSession state, int quota, Runnable onQuotaAvailable) {
@@ -147,8 +147,8 @@ final class DeliveryTracker {
             // The client may hold identifiers of a shard that failed, and would discard a message that reused one.
             lastPacketId = (int) (connection.loop().currentTimeMillis() % MAX_PACKET_ID);
         } else {
-            patience = connection.loop().schedule(REMOTE_MESSAGE_NANOS, () -> {
-                patience = null;
+            remoteMessageTimer = connection.loop().schedule(REMOTE_MESSAGE_NANOS, () -> {
+                remoteMessageTimer = null;
                 notifyLater();
             });
         }
@@ -164,7 +164,7 @@ final class DeliveryTracker {
     }
 
     boolean awaitsMessages() {
-        return !awaited.isEmpty() && patience == null;
+        return !awaited.isEmpty() && remoteMessageTimer == null;
     }
 
     boolean awaits(byte[] header) {
@@ -395,8 +395,8 @@ final class DeliveryTracker {
 
     void stop() {
         stopped = true;
-        if (patience != null) {
-            patience.cancel();
+        if (remoteMessageTimer != null) {
+            remoteMessageTimer.cancel();
         }
     }
 

@@ -22,7 +22,7 @@ import java.util.SequencedSet;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Announces temporary destinations, because the client refuses to send to one that it has not heard of. Anyone who
+ * Announces temporary destinations, because the client refuses to send to one that was not announced. Anyone who
  * knows such a name may use it, so another user without write permission for it learns it only as a reply-to.
  */
 @LoopOwned

@@ -58,7 +58,7 @@ public final class OpenWireFrames {
     }
 
     /**
-     * Tells a {@code failover:} client further brokers.
+     * Sends a {@code failover:} client the addresses of other brokers.
      *
      * @param brokers URLs, separated by commas
      * @param rebalance whether the client should now choose among them again
