@@ -16,7 +16,7 @@ public final class RequiredOptionValidator {
 
     private RequiredOptionValidator() {}
 
-    /** Returns the problems that {@link #check} would report. */
+    /** Returns a problem for each required option that a present section lacks, at any depth. */
     public static List<ConfigProblem> missing(ConfigValues settings) {
         List<ConfigProblem> problems = new ArrayList<>();
         check("", settings, problems);

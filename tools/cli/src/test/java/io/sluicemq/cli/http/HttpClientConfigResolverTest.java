@@ -139,8 +139,10 @@ class HttpClientConfigResolverTest {
         typed = "typed";
         assertThat(source.resolve(new Arguments(null, "ann", null, null, null, null, null)).password())
                 .isEqualTo("typed");
-        assertThat(source.resolve(new Arguments("http://elsewhere", "guest", null, null, null, null, null)).password())
-                .isEqualTo("typed");
+        for (String remote : new String[] {"http://elsewhere", "http://127.example.com"}) {
+            assertThat(source.resolve(new Arguments(remote, "guest", null, null, null, null, null)).password())
+                    .isEqualTo("typed");
+        }
     }
 
     @Test
