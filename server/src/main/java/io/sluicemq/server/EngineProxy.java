@@ -18,7 +18,8 @@ final class EngineProxy {
 
     static <T> T of(Class<T> type, BrokerRuntime runtime, Function<EngineRuntime, T> target) {
         return type.cast(
-                Proxy.newProxyInstance(type.getClassLoader(), new Class<?>[] {type}, (_, method, arguments) -> invoke(runtime.requireServing(), target, method, arguments)));
+                Proxy.newProxyInstance(type.getClassLoader(), new Class<?>[] {type},
+                        (_, method, arguments) -> invoke(runtime.requireServing(), target, method, arguments)));
     }
 
     private static Object invoke(EngineRuntime engine, Function<EngineRuntime, ?> target, Method method,

@@ -89,7 +89,8 @@ public final class SluiceMQ implements AutoCloseable {
 
     /** Like {@link #amqpUri()}, with URL-encoded credentials and virtual host. */
     public String amqpUri(String user, String password, String virtualHost) {
-        return localUri(PercentEncoding.encode(user) + ":" + PercentEncoding.encode(password) + "@") + "/" + PercentEncoding.encode(virtualHost);
+        return localUri(PercentEncoding.encode(user) + ":" + PercentEncoding.encode(password) + "@") + "/"
+                + PercentEncoding.encode(virtualHost);
     }
 
     private String amqpListener() {

@@ -228,7 +228,8 @@ public record UserHttpRoutes(BrokerAdmin broker, UserDirectory users, AccountDir
     List<ObjectNode> permissionsOf(UserView user) {
         List<ObjectNode> all = new ArrayList<>();
         for (String host : broker.virtualHosts()) {
-            PermissionPatterns patterns = user.permissions().isEmpty() ? PermissionPatterns.ALL : user.permissions().get().get(host);
+            PermissionPatterns patterns =
+                    user.permissions().isEmpty() ? PermissionPatterns.ALL : user.permissions().get().get(host);
             if (patterns != null) {
                 all.add(json(user.name(), host, patterns));
             }

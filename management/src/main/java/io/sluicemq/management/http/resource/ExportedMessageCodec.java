@@ -60,7 +60,7 @@ final class ExportedMessageCodec {
         line.requireOnly(FIELDS, _ -> false);
         MessageFormat format = broker.messageFormat(line.text("format"))
                 .orElseThrow(() -> ApiException.badRequest("unknown format '" + line.text("format") + "'"));
-        byte[] header = line.base64( "header");
+        byte[] header = line.base64("header");
         if (!format.isValidHeader(header)) {
             throw ApiException.badRequest("header is not valid in the format " + format.name());
         }

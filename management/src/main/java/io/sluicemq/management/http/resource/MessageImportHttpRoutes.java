@@ -111,7 +111,7 @@ public final class MessageImportHttpRoutes {
         private void read(ApiRequest line) {
             if (upload != null) {
                 line.requireOnly(List.of("body"), _ -> false);
-                append(upload, line.base64( "body"));
+                append(upload, line.base64("body"));
                 return;
             }
             Message message = ExportedMessageCodec.read(line, broker);
@@ -119,7 +119,7 @@ public final class MessageImportHttpRoutes {
                     && !call.login().user().maySendAs(user) && !call.login().hasRole(AdminRole.ADMINISTRATOR)) {
                 throw ApiException.forbidden("only an administrator may import a message of the user '" + user + "'");
             }
-            byte[] body = line.base64( "body");
+            byte[] body = line.base64("body");
             int bodyBytes = (int) line.bodyNumber("body_bytes", body.length, BodyStore.MAX_BYTES, body.length);
             Predicate<byte[]> validator = message.format().bodyValidator(bodyBytes);
             if (bodyBytes > BodyStore.THRESHOLD_BYTES) {

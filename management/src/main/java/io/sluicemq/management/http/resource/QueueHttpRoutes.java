@@ -86,7 +86,7 @@ public final class QueueHttpRoutes {
         return List.of(
                 HttpRoute.get("/api/queues", AdminRole.MONITOR, "All queues",
                         call -> list(call, call.visibleVirtualHosts())).paged().withInternal(),
-                HttpRoute.get("/api/queues/{vhost}", AdminRole.MONITOR, "The queues of a virtual host", 
+                HttpRoute.get("/api/queues/{vhost}", AdminRole.MONITOR, "The queues of a virtual host",
                         call -> list(call, List.of(call.existingVirtualHost())))
                         .paged().withInternal(),
                 HttpRoute.get(ONE, AdminRole.MONITOR, "A queue", this::one).withInternal(),

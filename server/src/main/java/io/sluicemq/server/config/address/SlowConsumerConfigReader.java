@@ -143,7 +143,8 @@ final class SlowConsumerConfigReader {
                 continue;
             }
             Optional<String> error = validateKey(key.get(), rules.keySet());
-            error.ifPresent(text -> reject(settings, AddressConfigKeys.TOPIC_KEY, path, "'" + key.get() + "' " + text, problems));
+            error.ifPresent(text -> reject(settings, AddressConfigKeys.TOPIC_KEY, path, "'" + key.get() + "' " + text,
+                    problems));
             SlowConsumerSettings rule = read(settings, path, problems);
             if (rule != null && error.isEmpty()) {
                 rules.put(key.get(), new TopicRule(key.get(), rule));

@@ -37,7 +37,7 @@ final class BlockedRequestMonitor implements AutoCloseable {
      * @param queue the target queue; null when publishing to an exchange
      */
     BlockedRequestMonitor(
-            HttpClientConfig config, @Nullable String queue,  PrintWriter err, Duration delay) {
+            HttpClientConfig config, @Nullable String queue, PrintWriter err, Duration delay) {
         this.config = config;
         this.subject = queue == null ? Map.of() : Map.of("subject", queue);
         this.err = err;

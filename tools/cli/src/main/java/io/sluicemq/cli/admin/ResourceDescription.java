@@ -177,7 +177,7 @@ final class ResourceDescription {
         if (!found.isEmpty()) {
             out.lines.addAll(flowControl(found.valueStream().toList(), name));
         }
-        api.find( api.pathInHost("addresses", name, "routing")).ifPresent(routing -> {
+        api.find(api.pathInHost("addresses", name, "routing")).ifPresent(routing -> {
             out.section("Routing");
             out.field("Routing types", CellFormat.text("routing_types"), out.include("routing", routing));
             out.field("Declared", CellFormat.flag("declared"), routing);
@@ -246,7 +246,7 @@ final class ResourceDescription {
 
     /** Adds the limits, blocked producers and slow-consumer thresholds of the resource's address. */
     private void address(HttpApiClient api, String name, String kind) {
-        List<JsonNode> found = api.find( api.pathInHost("addresses", name)).stream()
+        List<JsonNode> found = api.find(api.pathInHost("addresses", name)).stream()
                 .flatMap(JsonNode::valueStream)
                 .filter(each -> each.path("kind").asString().equals(kind))
                 .toList();

@@ -93,7 +93,8 @@ public final class HttpApiClient implements AutoCloseable {
     private String target(String path) {
         return shard == null
                 ? path
-                : path + (path.contains("?") ? '&' : '?') + ShardRequests.PARAMETER + '=' + PercentEncoding.encode(shard);
+                : path + (path.contains("?") ? '&' : '?') + ShardRequests.PARAMETER + '='
+                        + PercentEncoding.encode(shard);
     }
 
     public HttpClientConfig config() {
@@ -189,7 +190,8 @@ public final class HttpApiClient implements AutoCloseable {
 
     private static String query(Map<String, String> query) {
         StringBuilder text = new StringBuilder();
-        query.forEach((name, value) -> text.append(text.isEmpty() ? '?' : '&').append(PercentEncoding.encode(name)).append('=')
+        query.forEach((name, value) -> text.append(text.isEmpty() ? '?' : '&').append(PercentEncoding.encode(name))
+                .append('=')
                 .append(PercentEncoding.encode(value)));
         return text.toString();
     }
