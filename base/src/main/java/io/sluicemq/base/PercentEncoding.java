@@ -33,6 +33,6 @@ public final class PercentEncoding {
             bytes[length++] = (byte) (high << 4 | low);
             i += 2;
         }
-        return Utf8.decode(bytes, 0, length);
+        return Utf8Decoder.decode(bytes, 0, length);
     }
 }

@@ -1,7 +1,7 @@
 package io.sluicemq.security;
 
 import io.sluicemq.api.auth.ExternalLogin;
-import io.sluicemq.base.Utf8;
+import io.sluicemq.base.Utf8Decoder;
 import java.nio.charset.StandardCharsets;
 
 /** A user name and password from a SASL response. The password is a range of the response and is not copied. */
@@ -32,7 +32,7 @@ record Credentials(String name, byte[] response, int passwordOffset, int passwor
 
     /** Decodes a range of a response as strict UTF-8. */
     static String text(byte[] response, int from, int length) {
-        if (Utf8.decode(response, from, length) instanceof String text) {
+        if (Utf8Decoder.decode(response, from, length) instanceof String text) {
             return text;
         }
         throw AuthenticationException.malformed("user name is not valid UTF-8");

@@ -1,7 +1,7 @@
 package io.sluicemq.security;
 
 import com.ongres.saslprep.SASLprep;
-import io.sluicemq.base.Utf8;
+import io.sluicemq.base.Utf8Decoder;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -26,6 +26,6 @@ final class SaslPrep {
 
     /** Decodes and normalizes UTF-8 bytes; returns null if either step fails. */
     static @Nullable String prepareUtf8(byte[] bytes) {
-        return Utf8.decode(bytes, 0, bytes.length) instanceof String text ? prepare(text) : null;
+        return Utf8Decoder.decode(bytes, 0, bytes.length) instanceof String text ? prepare(text) : null;
     }
 }

@@ -11,7 +11,7 @@ import io.sluicemq.api.message.PortableMessage.Body;
 import io.sluicemq.api.message.PortableMessage.Property;
 import io.sluicemq.api.value.Binary;
 import io.sluicemq.api.value.FieldValueConverter;
-import io.sluicemq.base.Utf8;
+import io.sluicemq.base.Utf8Decoder;
 import io.sluicemq.management.http.route.ApiException;
 import io.sluicemq.management.http.route.ApiJson;
 import io.sluicemq.management.http.route.ApiRequest;
@@ -100,7 +100,7 @@ final class MessageJsonCodec {
     private static @Nullable String text(byte[] bytes, boolean truncated) {
         // Truncation may have split the last character, which has at most four bytes.
         for (int trim = 0; trim < (truncated ? Math.min(4, bytes.length + 1) : 1); trim++) {
-            if (Utf8.decode(bytes, 0, bytes.length - trim) instanceof String text) {
+            if (Utf8Decoder.decode(bytes, 0, bytes.length - trim) instanceof String text) {
                 return text;
             }
         }

@@ -2,7 +2,7 @@ package io.sluicemq.cli.admin;
 
 import com.rabbitmq.client.AMQP.BasicProperties;
 import com.rabbitmq.client.Envelope;
-import io.sluicemq.base.Utf8;
+import io.sluicemq.base.Utf8Decoder;
 import io.sluicemq.cli.text.JsonYamlCodec;
 import io.sluicemq.management.http.route.ApiJson;
 import java.math.BigDecimal;
@@ -66,7 +66,7 @@ final class DeliveryToJsonConverter {
 
     /** Adds the body as text if it is valid UTF-8, otherwise in Base64. */
     static void putPayload(ObjectNode message, byte[] body) {
-        String text = Utf8.decode(body, 0, body.length);
+        String text = Utf8Decoder.decode(body, 0, body.length);
         message.put("payload", text == null ? Base64.getEncoder().encodeToString(body) : text)
                 .put("payload_encoding", text == null ? "base64" : "string");
     }

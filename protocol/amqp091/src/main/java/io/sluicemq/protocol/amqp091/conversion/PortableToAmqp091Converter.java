@@ -7,6 +7,7 @@ import io.sluicemq.api.value.Binary;
 import io.sluicemq.api.value.FieldValueConverter;
 import io.sluicemq.api.value.UnsignedInteger;
 import io.sluicemq.api.value.UnsignedLong;
+import io.sluicemq.base.Utf8Decoder;
 import io.sluicemq.protocol.amqp091.codec.BasicProperties;
 import io.sluicemq.protocol.amqp091.codec.BasicPropertiesEditor;
 import io.sluicemq.protocol.amqp091.codec.BasicProperty;
@@ -14,9 +15,6 @@ import io.sluicemq.protocol.common.conversion.DeadLetterHeaders;
 import io.sluicemq.protocol.common.conversion.QpidAddressConverter;
 import io.sluicemq.protocol.common.conversion.QpidBodyConverter;
 import io.sluicemq.protocol.common.jms.JmsRules;
-import java.nio.ByteBuffer;
-import java.nio.charset.CharacterCodingException;
-import java.nio.charset.StandardCharsets;
 import java.time.Instant;
 import java.util.UUID;
 import org.jspecify.annotations.Nullable;
@@ -140,19 +138,12 @@ public final class PortableToAmqp091Converter {
         if (!(message.get(Property.USER_ID) instanceof Binary user)) {
             return;
         }
-        String text = utf8(user.bytes());
+        byte[] bytes = user.bytes();
+        String text = Utf8Decoder.decode(bytes, 0, bytes.length);
         if (text != null && FieldValueConverter.fitsShortString(text)) {
             editor.set(BasicProperty.USER_ID, text);
         } else {
             editor.setHeader(JmsRules.LONG_USER_ID, user);
-        }
-    }
-
-    private static @Nullable String utf8(byte[] bytes) {
-        try {
-            return StandardCharsets.UTF_8.newDecoder().decode(ByteBuffer.wrap(bytes)).toString();
-        } catch (CharacterCodingException e) {
-            return null;
         }
     }
 

@@ -6,9 +6,9 @@ import java.nio.charset.StandardCharsets;
 import org.jspecify.annotations.Nullable;
 
 /** Strict UTF-8 decoding. The constructors of {@link String} replace malformed input instead. */
-public final class Utf8 {
+public final class Utf8Decoder {
 
-    private Utf8() {}
+    private Utf8Decoder() {}
 
     /** Returns null if the bytes are not valid UTF-8. */
     public static @Nullable String decode(byte[] bytes, int from, int length) {
