@@ -2,6 +2,7 @@ package io.sluicemq.server;
 
 import io.sluicemq.api.admin.ClusterUnavailableException;
 import io.sluicemq.api.shard.ShardList;
+import io.sluicemq.base.FileErrorFormatter;
 import io.sluicemq.base.LogEvent;
 import io.sluicemq.cluster.ClusterDirectory;
 import io.sluicemq.server.config.stored.ShardState;
@@ -120,7 +121,7 @@ final class SettingsDocuments {
             throw new ClusterUnavailableException("this node lost leadership; the outcome of the change is unknown", e);
         } catch (IOException e) {
             throw new IllegalStateException("cannot update " + Objects.requireNonNull(data).resolve(name)
-                    + ": " + e, e);
+                    + ": " + FileErrorFormatter.describe(e), e);
         }
     }
 

@@ -17,6 +17,7 @@ import io.sluicemq.api.users.UserDirectory;
 import io.sluicemq.api.users.UserLimits;
 import io.sluicemq.api.users.UserView;
 import io.sluicemq.base.AuditLogger;
+import io.sluicemq.base.FileErrorFormatter;
 import io.sluicemq.base.LogEvent;
 import io.sluicemq.base.SnapshotRef;
 import io.sluicemq.base.option.InvalidOptionValueException;
@@ -547,7 +548,7 @@ public final class UserRegistry extends EditedAccounts implements UserDirectory,
         } catch (IOException e) {
             LogEvent.USERS_FILE_IO_FAILED.log(LOG, "Cannot update users file {}: {}", file.path(), e.toString());
             throw new UserChangeException(UserChangeException.Reason.NOT_CHANGEABLE,
-                    "cannot update " + file.path() + ": " + e, e);
+                    "cannot update " + file.path() + ": " + FileErrorFormatter.describe(e), e);
         } catch (ConfigException e) {
             e.problems().forEach(problem -> LogEvent.USERS_FILE_INVALID.log(LOG, "{}", problem));
             throw new UserChangeException(UserChangeException.Reason.NOT_CHANGEABLE,

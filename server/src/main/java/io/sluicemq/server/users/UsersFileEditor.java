@@ -6,6 +6,7 @@ import io.sluicemq.api.users.PermissionPatterns;
 import io.sluicemq.api.users.UserChange;
 import io.sluicemq.api.users.UserChangeException;
 import io.sluicemq.api.users.UserLimit;
+import io.sluicemq.base.FileErrorFormatter;
 import io.sluicemq.base.Quota;
 import io.sluicemq.base.option.ConfigProblem;
 import io.sluicemq.base.option.ConfigValues;
@@ -25,7 +26,6 @@ import io.sluicemq.server.config.stored.ShardState;
 import io.sluicemq.server.config.user.UserConfigKeys;
 import java.io.IOException;
 import java.io.PrintWriter;
-import java.nio.file.AccessDeniedException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -230,10 +230,8 @@ public final class UsersFileEditor {
             return rejected(e);
         } catch (ConfigException e) {
             return e.report(err);
-        } catch (AccessDeniedException e) {
-            return failed("cannot update " + file.path() + ": permission denied for " + e.getFile());
         } catch (IOException e) {
-            return failed("cannot update " + file.path() + ": " + e);
+            return failed("cannot update " + file.path() + ": " + FileErrorFormatter.describe(e));
         } finally {
             out.flush();
             err.flush();

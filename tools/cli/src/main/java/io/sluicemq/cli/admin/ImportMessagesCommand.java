@@ -2,6 +2,7 @@ package io.sluicemq.cli.admin;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import io.sluicemq.base.FileErrorFormatter;
 import io.sluicemq.cli.http.HttpApiClient;
 import io.sluicemq.cli.http.RequestFailedException;
 import io.sluicemq.cli.text.UnitFormat;
@@ -48,7 +49,7 @@ public final class ImportMessagesCommand extends BrokerCommand {
                 }
                 send(api, batch);
             } catch (IOException e) {
-                throw failure("cannot read " + file + ": " + e.getMessage());
+                throw failure("cannot read the messages: " + FileErrorFormatter.describe(e));
             }
             if (!upload.isEmpty()) {
                 throw failure("the file ends within a message");

@@ -120,6 +120,30 @@ class UnexpectedResponseIT {
     }
 
     @Test
+    void shouldListXaBranches() {
+        responses.add("""
+                [{"shard": "s1", "xid": "1-0a-01", "state": "prepared", "user": "ann", "age_ms": 4200, "sends": 2,
+                  "acknowledgements": 0, "queues": ["a", "b"]}]
+                """);
+
+        assertThat(run(new XaCommand.ListBranches())).isZero();
+
+        assertThat(out.toString()).isEqualToNormalizingWhitespace("""
+                SHARD XID STATE USER AGE SENDS ACKS QUEUES
+                s1 1-0a-01 prepared ann 4.2 s 2 0 a,b
+                """);
+    }
+
+    @Test
+    void shouldReportMissingImportFile(@TempDir Path directory) {
+        Path missing = directory.resolve("none");
+
+        assertThat(run(new ImportMessagesCommand(), "q", missing.toString())).isEqualTo(1);
+
+        assertThat(err.toString()).contains("cannot read the messages: no such file: " + missing + "; 0 messages");
+    }
+
+    @Test
     void shouldNotFollowRedirects() {
         status = 302;
         responses.add("{\"reason\": \"go\\u001b there\"}");
