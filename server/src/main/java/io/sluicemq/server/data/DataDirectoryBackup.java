@@ -43,14 +43,10 @@ public final class DataDirectoryBackup {
     /**
      * @param target a new or empty directory outside {@code data}
      * @param usersFile the users file if it is outside the data directory, otherwise null
+     * @param allowStale whether to copy a cluster member that may lack confirmed changes
      * @param err receives progress and errors
      * @return 0 if the backup is complete and intact, 1 if it failed, 2 if an argument is unusable
      */
-    public static int run(Path data, Path target, @Nullable Path usersFile, PrintWriter out, PrintWriter err) {
-        return run(data, target, usersFile, false, out, err);
-    }
-
-    /** @param allowStale whether to copy a cluster member that may lack confirmed changes */
     public static int run(
             Path data, Path target, @Nullable Path usersFile, boolean allowStale, PrintWriter out, PrintWriter err) {
         DataDirectoryBackup backup = new DataDirectoryBackup(data, target, out, err);

@@ -49,7 +49,7 @@ class RuntimeSettingsIT {
     /** An online backup has no final checkpoint, so it recovers as the broker would after a crash. */
     private void restoreBackup(String yaml) throws IOException {
         PrintWriter out = new PrintWriter(Writer.nullWriter());
-        assertThat(DataDirectoryBackup.run(dir.resolve("data"), dir.resolve("copy"), null, out, out)).isZero();
+        assertThat(DataDirectoryBackup.run(dir.resolve("data"), dir.resolve("copy"), null, false, out, out)).isZero();
         restart("copy", yaml);
     }
 

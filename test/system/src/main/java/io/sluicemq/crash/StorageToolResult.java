@@ -22,7 +22,7 @@ record StorageToolResult(int exitCode, String output) {
     }
 
     static StorageToolResult backup(Path data, Path target) {
-        return run(out -> DataDirectoryBackup.run(data, target, null, out, out));
+        return run(out -> DataDirectoryBackup.run(data, target, null, false, out, out));
     }
 
     private static StorageToolResult run(Function<PrintWriter, Integer> command) {
