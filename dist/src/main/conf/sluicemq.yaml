@@ -486,10 +486,10 @@ address-settings:
     # Maximum time a publish may be blocked before it is rejected.
     #block-timeout: none
     # Action when a blocked producer keeps publishing. `pause`: read from its connection only as capacity
-    # becomes available. `close-channel`: close its channel. `auto`: pause a connection that has no other
-    # traffic, and otherwise reject the producer's further blocked publishes. Defaults to `auto` if no
+    # becomes available. `close-channel`: close its channel. `reject`: pause a connection that has no other
+    # traffic, and otherwise reject the producer's further blocked publishes. Defaults to `pause` if no
     # matching entry sets it.
-    #uncooperative-producers: auto
+    #uncooperative-producers: pause
     # Maximum size of the messages that a new consumer prefetches; 0 for one message at a time. If unset, only
     # the client limits its prefetch.
     #default-consumer-window-size: 64KiB

@@ -50,7 +50,7 @@ record EffectiveSettingsReport(AddressSettings settings, Map<String, Map<String,
     private static final Map<ConfigEntry, String> DEFAULTS = Map.of(
             ADDRESS_FULL_POLICY, "page",
             RESUME_THRESHOLD, AddressLimits.DEFAULT_RESUME_THRESHOLD_PERCENT + "%",
-            UNCOOPERATIVE_PRODUCERS, "auto",
+            UNCOOPERATIVE_PRODUCERS, "pause",
             REDELIVERY_DELAY_MULTIPLIER, "1",
             DEFAULT_NON_DESTRUCTIVE, "false");
 

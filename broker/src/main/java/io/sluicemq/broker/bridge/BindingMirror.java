@@ -142,7 +142,7 @@ final class BindingMirror implements TopologyListener, BridgeQueueFilter.Rule {
                         : AddressFullPolicy.BLOCK,
                 AddressLimits.DEFAULT_RESUME_THRESHOLD_PERCENT, AddressLimits.NONE,
                 arguments.get(BindingAnnouncer.TIMEOUT_NANOS) instanceof Long nanos ? nanos : AddressLimits.NONE,
-                UncooperativeProducerAction.AUTO);
+                UncooperativeProducerAction.PAUSE);
         String reason = arguments.get(BindingAnnouncer.REASON) + " on shard '"
                 + spec.link().substring(BridgeConsumerSpec.SHARD_PREFIX.length()) + "'";
         if (declare(name) instanceof QueueProxy gate) {

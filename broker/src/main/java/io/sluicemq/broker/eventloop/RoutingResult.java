@@ -3,6 +3,7 @@ package io.sluicemq.broker.eventloop;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.message.MessageFilter;
 import io.sluicemq.api.producer.PublishResult;
+import io.sluicemq.api.producer.UncooperativeProducerAction;
 import io.sluicemq.broker.queue.Queue;
 import io.sluicemq.broker.queue.options.BridgeQueueFilter;
 import io.sluicemq.broker.routing.Address;
@@ -233,6 +234,12 @@ public record RoutingResult(QueueProxy[] targets, long[] journaledIds, boolean i
 
     public List<Queue> queues() {
         return Arrays.stream(targets).map(QueueProxy::queue).toList();
+    }
+
+    /** Returns whether any target would rather pause the connection of a blocked producer than reject its publishes. */
+    public boolean prefersPause() {
+        return queues().stream()
+                .anyMatch(queue -> queue.account().limits().uncooperativeProducers() == UncooperativeProducerAction.PAUSE);
     }
 
     /** Whether a publish must wait behind parked ones, for its turn at the journal or to preserve a queue's order. */

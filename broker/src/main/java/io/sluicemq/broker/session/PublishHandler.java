@@ -5,7 +5,6 @@ import io.sluicemq.api.Completion;
 import io.sluicemq.api.admin.Counter;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.producer.Producer;
-import io.sluicemq.api.producer.UncooperativeProducerAction;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.admission.AdmissionController;
 import io.sluicemq.broker.admission.CapacityOverdraft;
@@ -24,7 +23,6 @@ import io.sluicemq.broker.journal.BrokerJournal;
 import io.sluicemq.broker.journal.StreamCompletion;
 import io.sluicemq.broker.journal.StreamSequence;
 import io.sluicemq.broker.memory.InputBudget;
-import io.sluicemq.broker.queue.Queue;
 import java.util.List;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
@@ -87,7 +85,7 @@ final class PublishHandler {
             Message message, RoutingResult route, @Nullable Completion completion, Producer producer) {
         if (!producer.exceedsParkingLimit()
                 || !(spool.covers(producer, route, message) || admission.mustFollow(producer, route, message))
-                || route.queues().stream().anyMatch(PublishHandler::prefersPause)
+                || route.prefersPause()
                 || !(producer.refuseParking() instanceof BrokerError error)) {
             return false;
         }
@@ -99,10 +97,6 @@ final class PublishHandler {
             completion.fail(context.loop, error);
         }
         return true;
-    }
-
-    private static boolean prefersPause(Queue queue) {
-        return queue.account().limits().uncooperativeProducers() == UncooperativeProducerAction.PAUSE;
     }
 
     private void publishOnCredit(

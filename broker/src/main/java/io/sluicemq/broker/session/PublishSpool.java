@@ -392,7 +392,8 @@ final class PublishSpool {
                 RoutingResult route = waiting.element().destination.route;
                 boolean durable = waiting.element().durable;
                 if (producer.waitsForAlarms() && session.alarm().reason(route, durable) instanceof String text) {
-                    reason = new BlockedReason("", session.host().name(), text, UncooperativeProducerAction.AUTO);
+                    reason = new BlockedReason("", session.host().name(), text,
+                            route.prefersPause() ? UncooperativeProducerAction.PAUSE : UncooperativeProducerAction.REJECT);
                     session.alarm().onPublish(route, durable);
                     return;
                 }

@@ -84,10 +84,10 @@ public final class AddressConfigKeys {
             "uncooperative-producers",
             OptionType.oneOf(UncooperativeProducerAction.class),
             "Action when a blocked producer keeps publishing. `pause`: read from its connection only as capacity"
-                    + " becomes available. `close-channel`: close its channel. `auto`: pause a connection that has"
+                    + " becomes available. `close-channel`: close its channel. `reject`: pause a connection that has"
                     + " no other traffic, and otherwise reject the producer's further blocked publishes. Defaults to"
-                    + " `auto` if no matching entry sets it.")
-            .example("auto");
+                    + " `pause` if no matching entry sets it.")
+            .example("pause");
 
     public static final Option<Long> DEFAULT_CONSUMER_WINDOW_SIZE = Option.of(
             "default-consumer-window-size",

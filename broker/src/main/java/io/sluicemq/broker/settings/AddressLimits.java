@@ -55,7 +55,7 @@ public record AddressLimits(
     /** The default for addresses without settings. */
     public static final AddressLimits UNLIMITED =
             new AddressLimits(NONE, NONE, AddressFullPolicy.PAGE, DEFAULT_RESUME_THRESHOLD_PERCENT, NONE, NONE,
-                    UncooperativeProducerAction.AUTO);
+                    UncooperativeProducerAction.PAUSE);
 
     /** Qpid's queue arguments for producer flow control, in bytes. */
     public static final String CAPACITY = "x-qpid-capacity";
@@ -81,6 +81,6 @@ public record AddressLimits(
     public static AddressLimits ofVirtualHost(long maxBytes, long maxMessages) {
         return new AddressLimits(
                 maxBytes, maxMessages, AddressFullPolicy.BLOCK, DEFAULT_RESUME_THRESHOLD_PERCENT, NONE, NONE,
-                        UncooperativeProducerAction.AUTO);
+                        UncooperativeProducerAction.PAUSE);
     }
 }

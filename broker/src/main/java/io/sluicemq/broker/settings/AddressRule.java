@@ -110,7 +110,7 @@ public record AddressRule(String match, Map<ConfigEntry, Value> values) {
                 find(PAGE_LIMIT_BYTES).orElse(AddressLimits.NONE),
                 find(BLOCK_TIMEOUT).filter(timeout -> !timeout.equals(NO_BLOCK_TIMEOUT)).map(Duration::toNanos)
                         .orElse(AddressLimits.NONE),
-                find(UNCOOPERATIVE_PRODUCERS).orElse(UncooperativeProducerAction.AUTO));
+                find(UNCOOPERATIVE_PRODUCERS).orElse(UncooperativeProducerAction.PAUSE));
         // Most queues have no limits, and share one instance.
         return limits.equals(AddressLimits.UNLIMITED) ? AddressLimits.UNLIMITED : limits;
     }

@@ -39,19 +39,19 @@ class EffectiveQueueLimitsTest {
     void shouldBeARingAtTheThresholdsWithCycle() {
         assertThat(after(() -> limits.rule(rule(SlowConsumerPolicy.CYCLE, 1000, NONE))))
                 .isEqualTo(new AddressLimits(1000, NONE, AddressFullPolicy.RING, 80, NONE, NONE,
-                        UncooperativeProducerAction.AUTO));
+                        UncooperativeProducerAction.PAUSE));
         assertThat(after(
                 () -> limits.configured(new AddressLimits(700, 5, AddressFullPolicy.RING, 80, NONE, NONE,
-                        UncooperativeProducerAction.AUTO))))
+                        UncooperativeProducerAction.PAUSE))))
                 .as("the lower limit applies")
                 .isEqualTo(new AddressLimits(700, 5, AddressFullPolicy.RING, 80, NONE, NONE,
-                        UncooperativeProducerAction.AUTO));
+                        UncooperativeProducerAction.PAUSE));
         assertThat(after(
                 () -> limits.configured(new AddressLimits(700, 5, AddressFullPolicy.PAGE, 80, NONE, NONE,
-                        UncooperativeProducerAction.AUTO))))
+                        UncooperativeProducerAction.PAUSE))))
                 .as("memory limits are separate")
                 .isEqualTo(new AddressLimits(1000, NONE, AddressFullPolicy.RING, 80, NONE, NONE,
-                        UncooperativeProducerAction.AUTO));
+                        UncooperativeProducerAction.PAUSE));
         assertThat(after(() -> limits.rule(null)).policy()).isEqualTo(AddressFullPolicy.PAGE);
     }
 
@@ -61,7 +61,7 @@ class EffectiveQueueLimitsTest {
         assertThat(account.limits()).isEqualTo(AddressLimits.UNLIMITED);
         assertThat(after(() -> limits.block(30, "a consumer")))
                 .isEqualTo(new AddressLimits(1000, 20, AddressFullPolicy.BLOCK, 80, NONE, NONE,
-                        UncooperativeProducerAction.AUTO));
+                        UncooperativeProducerAction.PAUSE));
         assertThat(after(() -> limits.block(10, "a consumer")).maxMessages()).isEqualTo(10);
         assertThat(after(() -> limits.configured(BLOCKS)))
                 .isEqualTo(new AddressLimits(900, 9, AddressFullPolicy.BLOCK, 50, NONE, 7,

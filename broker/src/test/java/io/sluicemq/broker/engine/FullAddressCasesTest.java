@@ -53,7 +53,7 @@ class FullAddressCasesTest {
     private void withVirtualHostLimit(long messages) {
         AddressLimits limits = new AddressLimits(
                 AddressLimits.NONE, messages, AddressFullPolicy.BLOCK, 80, AddressLimits.NONE, AddressLimits.NONE,
-                UncooperativeProducerAction.AUTO);
+                UncooperativeProducerAction.PAUSE);
         broker = new TestBroker(new ManualLoopGroup(2), new BrokerConfig(List.of("/"), 1L << 40, () -> "n")
                 .withVirtualHostLimits(Map.of("/", limits)), null, state -> {});
         first = broker.connect(0);
@@ -548,7 +548,7 @@ class FullAddressCasesTest {
 
         broker.engine.virtualHostLimits(Map.of("/", new AddressLimits(
                 AddressLimits.NONE, 2, AddressFullPolicy.BLOCK, 80, AddressLimits.NONE, AddressLimits.NONE,
-                        UncooperativeProducerAction.AUTO)));
+                        UncooperativeProducerAction.PAUSE)));
         broker.settle();
         accept(first.gets("b"));
         for (int i = 0; i < 200; i++) {

@@ -231,7 +231,7 @@ class ServerConfigTest {
         assertThat(config.virtualHostLimits())
                 .isEqualTo(Map.of("orders", new AddressLimits(
                         AddressLimits.NONE, 7, AddressFullPolicy.BLOCK, 80, AddressLimits.NONE, AddressLimits.NONE,
-                        UncooperativeProducerAction.AUTO)));
+                        UncooperativeProducerAction.PAUSE)));
         assertThat(config.storage().maxSize()).isEqualTo(1L << 30);
     }
 
@@ -503,7 +503,7 @@ class ServerConfigTest {
                         "1:46: address-settings[0].block-timeout is '366d': expected a duration such as 30s or 5m, 365d at"
                                 + " most, or none, at least 1s"),
                 wrong("address-settings: [{match: a, uncooperative-producers: close}]",
-                        "1:56: address-settings[0].uncooperative-producers is 'close': expected one of auto, pause,"
+                        "1:56: address-settings[0].uncooperative-producers is 'close': expected one of pause, reject,"
                                 + " close-channel"),
                 wrong("address-settings: [{match: a, address-full-policy: ring}]",
                         "1:52: address-settings[0].address-full-policy is 'ring', but no matching address has a limit:"

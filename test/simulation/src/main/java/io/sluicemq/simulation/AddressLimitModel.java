@@ -121,7 +121,7 @@ final class AddressLimitModel {
                     hosts.maxMessages() == AddressLimits.NONE ? AddressLimits.NONE : hosts.maxMessages() * 4,
                     hosts.policy() == AddressFullPolicy.RING ? AddressFullPolicy.BLOCK : hosts.policy(),
                     hosts.resumeThresholdPercent(),
-                    hosts.pageLimitBytes(), hosts.blockTimeoutNanos(), UncooperativeProducerAction.AUTO);
+                    hosts.pageLimitBytes(), hosts.blockTimeoutNanos(), UncooperativeProducerAction.PAUSE);
         }
         return new Setting(new AddressSettings(rules), hosts);
     }

@@ -126,9 +126,9 @@ public record StoredSettings(
             used.add("topic permissions");
         }
         String key = AddressConfigKeys.UNCOOPERATIVE_PRODUCERS.key();
-        if (configuration.findValuesAsString(key).contains("auto")
-                || addressSettings.values().stream().anyMatch(values -> "auto".equals(values.get(key)))) {
-            used.add(key + ": auto");
+        if (configuration.findValuesAsString(key).contains("reject")
+                || addressSettings.values().stream().anyMatch(values -> "reject".equals(values.get(key)))) {
+            used.add(key + ": reject");
         }
         return used;
     }

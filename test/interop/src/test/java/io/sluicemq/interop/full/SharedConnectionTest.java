@@ -35,7 +35,7 @@ import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** A producer that cannot be stopped must not stall the other traffic of its connection. */
+/** With {@code uncooperative-producers: reject}, a producer that cannot be stopped does not stall the other traffic of its connection. */
 @Timeout(60)
 class SharedConnectionTest {
     private static final int LIMIT = 5;
@@ -53,11 +53,15 @@ class SharedConnectionTest {
                 : builder.limit(LimitConfigKeys.BLOCKED_PUBLISH_DISK, 0L));
         lab = InteropFixture.at(broker);
         full = lab.queue();
-        lab.limit(blocking());
+        lab.limit(rejecting());
     }
 
     private AddressOptions blocking() {
         return AddressOptions.match(full).maxSizeMessages(LIMIT).fullPolicy(AddressFullPolicy.BLOCK);
+    }
+
+    private AddressOptions rejecting() {
+        return blocking().uncooperativeProducers(UncooperativeProducerAction.REJECT);
     }
 
     @AfterEach
@@ -141,11 +145,11 @@ class SharedConnectionTest {
     @ParameterizedTest(name = "shared {0}")
     @ValueSource(booleans = {false, true})
     @Tag("full")
-    void shouldLoseNothingIfAloneOrConfiguredToPause(boolean shared) throws Exception {
+    void shouldLoseNothingIfAloneOrByDefault(boolean shared) throws Exception {
         start(false);
         Connection connection = connectWithoutFlow();
         if (shared) {
-            lab.limit(blocking().uncooperativeProducers(UncooperativeProducerAction.PAUSE));
+            lab.limit(blocking());
             connection.createChannel();
         }
 

@@ -27,7 +27,7 @@ import org.jspecify.annotations.Nullable;
  * other channels working. A slice ends only when more publishes are parked. Normal reading resumes at half the soft
  * limit.
  *
- * <p>If the pause would delay {@linkplain #isShared other traffic}, the broker by default rejects the further blocked
+ * <p>If the pause would delay {@linkplain #isShared other traffic}, the address can also choose to reject the further blocked
  * publishes of a producer that cannot be stopped. Nothing more is parked, so the current slice does not end.
  *
  * <p>Invariant: at most four times the soft limit plus two messages is parked. Reading is paused for
@@ -124,7 +124,7 @@ public final class ParkedPublishLimiter {
     }
 
     private boolean rejects(BlockedReason reason) {
-        return reason.action() == UncooperativeProducerAction.AUTO && isShared();
+        return reason.action() == UncooperativeProducerAction.REJECT && isShared();
     }
 
     private static BrokerError limitError(BlockedReason reason) {
