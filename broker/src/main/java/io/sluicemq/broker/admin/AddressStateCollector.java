@@ -38,7 +38,6 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.Predicate;
 import java.util.function.Supplier;
 import java.util.stream.Collectors;
-import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -263,10 +262,7 @@ public record AddressStateCollector(
     /** Samples the exchange and virtual host accounts, each with its largest queues. */
     private CompletableFuture<List<AccountSample>> sharedAccounts(
             VirtualHost host, Predicate<CapacityAccount> filter) {
-        return sharedAccounts(host, () -> Stream
-                .concat(host.multicastAccounts().stream(), Stream.ofNullable(host.account()))
-                .filter(filter)
-                .toList());
+        return sharedAccounts(host, () -> host.sharedAccounts().stream().filter(filter).toList());
     }
 
     private CompletableFuture<List<AccountSample>> sharedAccounts(

@@ -136,12 +136,8 @@ record MetricsCollector(Collection<VirtualHost> hosts, LoopContext[] contexts, S
 
     /** The exchange and virtual host accounts. */
     private CompletableFuture<List<AccountSample>> sharedAccounts(VirtualHost host) {
-        List<CapacityAccount> accounts = new ArrayList<>(host.multicastAccounts());
-        if (host.account() != null) {
-            accounts.add(host.account());
-        }
         return BatchedLoopQuery.query(
-                host.home().loop, accounts, BatchedLoopQuery.QUEUES,
+                host.home().loop, host.sharedAccounts(), BatchedLoopQuery.QUEUES,
                 account -> AccountSample.of(account, host.home().loop.nanoTime()).orElse(null));
     }
 

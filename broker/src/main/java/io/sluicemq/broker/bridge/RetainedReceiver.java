@@ -19,9 +19,7 @@ record RetainedReceiver(BridgeSession session) implements InboundStream {
 
     @Override
     public void publish(Message message, long number, Completion completion, Producer producer) {
-        if (producer.credit() instanceof CreditReservation credit) {
-            credit.spendUnreserved();
-        }
+        CreditReservation.spendUnreserved(producer);
         completion.addPending();
         Completion stored = Completion.of(session.loop(), error -> {
             // The queue has counted a topic over the limit as dropped. Sending it again would block all later ones.

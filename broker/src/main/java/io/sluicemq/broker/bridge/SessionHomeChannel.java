@@ -66,9 +66,7 @@ final class SessionHomeChannel implements HomeChannel, ShardChannel, SessionBrid
 
     @Override
     public void onCopy(Message received, Producer producer) {
-        if (producer.credit() instanceof CreditReservation credit) {
-            credit.spendUnreserved();
-        }
+        CreditReservation.spendUnreserved(producer);
         CopyHeader header = CopyHeader.of(received.path());
         Message copy = received.forwarded(List.of(), received.deaths());
         copy.retainBody();

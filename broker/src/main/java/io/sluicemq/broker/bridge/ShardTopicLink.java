@@ -101,9 +101,7 @@ final class ShardTopicLink implements InboundStream, SessionBridgeOperations.Res
 
     @Override
     public void publish(Message message, long number, Completion completion, Producer producer) {
-        if (producer.credit() instanceof CreditReservation credit) {
-            credit.spendUnreserved();
-        }
+        CreditReservation.spendUnreserved(producer);
         RoutingResult route = route(message);
         if (route.size() > 0) {
             completion.addPending();

@@ -173,9 +173,7 @@ final class StreamReceiver implements InboundStream, StreamMarkRegistry.Receiver
             next.submit(true);
             return;
         }
-        if (producer.credit() instanceof CreditReservation credit) {
-            credit.spendUnreserved();
-        }
+        CreditReservation.spendUnreserved(producer);
         waiting.add(next);
         next.awaitsPromise = needsPromise;
         session.context().memory.charge(message.memoryBytes());

@@ -218,7 +218,7 @@ public final class SessionProducers
     public PublishResult publish(Message message, @Nullable Completion completion, @Nullable Producer producer) {
         assert context.loop.isCurrent();
         if (isDirectReply(message)) {
-            spendUnreserved(producer);
+            CreditReservation.spendUnreserved(producer);
             if (!hasValidReplyAddress(message)) {
                 return PublishResult.UNROUTABLE;
             }
@@ -227,7 +227,7 @@ public final class SessionProducers
         }
         PublishResult result = route(message);
         if (!(result instanceof RoutingResult route)) {
-            spendUnreserved(producer);
+            CreditReservation.spendUnreserved(producer);
             if (result == PublishResult.REQUEST) {
                 submitRequest(message, completion, producer);
             }
@@ -267,12 +267,6 @@ public final class SessionProducers
         admission.deferWith(new PublishDeferrer(admission, delay.toNanos(), name -> host.table().queue(name),
                 (queue, done) -> session.topology().declareAuthorized(
                         queue, Ownership.INTERNAL, null, Callback.of(_ -> done.run(), _ -> done.run()))));
-    }
-
-    private static void spendUnreserved(@Nullable Producer producer) {
-        if (producer != null && producer.credit() instanceof CreditReservation credit) {
-            credit.spendUnreserved();
-        }
     }
 
     @Override

@@ -47,6 +47,7 @@ import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
 import java.util.function.Function;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -373,6 +374,11 @@ public final class VirtualHost implements RoutingView {
         List<CapacityAccount> all = new ArrayList<>(exchangeAccounts().values());
         all.addAll(topicAccounts.accounts());
         return all;
+    }
+
+    /** The accounts that several queues share: those of the exchanges and topics, and that of the virtual host. */
+    public List<CapacityAccount> sharedAccounts() {
+        return Stream.concat(multicastAccounts().stream(), Stream.ofNullable(account())).toList();
     }
 
     /** Returns the exchange's account, or null if it is unlimited. */

@@ -265,6 +265,13 @@ public final class CreditReservation implements ProducerCredits {
         }
     }
 
+    /** Calls {@link #spendUnreserved()} if there is a producer and it uses credit. */
+    public static void spendUnreserved(@Nullable Producer producer) {
+        if (producer != null && producer.credit() instanceof CreditReservation credit) {
+            credit.spendUnreserved();
+        }
+    }
+
     /** Spends one credit on a message that must block, and revokes the rest. */
     public void spendBlocked() {
         if (messages > 0) {
