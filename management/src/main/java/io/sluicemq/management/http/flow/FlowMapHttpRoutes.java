@@ -67,7 +67,7 @@ public record FlowMapHttpRoutes(BrokerAdmin broker, BrokerSnapshotCache snapshot
                 .with("vhost", "string", "restrict to this virtual host; required with `name`")
                 .with("kind", "string", "the kind of `name`: `queue` (default), `topic` or `exchange`")
                 .with("name", "string", "restrict to this resource; the default exchange is `amq.default`")
-                .with("most", "integer", "maximum number of queues, 1 to 50 (default 12)"));
+                .with("limit", "integer", "maximum number of queues, 1 to 50 (default 12)"));
     }
 
     private ApiResponse flow(ApiRequest call) {
@@ -81,7 +81,7 @@ public record FlowMapHttpRoutes(BrokerAdmin broker, BrokerSnapshotCache snapshot
         if (name != null && call.query("vhost") == null) {
             throw ApiException.badRequest("query parameter name requires vhost");
         }
-        int max = call.number("most", 1, MAX_QUEUES, DEFAULT_QUEUES);
+        int max = call.number("limit", 1, MAX_QUEUES, DEFAULT_QUEUES);
         // The default exchange routes to every queue.
         Selection selection = name == null || ofExchange && ExchangeHttpRoutes.resolveName(name).isEmpty()
                 ? busiest(call, hosts, max)

@@ -21,7 +21,7 @@ export const flow = {
     async load({route, params, state}, signal) {
         const [kind, vhost, name] = route.rest;
         const data = await api.get('/api/flow' + api.query(kind === undefined || kind === 'vhost'
-            ? {vhost: vhost || params.get('vhost'), most: MAX_NODES} : {kind, vhost, name, most: MAX_NODES}), signal);
+            ? {vhost: vhost || params.get('vhost'), limit: MAX_NODES} : {kind, vhost, name, limit: MAX_NODES}), signal);
         data.at = Date.now();
         data.consumers = data.consumers.filter(each => !isLinkConsumer(each, data.links));
         computeRates(data, state);

@@ -19,7 +19,7 @@ export const overview = {
     async load(context, signal) {
         const [why, events, history, unrouted, flow] = await Promise.all([
             api.get('/api/why', signal), api.get('/api/events?count=8', signal), loadHistory('/api/history', context.state, signal),
-            api.get('/api/unrouted', signal), api.get('/api/flow?most=50', signal),
+            api.get('/api/unrouted', signal), api.get('/api/flow?limit=50', signal),
         ]);
         return {why, events, history, unrouted, unhealthy: flow.queues.filter(each => each.paused || problemsOf(each).length > 0)};
     },

@@ -147,7 +147,7 @@ class FlowMapTest {
         JsonNode ofExchange = flow("?vhost=%2F&kind=exchange&name=news");
         assertThat(names(ofExchange.path("queues"), "name")).containsExactly("sport");
         assertThat(ofExchange.path("waiting")).isEmpty();
-        JsonNode one = flow("?most=1");
+        JsonNode one = flow("?limit=1");
         assertThat(one.path("queues")).hasSize(1);
         assertThat(one.path("rest").path("queues").asInt()).isEqualTo(2);
         assertThat(one.path("rest").path("messages").asInt()).isEqualTo(1);
@@ -160,7 +160,7 @@ class FlowMapTest {
         assertThat(requestFlow("?vhost=%2F&kind=exchange&name=nobody").statusCode()).isEqualTo(404);
         assertThat(requestFlow("?vhost=nowhere").statusCode()).isEqualTo(404);
         assertThat(requestFlow("?kind=stream").statusCode()).isEqualTo(400);
-        assertThat(requestFlow("?most=51").statusCode()).isEqualTo(400);
+        assertThat(requestFlow("?limit=51").statusCode()).isEqualTo(400);
         assertThat(get("/api/flow").statusCode()).isEqualTo(401);
     }
 

@@ -186,7 +186,7 @@ class TopicsApiTest {
 
             assertThat(values(get("topics?name=slow&sort=messages"), "/name")).hasSize(2).contains("slow.eur");
             assertThat(get("topics/%2F/slow.eur").path("messages").asInt()).isEqualTo(3);
-            assertThat(values(get("flow?most=50").path("topics"), "/name")).contains("slow.eur");
+            assertThat(values(get("flow?limit=50").path("topics"), "/name")).contains("slow.eur");
             assertThat(send("tenant", "GET", "topics", "").body()).isEqualTo("[]");
             assertThat(send("tenant", "GET", "subscriptions", "").body()).isEqualTo("[]");
             assertThat(status("tenant", "GET", "topics/%2F/slow.eur/settings")).isEqualTo(403);

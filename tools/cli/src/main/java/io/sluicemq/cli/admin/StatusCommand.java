@@ -86,7 +86,7 @@ public final class StatusCommand extends BrokerCommand {
                 .put("healthy", problems.isEmpty())
                 .put("url", api.config().url().toString())
                 .put("version", overview.path("product_version").asString(""));
-        problems.forEach(json.putArray("wrong")::add);
+        problems.forEach(json.putArray("problems")::add);
         json.put("uptime_ms", overview.path("uptime").asLong());
         json.set("memory", overview.path("memory"));
         json.set("totals", overview.path("object_totals"));
