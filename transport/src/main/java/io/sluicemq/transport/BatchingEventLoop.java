@@ -26,8 +26,8 @@ final class BatchingEventLoop extends SingleThreadIoEventLoop {
 
     private static final Runnable WAKE_UP = () -> {};
 
-    /** The tasks that another loop sent at the end of one iteration. */
-    private record Batch(Runnable items) implements Runnable {
+    /** A batch that a borrowing thread may run. */
+    private record SmallBatch(Runnable items) implements Runnable {
         @Override
         public void run() {
             items.run();
@@ -73,13 +73,19 @@ final class BatchingEventLoop extends SingleThreadIoEventLoop {
 
     /** Passes a batch of {@code size} items to another loop. Call on this loop only. */
     void send(BatchingEventLoop target, Runnable items, int size) {
-        if (size > MAX_BORROWED_ITEMS || !ownership.tryBorrow(target.ownership)) {
-            target.execute(new Batch(items));
-            return;
+        if (size > MAX_BORROWED_ITEMS) {
+            target.execute(items);
+        } else if (ownership.tryBorrow(target.ownership)) {
+            runForIdleLoop(target, new SmallBatch(items));
+        } else {
+            target.execute(new SmallBatch(items));
         }
+    }
+
+    private void runForIdleLoop(BatchingEventLoop target, SmallBatch batch) {
         boolean workRemains = true;
         try {
-            workRemains = target.runBorrowed(new Batch(items));
+            workRemains = target.runBorrowed(batch);
         } finally {
             ownership.giveBack(target.ownership);
             if (workRemains) {
@@ -92,10 +98,10 @@ final class BatchingEventLoop extends SingleThreadIoEventLoop {
      * Runs a batch and what follows from it, and returns whether this loop's own thread must wake up. Other tasks are left to
      * that thread: they may be long, or register a socket under a descriptor for which it has already polled an event.
      */
-    private boolean runBorrowed(Batch batch) {
+    private boolean runBorrowed(SmallBatch batch) {
         long deadline = nextScheduledTaskDeadlineNanos();
         execute(batch);
-        for (int i = 0; i < MAX_BORROWED_TASKS && (peekTask() == end || peekTask() instanceof Batch); i++) {
+        for (int i = 0; i < MAX_BORROWED_TASKS && (peekTask() == end || peekTask() instanceof SmallBatch); i++) {
             safeExecute(super.pollTask());
         }
         long next = nextScheduledTaskDeadlineNanos();

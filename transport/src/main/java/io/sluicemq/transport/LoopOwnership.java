@@ -41,7 +41,9 @@ final class LoopOwnership {
     /** Lets the calling thread, which runs this loop, also run {@code target} until {@link #giveBack}. Never blocks. */
     boolean tryBorrow(LoopOwnership target) {
         // If this loop is borrowed itself, the outer loan covers the time.
-        if ((borrower == null && idleCreditNanos <= 0) || !target.available.tryAcquire()) {
+        boolean hasCredit = borrower != null || idleCreditNanos > 0;
+        // The only thread that can be queued is the target's own, which has events to handle.
+        if (!hasCredit || target.available.hasQueuedThreads() || !target.available.tryAcquire()) {
             return false;
         }
         target.borrower = Thread.currentThread();
