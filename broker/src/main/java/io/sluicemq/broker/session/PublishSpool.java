@@ -423,10 +423,10 @@ final class PublishSpool {
                     PublishSpool.this, entries.stream().map(entry -> requireNonNull(entry.message)).toList());
             for (int i = 0; i < entries.size(); i++) {
                 Entry entry = entries.get(i);
+                adjustMemory(-requireNonNull(entry.message).memoryBytes());
                 entry.message = null;
                 entry.batch = batch;
                 entry.index = i;
-                adjustMemory(-entry.sizeBytes);
             }
             batch.write(context.bodies);
         }

@@ -48,6 +48,7 @@ final class SessionAlarmState {
 
     private final List<PendingCommit> heldCommits = new ArrayList<>(0);
 
+    private boolean retryScheduled;
     private long bufferedBytes;
     private boolean blocked;
     private boolean closed;
@@ -109,7 +110,9 @@ final class SessionAlarmState {
     /** A disk alarm needs no check, because a commit waits for the journal. */
     void submit(PendingCommit commit) {
         RoutingResult target = holdsCommits && alarms.hasMemoryAlarm() ? commit.route() : RoutingResult.EMPTY;
-        if (target.size() > 0 && reason(target, false) != null) {
+        if (retryScheduled) {
+            heldCommits.add(commit); // it must not overtake the commits that are about to be submitted
+        } else if (target.size() > 0 && reason(target, false) != null) {
             heldCommits.add(commit);
             onPublish(target, false);
         } else {
@@ -118,8 +121,12 @@ final class SessionAlarmState {
     }
 
     void retryCommits() {
-        if (!heldCommits.isEmpty()) {
-            context.loop.execute(() -> takeCommits().forEach(this::submit));
+        if (!heldCommits.isEmpty() && !retryScheduled) {
+            retryScheduled = true;
+            context.loop.execute(() -> {
+                retryScheduled = false;
+                takeCommits().forEach(this::submit);
+            });
         }
     }
 

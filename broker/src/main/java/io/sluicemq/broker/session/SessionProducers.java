@@ -140,8 +140,8 @@ public final class SessionProducers
     }
 
     void refreshAlarm() {
+        alarm.retryCommits(); // first, because the refresh resumes the channels, which may commit again
         alarm.refresh();
-        alarm.retryCommits();
         publisher.spool.onAlarmChanged();
     }
 
