@@ -335,8 +335,8 @@ limits:
 
 # AMQP 1.0 settings.
 amqp10:
-  # Create a missing queue when an AMQP 1.0, Core or OpenWire client uses it. Otherwise the client receives an
-  # error (`amqp:not-found` in AMQP 1.0).
+  # Create a missing queue when an AMQP 1.0, Core, OpenWire or STOMP client uses it. Otherwise the client
+  # receives an error (`amqp:not-found` in AMQP 1.0).
   #auto-create-queues: true
   # Maximum bytes in flight per producer link. Link credit is this size divided by the recent message size,
   # and at least one.

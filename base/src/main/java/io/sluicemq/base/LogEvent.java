@@ -129,7 +129,7 @@ public enum LogEvent {
     ADDRESS_UNBLOCKED(3102, Level.INFO, "The address reported by `SMQ3101` no longer blocks producers.", "None."),
     PRODUCER_READS_PAUSED(3103, Level.WARN,
             "Reads were paused on a connection that kept publishing to a full address. At most one line per 10 s.",
-            "Make the client honour connection.blocked and channel.flow, or use confirms. See"
+            "Make the client obey connection.blocked and channel.flow, or use confirms. See"
                     + " [flow control](../guides/flow-control.md)."),
     PRODUCER_CLOSED(3104, Level.WARN,
             "A producer kept publishing while it was blocked, so its channel was closed or its publishes were rejected"

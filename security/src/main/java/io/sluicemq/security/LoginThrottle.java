@@ -14,7 +14,7 @@ import org.jspecify.annotations.Nullable;
  * Slows down password guessing by tracking recent login failures. Lock-free.
  * <ul>
  * <li>After too many failures from an address (for IPv6, a /64 prefix; loopback included), its logins are rejected even
- * with the correct password, so that an attacker cannot recognise it.
+ * with the correct password, so that an attacker cannot recognize it.
  * <li>After too many failures for a user name, its logins are delayed, which locks no one out.
  * <li>An address and name pair that has logged in before is limited only by its own failures, so one bad client behind
  * a gateway does not lock out the others.

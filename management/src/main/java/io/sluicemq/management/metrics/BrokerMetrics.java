@@ -206,7 +206,7 @@ final class BrokerMetrics {
                         "Connections refused because of a limit or during shutdown.",
                         perListener(ListenerMetrics::refused)).by("listener"),
                 counter("sluicemq_listener_unknown_protocol_total",
-                        "Connections that sent an unrecognised protocol header.",
+                        "Connections that sent an unrecognized protocol header.",
                         perListener(ListenerMetrics::unknownProtocol)).by("listener"),
                 counter("sluicemq_listener_received_bytes_total", "Bytes read from sockets.",
                         perListener(ListenerMetrics::bytesIn)).by("listener"),

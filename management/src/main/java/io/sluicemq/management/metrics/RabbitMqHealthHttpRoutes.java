@@ -111,7 +111,7 @@ public record RabbitMqHealthHttpRoutes(BrokerAdmin broker, ServerAdmin server, H
     }
 
     private ObjectNode protocols(ApiRequest call) {
-        List<String> active = server.listeners().stream().map(each -> protocol(each.protocol())).distinct().toList();
+        List<String> active = server.listeners().stream().flatMap(each -> servedBy(each.protocol())).distinct().toList();
         List<String> missing = Stream.of(call.path("protocols").split(",", -1))
                 .filter(each -> !active.contains(protocol(each)))
                 .toList();
@@ -121,10 +121,23 @@ public record RabbitMqHealthHttpRoutes(BrokerAdmin broker, ServerAdmin server, H
         return json;
     }
 
+    /** A messaging listener detects the protocol, so it serves each one that RabbitMQ has a listener for. */
+    private static Stream<String> servedBy(String listener) {
+        return switch (protocol(listener)) {
+            case "amqp" -> Stream.of("amqp", "mqtt", "stomp", "http/web-mqtt", "http/web-stomp");
+            case "amqp/ssl" -> Stream.of("amqp/ssl", "mqtt/ssl", "stomp/ssl", "https/web-mqtt", "https/web-stomp");
+            default -> Stream.of(protocol(listener));
+        };
+    }
+
     /** Returns RabbitMQ's name for any spelling of a protocol, such as {@code amqp091} or {@code amqp1.0}. */
     private static String protocol(String name) {
         String plain = name.toLowerCase(Locale.ROOT).replaceFirst("^amqp[-_.0-9]+", "amqp");
-        return plain.equals("amqps") ? "amqp/ssl" : plain;
+        return switch (plain) {
+            case "amqps", "mqtts", "stomps" -> plain.substring(0, plain.length() - 1) + "/ssl";
+            case "web-mqtt", "web-stomp" -> "http/" + plain;
+            default -> plain;
+        };
     }
 
     private ObjectNode certificates(ApiRequest call) {

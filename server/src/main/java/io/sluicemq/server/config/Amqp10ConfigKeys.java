@@ -10,7 +10,7 @@ public final class Amqp10ConfigKeys {
     public static final Option<Boolean> AUTO_CREATE_QUEUES = Option.of(
             "auto-create-queues",
             OptionType.BOOLEAN,
-            "Create a missing queue when an AMQP 1.0, Core or OpenWire client uses it. Otherwise the client"
+            "Create a missing queue when an AMQP 1.0, Core, OpenWire or STOMP client uses it. Otherwise the client"
                     + " receives an error (`amqp:not-found` in AMQP 1.0).")
             .defaultsTo(true);
 

@@ -217,7 +217,9 @@ class HttpDefinitionsIT {
         "health/checks/alarms, 200", "health/checks/virtual-hosts, 200", "health/checks/ready-to-serve-clients, 200",
         "health/checks/node-is-quorum-critical, 200", "health/checks/port-listener/1, 503",
         "health/checks/port-listener/x, 400", "health/checks/protocol-listener/amqp091, 200",
-        "health/checks/protocol-listener/mqtt, 503", "health/checks/certificate-expiration/1/months, 200",
+        "health/checks/protocol-listener/mqtt, 200", "health/checks/protocol-listener/web-stomp, 200",
+        "health/checks/protocol-listener/mqtts, 503", "health/checks/protocol-listener/stream, 503",
+        "health/checks/certificate-expiration/1/months, 200",
         "health/checks/certificate-expiration/1/eons, 400", "aliveness-test/shop, 200", "aliveness-test/no, 404",
         "cluster-name, 200", "feature-flags, 200", "policies/no, 404"})
     void shouldRespondAsRabbitMqDoes(String path, int status) {

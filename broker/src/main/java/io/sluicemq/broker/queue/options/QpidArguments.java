@@ -9,7 +9,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * The queue arguments of Apache Qpid. Most are aliases of a standard argument. Unknown {@code qpid.} and
- * {@code x-qpid-} arguments are rejected, because they would change the queue's behaviour.
+ * {@code x-qpid-} arguments are rejected, because they would change the queue's behavior.
  *
  * @param standard the declared arguments with the aliases translated
  * @param groupHeader the header that groups messages instead of their group ID, or null
