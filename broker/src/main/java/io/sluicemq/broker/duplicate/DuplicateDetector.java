@@ -70,7 +70,7 @@ public final class DuplicateDetector {
      * @param completion receives the result, which for a duplicate is that of the original; may be null
      * @return the completion with which to store the message, and which the caller seals; null for a duplicate
      */
-    public @Nullable Completion claim(Message message, RoutingResult route, boolean @Nullable [] reserved,
+    public @Nullable FirstPublish claim(Message message, RoutingResult route, boolean @Nullable [] reserved,
             @Nullable Completion completion) {
         DuplicateId id = requireNonNull(message.duplicateId());
         if (completion != null) {
@@ -102,15 +102,16 @@ public final class DuplicateDetector {
     }
 
     /** Holds the claim until the message is durable and enqueued. */
-    private final class FirstPublish extends StreamCompletion {
+    public final class FirstPublish extends StreamCompletion {
         private final DuplicateId id;
         private final RecentIdCache<DuplicateId> cache;
         private final @Nullable Completion completion;
         private final boolean durable;
         /** Null once stored, so that waiting for the disk does not retain the content. */
         private @Nullable Message message;
-        /** A length limit rejects after the append, so the message's own record must not contain the ID. */
-        private final boolean mayBeRejected;
+        /** While a length limit can reject the message, neither its record nor the cache may contain the ID. */
+        private boolean mayBeRejected;
+        private boolean promised;
 
         FirstPublish(DuplicateId id, Message message, RoutingResult route, @Nullable Completion completion) {
             super(context.loop);
@@ -120,6 +121,23 @@ public final class DuplicateDetector {
             this.durable = message.durable() && route.isJournaled();
             this.mayBeRejected = route.rejectsOverflow();
             this.message = message.duplicateId(mayBeRejected ? null : id);
+        }
+
+        /** Returns whether the length limits must decide before the append, so that one record has message and ID. */
+        public boolean needsPromises() {
+            return durable && mayBeRejected;
+        }
+
+        /** Each queue has promised capacity or, unless {@code all}, has rejected the message and left its route. */
+        public void onPromised(boolean all) {
+            promised = true;
+            mayBeRejected = !all;
+            requireNonNull(message).duplicateId(all ? id : null);
+        }
+
+        @Override
+        public boolean isPromised() {
+            return promised;
         }
 
         @Override
@@ -144,17 +162,8 @@ public final class DuplicateDetector {
         @Override
         protected void complete(@Nullable BrokerError error) {
             if (mayBeRejected && error == null) {
-                cache.add(id, durable);
-                if (durable) {
-                    context.requireJournal().append(id);
-                    context.whenDurable(() -> release(null));
-                    return;
-                }
+                cache.add(id, false);
             }
-            release(error);
-        }
-
-        private void release(@Nullable BrokerError error) {
             cache.release(id, error == null);
             if (completion != null) {
                 completion.finish(context.loop, error);

@@ -96,6 +96,24 @@ public record QueueProxy(Queue queue, LoopContext home, @Nullable String declare
         }
     }
 
+    /**
+     * Obtains a promise of capacity for a message that is not yet journaled, or applies the overflow behavior to it.
+     * Call on the loop of {@code answer}, after adding an obligation to it.
+     *
+     * @param onRefused runs on that loop, before the answer, if the queue has disposed of the message
+     */
+    public void promiseOrReject(Message message, boolean reserved, Runnable onRefused, Completion answer) {
+        run(answer.loop(), () -> {
+            BrokerError error = null;
+            if (!queue.isRemoved() && queue.promise(List.of(new PromisedMessage(message))) != null) {
+                // The same limit rejects the enqueue, which dead-letters the message and releases its capacity.
+                error = queue.enqueue(message, BrokerJournal.NONE, 0, reserved, null);
+                home.loop.send(answer.loop(), onRefused);
+            }
+            answer.finish(home.loop, error);
+        });
+    }
+
     /** Like {@link #enqueue}, for a message for which the queue has {@linkplain Queue#promise promised} capacity. */
     public void enqueuePromised(LoopContext here, Message message, long position, int share, boolean reserved) {
         long own = queue.isJournaled() ? position : BrokerJournal.NONE;

@@ -1,5 +1,7 @@
 package io.sluicemq.broker.session;
 
+import static java.util.Objects.requireNonNull;
+
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.Completion;
 import io.sluicemq.api.admin.Counter;
@@ -15,6 +17,7 @@ import io.sluicemq.broker.admission.credit.CreditReservation;
 import io.sluicemq.broker.capacity.BodyCharge;
 import io.sluicemq.broker.capacity.CapacityAccount;
 import io.sluicemq.broker.duplicate.DuplicateDetector;
+import io.sluicemq.broker.duplicate.DuplicateDetector.FirstPublish;
 import io.sluicemq.broker.eventloop.LoopContext;
 import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.eventloop.RoutingResult;
@@ -23,6 +26,9 @@ import io.sluicemq.broker.journal.BrokerJournal;
 import io.sluicemq.broker.journal.StreamCompletion;
 import io.sluicemq.broker.journal.StreamSequence;
 import io.sluicemq.broker.memory.InputBudget;
+import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
@@ -42,6 +48,9 @@ final class PublishHandler {
     final DuplicateDetector duplicates;
 
     final PublishSpool spool;
+
+    /** The publish that waits for promises, followed by the later ones, which must not overtake it. Usually null. */
+    private @Nullable ArrayDeque<OrderedPublish> ordered;
 
     PublishHandler(SessionProducers session, LoopContext context, SpoolReader reader) {
         this.duplicates = new DuplicateDetector(context, session.host().name());
@@ -189,7 +198,7 @@ final class PublishHandler {
             store(message, route, reserved, completion, producer);
         } else if (route.size() == 0 || completion instanceof StreamCompletion) {
             store(message.duplicateId(null), route, reserved, completion, producer);
-        } else if (duplicates.claim(message, route, reserved, completion) instanceof Completion claim) {
+        } else if (duplicates.claim(message, route, reserved, completion) instanceof FirstPublish claim) {
             store(message, route, reserved, claim, producer);
             claim.seal();
         }
@@ -204,6 +213,30 @@ final class PublishHandler {
             message.share(new SharedMessageState(route.targets()));
             context.memory.charge(message.memoryBytes());
         }
+        if (ordered != null) {
+            ordered.add(new OrderedPublish(message, route, reserved, completion, producer));
+        } else if (completion instanceof FirstPublish first && first.needsPromises()) {
+            ordered = new ArrayDeque<>(List.of(new OrderedPublish(message, route, reserved, completion, producer)));
+            advanceOrdered();
+        } else {
+            write(message, route, reserved, completion, producer);
+        }
+    }
+
+    private void advanceOrdered() {
+        ArrayDeque<OrderedPublish> publishes = requireNonNull(ordered);
+        while (publishes.peek() instanceof OrderedPublish next) {
+            if (!next.tryWrite()) {
+                return;
+            }
+            publishes.remove();
+        }
+        ordered = null;
+    }
+
+    private void write(
+            Message message, RoutingResult route, boolean @Nullable [] reserved, @Nullable Completion completion,
+            @Nullable Producer producer) {
         if (route.mustPark(context.journalBackpressure, message.durable())) {
             park(message, route, reserved, completion, producer);
             return;
@@ -279,6 +312,72 @@ final class PublishHandler {
     @Override
     public String toString() {
         return "publisher";
+    }
+
+    /** An admitted publish that needs its queues' promises of capacity, or follows one that does. */
+    private final class OrderedPublish {
+        private final Message message;
+        private final RoutingResult route;
+        private final boolean[] reserved;
+        private final @Nullable Completion completion;
+        private final @Nullable Producer producer;
+        private final Set<QueueProxy> refused = new HashSet<>(0);
+        private boolean requested;
+
+        OrderedPublish(Message message, RoutingResult route, boolean @Nullable [] reserved,
+                @Nullable Completion completion, @Nullable Producer producer) {
+            this.message = message;
+            this.route = route;
+            this.reserved = reserved == null ? new boolean[route.size()] : reserved.clone();
+            this.completion = completion;
+            this.producer = producer;
+            if (completion != null) {
+                completion.addPending();
+            }
+            context.memory.charge(message.memoryBytes());
+            input.adjust(message.memoryBytes());
+        }
+
+        /** Returns false if it has to wait for promises, after which it continues the sequence. */
+        boolean tryWrite() {
+            if (!requested && completion instanceof FirstPublish first && first.needsPromises()) {
+                requested = true;
+                requestPromises(first);
+                return false;
+            }
+            context.memory.release(message.memoryBytes());
+            input.adjust(-message.memoryBytes());
+            List<QueueProxy> open = new ArrayList<>();
+            for (int i = 0; i < route.size(); i++) {
+                if (!refused.contains(route.targets()[i])) {
+                    reserved[open.size()] = reserved[i];
+                    open.add(route.targets()[i]);
+                }
+            }
+            write(message, RoutingResult.of(open.toArray(QueueProxy[]::new)), reserved, completion, producer);
+            if (completion != null) {
+                completion.succeed(context.loop);
+            }
+            return true;
+        }
+
+        private void requestPromises(FirstPublish first) {
+            message.published(context.loop.currentTimeMillis());
+            Completion answers = Completion.of(context.loop, error -> {
+                first.onPromised(error == null);
+                first.addPending();
+                first.finish(context.loop, error);
+                context.loop.execute(PublishHandler.this::advanceOrdered);
+            });
+            for (int i = 0; i < route.size(); i++) {
+                QueueProxy target = route.targets()[i];
+                if (target.queue().options().rejectsOverflow()) {
+                    answers.addPending();
+                    target.promiseOrReject(message, reserved[i], () -> refused.add(target), answers);
+                }
+            }
+            answers.seal();
+        }
     }
 
     private final class PublishRequest extends MessageAdmissionRequest implements PublishDeferrer.Deferrable {

@@ -89,6 +89,43 @@ class DuplicateDetectionTest {
         assertThat(client.consumes("q", 0).texts()).containsExactly("b");
     }
 
+    @ParameterizedTest
+    @ValueSource(ints = {0, 1})
+    void shouldStoreTheIdWithTheMessageForAQueueThatRejectsOverflow(int loop) {
+        client.declaresDurable("q", Map.of("x-max-length", 10, "x-overflow", "reject-publish"));
+        broker.pauseDisk();
+        broker.connect(loop).publishes(message("q", "a"));
+        broker.stepWriter(); // the write
+        broker.stepWriter(); // the first sync
+        crash();
+        assertThat(client.depth("q")).isOne();
+
+        publish("a").result();
+
+        assertThat(client.consumes("q", 0).texts()).containsExactly("a");
+    }
+
+    @ParameterizedTest
+    @ValueSource(ints = {0, 1})
+    void shouldKeepTheOrderAndDeadLetterTheOverflowOfMessagesWithIds(int loop) {
+        client.declaresDurable("dead", Map.of());
+        client.declaresDurable("other", Map.of());
+        client.declaresDurable("q", Map.of("x-max-length", 3, "x-overflow", "reject-publish-dlx",
+                "x-dead-letter-exchange", "", "x-dead-letter-routing-key", "dead"));
+        List.of("q", "other").forEach(queue -> client.binds("amq.fanout", queue));
+        TestClient publisher = broker.connect(loop);
+
+        publisher.<Void>asks(_ -> List.of("a", "plain", "b", "c").forEach(text -> publisher.client.producers().publish(
+                TestBroker.persistent("amq.fanout", "", text)
+                        .duplicateId(text.equals("plain") ? null : DuplicateId.of(text)),
+                null)));
+        crash();
+
+        assertThat(client.consumes("q", 0).texts()).containsExactly("a", "plain", "b");
+        assertThat(client.consumes("other", 0).texts()).containsExactly("a", "plain", "b", "c");
+        assertThat(client.consumes("dead", 0).texts()).containsExactly("c");
+    }
+
     @Test
     void shouldReleaseTheCapacityOfADuplicate() {
         client.declaresDurable("q", Map.of());
