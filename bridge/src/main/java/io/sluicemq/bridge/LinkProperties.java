@@ -27,6 +27,12 @@ record LinkProperties(Map<Symbol, Object> map) {
     /** Sender's attach: the link only resolves in-doubt messages. */
     static final Symbol RESOLVE_ONLY = key("resolve-only");
 
+    /** Sender's attach: it obeys {@link #HELD_TOPICS}. */
+    static final Symbol HOLDS_TOPICS = key("holds-topics");
+
+    /** Receiver's flow: the patterns of the topics that the sender must hold back. */
+    static final Symbol HELD_TOPICS = key("held-topics");
+
     /** First attach: the peer may create a missing queue. The value says whether that queue is durable. */
     static final Symbol CREATE = key("create-durable");
 

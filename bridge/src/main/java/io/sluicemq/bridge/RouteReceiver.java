@@ -16,6 +16,7 @@ import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.base.OneShotTimer;
 import io.sluicemq.protocol.amqp10.message.Amqp10MessageParser;
+import io.sluicemq.protocol.amqp10.message.CommaSeparatedList;
 import io.sluicemq.protocol.amqp10.message.ForeignMessageCodec;
 import io.sluicemq.protocol.amqp10.message.MalformedMessageException;
 import io.sluicemq.protocol.amqp10.message.StoredMessageCodec;
@@ -23,6 +24,7 @@ import io.sluicemq.protocol.amqp10.peer.PeerReceiver;
 import io.sluicemq.protocol.amqp10.terminus.Amqp10Error;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import org.apache.qpid.protonj2.types.Symbol;
@@ -73,6 +75,10 @@ final class RouteReceiver extends RouteLink implements PeerReceiver.Handler {
     /** The part of the interests to add to the flow frame that is being sent, or null. */
     private @Nullable LinkProperties interestPart;
 
+    /** The encoded patterns that each flow frame asks the sender to hold back, or null. */
+    private @Nullable String heldTopics;
+
+    private boolean heldTopicsChanged;
     private @Nullable QueueSpec declaration;
     /** The selector that was sent to another product, or null. */
     private @Nullable String selector;
@@ -101,7 +107,7 @@ final class RouteReceiver extends RouteLink implements PeerReceiver.Handler {
                 demand != null && route.linkQueue() == null && peer.entry().pullsExcessCapacity()
                         ? new ExcessCapacityRule(demand.consumed())
                         : null;
-        this.reporter = new WithheldCreditReporter(route, this::state, () -> link().blockedOn(), this::onReportChanged);
+        this.reporter = new WithheldCreditReporter(route, this::state, this::blockedOn, this::onReportChanged);
     }
 
     private PeerReceiver link() {
@@ -130,6 +136,7 @@ final class RouteReceiver extends RouteLink implements PeerReceiver.Handler {
             close();
         } else if (started) {
             followDemand();
+            sendHeldTopics();
             updateCredit();
         } else if (link != null) {
             open();
@@ -182,6 +189,12 @@ final class RouteReceiver extends RouteLink implements PeerReceiver.Handler {
             link().start(newAttach(Role.RECEIVER), toQueue ? route.queue() : null);
             if (route.linkQueue() != null && !peer.isForeign() && !route.carriesShardTopics()) {
                 interestWatch = peer.operations().watchInterests(route.linkQueue(), this::sendInterests);
+                if (new LinkProperties(remote().getProperties()).flag(LinkProperties.HOLDS_TOPICS)) {
+                    stream().isolateTopics(peer.entry().policy().prefetchSize(), () -> {
+                        heldTopicsChanged = true;
+                        schedule();
+                    });
+                }
             }
             schedule();
         } else if (route.linkQueue() != null) {
@@ -209,6 +222,21 @@ final class RouteReceiver extends RouteLink implements PeerReceiver.Handler {
             link().sendFlow();
         }
         interestPart = null;
+    }
+
+    private void sendHeldTopics() {
+        if (!heldTopicsChanged) {
+            return;
+        }
+        heldTopicsChanged = false;
+        String all = CommaSeparatedList.join(stream().heldTopics());
+        // The frame may also carry interests and the causes of the state.
+        boolean fits = LinkProperties.fits(all, peer.connection().maxFrameBytes() / 2);
+        String next = all.isEmpty() ? null : fits ? all : "#";
+        if (!Objects.equals(next, heldTopics)) {
+            heldTopics = next;
+            link().sendFlow();
+        }
     }
 
     private void onReplaced() {
@@ -283,7 +311,7 @@ final class RouteReceiver extends RouteLink implements PeerReceiver.Handler {
     private BridgeState state() {
         if (!wantsMessages()) {
             return BridgeState.NO_DEMAND;
-        } else if (!route.carriesReplies() && link().producer().parkedMessages() > 0) {
+        } else if (heldTopics != null || !route.carriesReplies() && link().producer().parkedMessages() > 0) {
             return BridgeState.NO_ROOM; // a topic's credit reserves no capacity
         } else if (link().remainingCredit() > 0) {
             return BridgeState.FLOWING;
@@ -291,6 +319,11 @@ final class RouteReceiver extends RouteLink implements PeerReceiver.Handler {
             return BridgeState.NO_ROOM;
         }
         return capacity != null && storing == 0 ? BridgeState.NO_CAPACITY : BridgeState.FLOWING;
+    }
+
+    private String blockedOn() {
+        String whole = link().blockedOn();
+        return whole.isEmpty() && heldTopics != null ? stream().describeHeldTopics() : "the link is blocked: " + whole;
     }
 
     private void onReportChanged() {
@@ -316,6 +349,7 @@ final class RouteReceiver extends RouteLink implements PeerReceiver.Handler {
         LinkProperties properties = new LinkProperties()
                 .put(LinkProperties.MARK, stream().highWaterMark())
                 .put(LinkProperties.MAY_REJECT, stream().mayReject() ? true : null)
+                .put(LinkProperties.HELD_TOPICS, heldTopics)
                 .put(LinkProperties.DEMAND, demandReported);
         reporter.write(properties);
         if (interestPart != null) {

@@ -21,6 +21,7 @@ import io.sluicemq.protocol.common.consumer.LargeMessageConverter;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
+import java.util.Objects;
 import org.apache.qpid.protonj2.types.Symbol;
 import org.apache.qpid.protonj2.types.messaging.Accepted;
 import org.apache.qpid.protonj2.types.messaging.Rejected;
@@ -73,6 +74,7 @@ final class RouteSender extends RouteLink implements PeerSender.Handler, BridgeC
     /** The peer's latest interests, until they are passed to the broker. */
     private @Nullable List<BridgeInterest> interests;
 
+    private @Nullable String heldTopics;
     private boolean declared;
     private List<Settlement> settlements = new ArrayList<>(0);
     private @Nullable PeerSender link;
@@ -211,6 +213,7 @@ final class RouteSender extends RouteLink implements PeerSender.Handler, BridgeC
             attach.setProperties(new LinkProperties()
                     .put(LinkProperties.STREAM, numbered ? consumer().streamId() : null)
                     .put(LinkProperties.CREATE, route.demand() == null ? null : route.demand().durable())
+                    .put(LinkProperties.HOLDS_TOPICS, route.linkQueue() == null ? null : true)
                     .put(LinkProperties.RESOLVE_ONLY, purpose == Purpose.RESOLVE)
                     .map());
         }
@@ -236,6 +239,10 @@ final class RouteSender extends RouteLink implements PeerSender.Handler, BridgeC
         } catch (IllegalArgumentException e) {
             fail(new ErrorCondition(AmqpError.INVALID_FIELD, "invalid flow frame: " + e.getMessage()));
             return;
+        }
+        if (route.linkQueue() != null && !Objects.equals(heldTopics, properties.text(LinkProperties.HELD_TOPICS))) {
+            heldTopics = properties.text(LinkProperties.HELD_TOPICS);
+            consumer().holdTopics(properties.list(LinkProperties.HELD_TOPICS));
         }
         peerMayReject = properties.flag(LinkProperties.MAY_REJECT);
         remoteReasons = remoteState == null ? List.of() : peer.attribute(properties.list(LinkProperties.REASONS));

@@ -63,7 +63,7 @@ final class WithheldCreditReporter {
             return;
         }
         describing = true;
-        String fallback = "the link is blocked: " + blockedOn.get();
+        String fallback = blockedOn.get();
         var _ = peer.describeFullQueue(route.queue()).whenComplete((lines, failure) -> peer.loop().execute(() -> {
             describing = false;
             if (!closed) {

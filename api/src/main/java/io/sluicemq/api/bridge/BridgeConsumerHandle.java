@@ -3,6 +3,7 @@ package io.sluicemq.api.bridge;
 import io.sluicemq.api.Callback;
 import io.sluicemq.api.consumer.ConsumerHandle;
 import io.sluicemq.base.LoopOwned;
+import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -26,6 +27,9 @@ public interface BridgeConsumerHandle extends ConsumerHandle {
 
     /** Withdraws or restores the demand of {@link BridgeConsumerSpec#sources}. */
     void demand(boolean active);
+
+    /** Leaves the messages of the topics that match these patterns in the link queue, and dispatches the others. */
+    void holdTopics(List<String> patterns);
 
     /**
      * Cancels the consumer and waits until its settlements are durable. The result is true if nothing is in doubt, so

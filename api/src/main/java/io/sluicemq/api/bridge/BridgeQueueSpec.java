@@ -106,7 +106,8 @@ public record BridgeQueueSpec(
         return entryTopics.test(topicName(exchange, key));
     }
 
-    private static String topicName(String exchange, String key) {
+    /** Returns the name that topic patterns match. */
+    public static String topicName(String exchange, String key) {
         return exchange.equals(AddressOperations.TOPIC_EXCHANGE) ? key : exchange;
     }
 

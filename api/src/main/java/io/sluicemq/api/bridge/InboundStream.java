@@ -4,6 +4,7 @@ import io.sluicemq.api.Completion;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.producer.Producer;
 import io.sluicemq.base.LoopOwned;
+import java.util.List;
 
 /** The receiving end of a link. It stores messages in order, each with its sequence number. */
 @LoopOwned
@@ -17,6 +18,25 @@ public interface InboundStream {
     /** Returns whether a full destination rejects messages, instead of only withholding credit. */
     default boolean mayReject() {
         return false;
+    }
+
+    /**
+     * Lets topic messages overdraw full subscriptions instead of blocking the link. The caller must make the sender hold
+     * back the {@link #heldTopics}.
+     *
+     * @param maxInTransit the most messages that the sender has in transit
+     * @param onChanged runs when these topics may have changed, possibly during {@link #publish}
+     */
+    default void isolateTopics(int maxInTransit, Runnable onChanged) {}
+
+    /** Returns the patterns of the topics whose subscriptions are full. */
+    default List<String> heldTopics() {
+        return List.of();
+    }
+
+    /** Describes the {@link #heldTopics} and the limits that block them; empty if there are none. */
+    default String describeHeldTopics() {
+        return "";
     }
 
     /**

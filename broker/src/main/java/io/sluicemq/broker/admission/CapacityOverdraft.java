@@ -3,10 +3,15 @@ package io.sluicemq.broker.admission;
 import io.sluicemq.broker.capacity.CapacityAccount;
 
 /**
- * Marks the completion of a publish that another shard has already confirmed. A full account neither blocks nor refuses
+ * Marks the completion of a publish that another broker has already confirmed. A full account neither blocks nor refuses
  * it, but is overdrawn. The drop policy still applies.
  */
 public interface CapacityOverdraft {
+
+    /** Returns false if the account's policy applies after all. */
+    default boolean mayOverdraw(CapacityAccount full) {
+        return true;
+    }
 
     void onOverdrawn(CapacityAccount account);
 }

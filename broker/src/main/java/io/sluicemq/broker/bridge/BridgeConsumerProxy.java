@@ -14,6 +14,7 @@ import io.sluicemq.broker.eventloop.CrossLoopCallback;
 import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.queue.Queue;
 import io.sluicemq.broker.queue.bridge.BridgeConsumer;
+import java.util.List;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
@@ -74,6 +75,11 @@ final class BridgeConsumerProxy implements BridgeConsumerHandle, SessionBridgeOp
     @Override
     public void demand(boolean active) {
         proxy.run(loop, () -> opened().demand(active));
+    }
+
+    @Override
+    public void holdTopics(List<String> patterns) {
+        proxy.run(loop, () -> opened().holdTopics(patterns));
     }
 
     @Override

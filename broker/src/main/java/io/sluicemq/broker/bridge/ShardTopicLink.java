@@ -14,7 +14,6 @@ import io.sluicemq.broker.admission.CapacityOverdraft;
 import io.sluicemq.broker.admission.MulticastAccounts;
 import io.sluicemq.broker.admission.credit.CreditReservation;
 import io.sluicemq.broker.capacity.CapacityAccount;
-import io.sluicemq.broker.capacity.CapacityRequest;
 import io.sluicemq.broker.eventloop.CrossLoopCallback;
 import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.eventloop.RoutingResult;
@@ -24,14 +23,11 @@ import io.sluicemq.broker.routing.Exchange;
 import io.sluicemq.broker.routing.MatchingLimitException;
 import io.sluicemq.broker.routing.MessageRouter;
 import io.sluicemq.broker.routing.RoutingTable;
-import io.sluicemq.broker.settings.AddressFullPolicy;
 import io.sluicemq.broker.vhost.VirtualHost;
 import java.nio.BufferUnderflowException;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
-import java.util.LinkedHashMap;
 import java.util.List;
-import java.util.Map;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
@@ -56,8 +52,7 @@ final class ShardTopicLink implements InboundStream, SessionBridgeOperations.Res
     private final BindingAnnouncer.Peer announcer;
     private final BindingMirror mirror;
     private final MessageRouter<QueueProxy> router = new MessageRouter<>();
-    private final Map<CapacityAccount, CapacityRequest> full = new LinkedHashMap<>();
-    private boolean closed;
+    private final OverdrawnAccounts full;
 
     ShardTopicLink(BridgeSession session, BindingAnnouncer bindings, BridgeQueueSpec spec, Consumer<byte[]> output,
             Runnable onRetained) {
@@ -68,6 +63,8 @@ final class ShardTopicLink implements InboundStream, SessionBridgeOperations.Res
         this.output = output;
         this.description = "shard " + spec.link().substring(BridgeConsumerSpec.SHARD_PREFIX.length());
         this.announcer = bindings.new Peer(this::send);
+        this.full = new OverdrawnAccounts(
+                loop, description, account -> loop.send(home, () -> announcer.unblock(account)));
         this.mirror = new BindingMirror(session, spec, () -> home.send(loop, onRetained));
         loop.send(home, announcer::open);
     }
@@ -139,8 +136,7 @@ final class ShardTopicLink implements InboundStream, SessionBridgeOperations.Res
 
     @Override
     public void close() {
-        closed = true;
-        full.forEach((account, request) -> loop.send(account.home(), () -> account.gate().leave(request)));
+        full.close();
         loop.send(home, () -> {
             announcer.close();
             mirror.close();
@@ -158,15 +154,9 @@ final class ShardTopicLink implements InboundStream, SessionBridgeOperations.Res
 
         @Override
         public void onOverdrawn(CapacityAccount account) {
-            if (!closed && !full.containsKey(account)) {
-                // A refusing account has no resume threshold, which does not apply to an internal request.
-                boolean internal = account.limits().policy() == AddressFullPolicy.FAIL;
-                CapacityRequest request = new CapacityRequest(
-                        account, new CapacityWait(), loop, internal, 1, 1, 1, 1, loop.nanoTime(), account.limits());
-                full.put(account, request);
-                String reason = account.blockedBy() + " of " + account.kind().label() + " '" + account.name() + "'";
+            if (full.add(account)) {
+                String reason = OverdrawnAccounts.describe(account);
                 loop.send(home, () -> announcer.block(account, reason));
-                loop.send(account.home(), () -> account.gate().enter(request));
             }
         }
 
@@ -174,52 +164,6 @@ final class ShardTopicLink implements InboundStream, SessionBridgeOperations.Res
         protected void complete(@Nullable BrokerError error) {
             // One subscriber's length limit may have rejected it; sending it again would duplicate it elsewhere.
             transfer.succeed(loop);
-        }
-    }
-
-    /** Waits at a full account in place of the peer's producers. */
-    private final class CapacityWait implements CapacityRequest.Requester {
-
-        @Override
-        public void onGranted(CapacityRequest request, long bytes, long messages) {
-            new CapacityAccount.Grant(request.account(), bytes, messages).close(loop);
-            retry(request);
-        }
-
-        @Override
-        public void retry(CapacityRequest request) {
-            full.remove(request.account());
-            loop.send(home, () -> announcer.unblock(request.account()));
-        }
-
-        @Override
-        public boolean alwaysBlocks() {
-            return true;
-        }
-
-        @Override
-        public String connection() {
-            return description;
-        }
-
-        @Override
-        public String producer() {
-            return "its producers";
-        }
-
-        @Override
-        public boolean isWaitingFor(CapacityRequest request) {
-            return full.containsKey(request.account());
-        }
-
-        @Override
-        public int parkedMessages() {
-            return 0;
-        }
-
-        @Override
-        public long parkedBytes() {
-            return 0;
         }
     }
 }

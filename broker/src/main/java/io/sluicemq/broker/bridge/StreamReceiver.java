@@ -14,8 +14,10 @@ import io.sluicemq.api.producer.PublishResult;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.base.SnapshotRef;
+import io.sluicemq.broker.admission.CapacityOverdraft;
 import io.sluicemq.broker.admission.MulticastAccounts;
 import io.sluicemq.broker.admission.credit.CreditReservation;
+import io.sluicemq.broker.capacity.CapacityAccount;
 import io.sluicemq.broker.eventloop.CrossLoopCallback;
 import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.eventloop.RoutingResult;
@@ -63,6 +65,9 @@ final class StreamReceiver implements InboundStream, StreamMarkRegistry.Receiver
 
     /** Null if the sender does not number its messages. */
     private @Nullable SnapshotRef<BridgeRecord.Mark> mark;
+
+    /** Null unless the sender can hold back topics. */
+    private @Nullable FullSubscriptions full;
 
     private long initialMark;
     private long lastNumber;
@@ -137,6 +142,21 @@ final class StreamReceiver implements InboundStream, StreamMarkRegistry.Receiver
     public boolean mayReject() {
         return queue != null && route(queue) instanceof RoutingResult found
                 && Arrays.stream(found.targets()).map(QueueProxy::queue).anyMatch(StreamReceiver::mayReject);
+    }
+
+    @Override
+    public void isolateTopics(int maxInTransit, Runnable onChanged) {
+        full = new FullSubscriptions(session, requireNonNull(topics).link(), maxInTransit, onChanged);
+    }
+
+    @Override
+    public List<String> heldTopics() {
+        return full == null ? List.of() : full.heldTopics();
+    }
+
+    @Override
+    public String describeHeldTopics() {
+        return full == null ? "" : full.describe();
     }
 
     private static boolean mayReject(Queue target) {
@@ -231,6 +251,9 @@ final class StreamReceiver implements InboundStream, StreamMarkRegistry.Receiver
         if (!closed) {
             closed = true;
             links.resources.remove(this);
+            if (full != null) {
+                full.close();
+            }
             stop("the link was closed", () -> {
                 if (stream != null) {
                     loop.send(host.home().loop, () -> host.streamMarks().close(stream, this, forgetMark));
@@ -261,7 +284,7 @@ final class StreamReceiver implements InboundStream, StreamMarkRegistry.Receiver
         }
     }
 
-    private final class InboundMessage extends StreamCompletion {
+    private final class InboundMessage extends StreamCompletion implements CapacityOverdraft {
         private final Message message;
         private final long number;
         private final Completion completion;
@@ -428,6 +451,16 @@ final class StreamReceiver implements InboundStream, StreamMarkRegistry.Receiver
         @Override
         public boolean alwaysBlocks() {
             return session.isShard() && queue != null && target().homeShard() == null;
+        }
+
+        @Override
+        public boolean mayOverdraw(CapacityAccount account) {
+            return full != null && full.mayOverdraw(account, message);
+        }
+
+        @Override
+        public void onOverdrawn(CapacityAccount account) {
+            requireNonNull(full).onOverdrawn(account, message);
         }
 
         @Override

@@ -260,6 +260,11 @@ public final class CapacityAccount {
         return usage.usedBytes() > usage.maxBytes() || usage.usedMessages() > usage.maxMessages();
     }
 
+    /** Whether usage exceeds a limit by at least this amount. */
+    public boolean isExceededBy(long bytes, long messages) {
+        return usage.usedBytes() - bytes >= usage.maxBytes() || usage.usedMessages() - messages >= usage.maxMessages();
+    }
+
     boolean fits(long bytes, long messages) {
         return usage.usedBytes() + bytes <= usage.maxBytes() && usage.usedMessages() + messages <= usage.maxMessages();
     }

@@ -124,6 +124,15 @@ public final class BridgeConsumer {
         links.rescan();
     }
 
+    /** See {@link io.sluicemq.api.bridge.BridgeConsumerHandle#holdTopics}. */
+    public void holdTopics(List<String> patterns) {
+        if (rule.held == null) {
+            rule.held = new HeldTopics(links.queue);
+        }
+        rule.held.replace(patterns, consumer.cursor());
+        links.dispatcher.reoffer(consumer);
+    }
+
     void rescan() {
         if (rule.excludedByPath) {
             rule.excludedByPath = false;

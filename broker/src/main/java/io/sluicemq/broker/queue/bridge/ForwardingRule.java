@@ -12,6 +12,7 @@ import io.sluicemq.broker.queue.options.BridgeQueueFilter;
 import java.util.List;
 import java.util.function.Predicate;
 import org.agrona.collections.LongHashSet;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Decides which messages a link may take. A message does not go to a node on its path, or beyond the hop limit. The
@@ -37,6 +38,10 @@ final class ForwardingRule implements Predicate<QueueEntry> {
     /** Whether a message was excluded for its path since the last scan began. */
     boolean excludedByPath;
 
+    /** Null until the peer has a full subscription. */
+    @Nullable
+    HeldTopics held;
+
     ForwardingRule(QueueBridges links, BridgeConsumerSpec spec, String node, LongHashSet skipped, Runnable onExcluded) {
         this.links = links;
         this.spec = spec;
@@ -50,7 +55,7 @@ final class ForwardingRule implements Predicate<QueueEntry> {
 
     @Override
     public boolean test(QueueEntry entry) {
-        if (isSkipped(entry)) {
+        if (isSkipped(entry) || held != null && held.holds(entry)) {
             return false;
         }
         if (allowsPath(entry.message) || mayReturn && !sources.isEmpty() && isStranded(entry)) {

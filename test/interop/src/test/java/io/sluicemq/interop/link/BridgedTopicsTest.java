@@ -305,13 +305,48 @@ class BridgedTopicsTest extends LinkedBrokers {
         for (int i = 0; i < 5; i++) {
             publish(a, TOPICS, "slow", i);
         }
-        b.awaitReady("q", 2);
+        b.awaitLink("(topic slow)", BridgeState.NO_ROOM, "'q'");
 
         publish(a, TOPICS, "fast", 1);
 
         awaitNumbers(fast, 1);
-        b.awaitLink("(topic slow)", BridgeState.NO_ROOM, "'q'");
         b.consume("q", 1, true).awaitInOrder(5);
+    }
+
+    /** The wildcard subscription has a topic for each message, and the link queue pages most of the backlog. */
+    @ParameterizedTest
+    @CsvSource({"bridges, block, 1000", "federations, fail, 20"})
+    void shouldNotDelayOtherTopicsOfThePatternForFullSubscriptions(String list, String policy, int resident)
+            throws Exception {
+        String limits = "address-settings: [{match: 'full.*', max-size-messages: 2, address-full-policy: " + policy
+                + "}]\n";
+        String paging = "address-settings: [{match: 'amq.link.#', max-size-messages: " + resident + "}]\n";
+        Node a = start("a", paging);
+        Node b = start("b", limits).declare("full.us", "full.asia");
+        b.channel.queueBind("full.us", TOPICS, "stocks.us.#");
+        b.channel.queueBind("full.asia", TOPICS, "stocks.asia");
+        Subscriber europe = subscribe(b, TOPICS, "stocks.eu");
+        String keys = "topics: ['stocks.#'], prefetch-size: 5";
+        if (list.equals("bridges")) {
+            a.reload(paging + entry(list, b.port(), keys));
+        } else {
+            b.reload(limits + entry(list, a.port(), keys));
+        }
+        List.of("stocks.us", "stocks.asia", "stocks.eu").forEach(topic -> awaitRouted(a, TOPICS, topic, true));
+
+        for (int i = 0; i < 100; i++) {
+            for (String topic : List.of("stocks.us." + i, "stocks.asia", "stocks.eu")) {
+                a.channel.basicPublish(TOPICS, topic, MessageProperties.PERSISTENT_BASIC, Node.body(i));
+            }
+        }
+
+        Integer[] all = range(100).toArray(Integer[]::new);
+        awaitNumbers(europe, all);
+        assertThat(b.channel.messageCount("full.us")).isBetween(2L, 12L);
+        b.awaitLink("(topic stocks.#)", BridgeState.NO_ROOM, "stocks.us.#", "'full.us'");
+        awaitNumbers(b.consume("full.asia", 1, true), all);
+        awaitNumbers(b.consume("full.us", 1, true), all);
+        b.awaitLink("(topic stocks.#)", BridgeState.FLOWING);
     }
 
     @ParameterizedTest

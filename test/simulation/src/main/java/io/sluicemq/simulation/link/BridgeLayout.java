@@ -29,6 +29,11 @@ record BridgeLayout(int brokers, boolean ring, BridgePolicy.Mode mode, boolean d
     static final List<String> QUEUES = List.of(WORK, BOUNDED, SUBSCRIPTION);
     static final String TOPIC = "news.today";
 
+    /** The subscription to {@link #OTHER_TOPIC}, which shares a link with {@link #TOPIC}. Shards do not have it. */
+    static final String OTHER_SUBSCRIPTION = "other";
+
+    static final String OTHER_TOPIC = "news.tomorrow";
+
     /** Nine consecutive seeds cover a pair, a chain and a ring in each mode. */
     static BridgeLayout of(long seed, RandomGenerator random) {
         int shape = Math.floorMod(seed, 3);
@@ -48,7 +53,16 @@ record BridgeLayout(int brokers, boolean ring, BridgePolicy.Mode mode, boolean d
 
     /** Returns whether each broker has its own copy of a queue's messages. Shards share even a subscription. */
     boolean isCopied(String queue) {
-        return queue.equals(SUBSCRIPTION) && !isSharded();
+        return topicOf(queue) != null && !isSharded();
+    }
+
+    List<String> queues() {
+        return isSharded() ? QUEUES : List.of(WORK, BOUNDED, SUBSCRIPTION, OTHER_SUBSCRIPTION);
+    }
+
+    /** Returns null unless the queue is a subscription. */
+    static String topicOf(String queue) {
+        return queue.equals(SUBSCRIPTION) ? TOPIC : queue.equals(OTHER_SUBSCRIPTION) ? OTHER_TOPIC : null;
     }
 
     boolean onDemand() {

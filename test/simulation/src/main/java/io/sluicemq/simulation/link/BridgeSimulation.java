@@ -162,7 +162,7 @@ public final class BridgeSimulation extends SimulatedBrokers {
 
     private AddressSettings randomLimits() {
         List<AddressRule> rules = new ArrayList<>();
-        for (String queue : BridgeLayout.QUEUES) {
+        for (String queue : layout.queues()) {
             if (random.nextBoolean()) {
                 AddressFullPolicy policy =
                         pick(List.of(AddressFullPolicy.BLOCK, AddressFullPolicy.FAIL, AddressFullPolicy.PAGE));
@@ -215,7 +215,7 @@ public final class BridgeSimulation extends SimulatedBrokers {
                 .toList();
         InvariantViolationError.unless(stranded.isEmpty(), "lost or stranded: %s", stranded);
 
-        BridgeLayout.QUEUES.forEach(queue -> onAllClients(client -> client.subscribe(queue, false)));
+        layout.queues().forEach(queue -> onAllClients(client -> client.subscribe(queue, false)));
         runUntilQuiet();
         nodes.forEach(SimulatedNode::checkEmpty);
         InvariantViolationError.unless(ledger.outstanding().isEmpty(), "lost: %s", ledger.outstanding());

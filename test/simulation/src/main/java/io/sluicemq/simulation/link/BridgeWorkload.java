@@ -67,16 +67,17 @@ final class BridgeWorkload extends SimulatedSession {
                 expect(status -> {}));
         session.topology().declareQueue(new QueueSpec(BridgeLayout.BOUNDED, true, false, false, limit),
                 expect(status -> {}));
-        session.topology().declareBoundQueue(
-                new QueueSpec(BridgeLayout.SUBSCRIPTION, true, false, false, Map.of()),
-                AddressOperations.TOPIC_EXCHANGE,
-                BridgeLayout.TOPIC,
-                expect(status -> {}));
+        for (String queue : simulation.layout.queues()) {
+            if (BridgeLayout.topicOf(queue) instanceof String topic) {
+                session.topology().declareBoundQueue(new QueueSpec(queue, true, false, false, Map.of()),
+                        AddressOperations.TOPIC_EXCHANGE, topic, expect(status -> {}));
+            }
+        }
     }
 
     /** Performs a random action. */
     void act() {
-        String queue = simulation.pick(BridgeLayout.QUEUES);
+        String queue = simulation.pick(simulation.layout.queues());
         switch (random.nextInt(20)) {
             case 0, 1, 2, 3, 4 -> {
                 for (int i = oneOf(random, 1, 1, 2, 8); i > 0 && unconfirmed < MAX_UNCONFIRMED; i--) {
@@ -103,11 +104,11 @@ final class BridgeWorkload extends SimulatedSession {
 
     private void publish(String queue) {
         long id = ledger.nextId();
-        boolean topic = queue.equals(BridgeLayout.SUBSCRIPTION);
+        String topic = BridgeLayout.topicOf(queue);
         Message message = new Message(
                 SimulatedMessageFormat.FORMAT,
-                topic ? AddressOperations.TOPIC_EXCHANGE : "",
-                topic ? BridgeLayout.TOPIC : queue,
+                topic != null ? AddressOperations.TOPIC_EXCHANGE : "",
+                topic != null ? topic : queue,
                 List.of(),
                 SimulatedMessageFormat.header(id, -1),
                 SimulatedMessageFormat.body(id, random.nextInt(oneOf(random, 16, MAX_BODY_BYTES))),

@@ -28,6 +28,8 @@ final class TransferLedger {
 
     private final Set<Copy> removed = new HashSet<>();
     private final Set<Copy> delivered = new HashSet<>();
+    /** The ID that was last delivered for the first time, by subscription, broker and path. */
+    private final Map<List<Object>, Long> latest = new HashMap<>();
     private boolean crashed;
     private long lastId;
     private long forwarded;
@@ -75,6 +77,10 @@ final class TransferLedger {
         boolean unique = holders.put(copy, node.index) == null && !removed.contains(copy);
         InvariantViolationError.unless(
                 unique || !delivery.message().durable(), "duplicated: %s on broker %d", copy, node.index);
+        if (layout.isCopied(copy.queue()) && delivery.message().durable() && !delivered.contains(copy)) {
+            Long earlier = latest.put(List.of(copy.queue(), node.index, path), id);
+            InvariantViolationError.unless(earlier == null || earlier < id, "%s follows message %s", copy, earlier);
+        }
         boolean keepsFlag = layout.isSharded() && delivery.message().durable() && !crashed;
         InvariantViolationError.unless(
                 delivered.add(copy) || delivery.redelivered() || !keepsFlag, "%s lost its redelivery flag", copy);
