@@ -297,7 +297,12 @@ class ShardTopicsTest {
         Subscriber full = Subscriber.idle("b", "amq.topic", topic);
         Subscriber both = Subscriber.idle("b", "amq.topic", topic, "related.*");
         Subscriber other = Subscriber.on("b", "amq.topic", "unrelated" + padding);
-        Channel producer = shards.channel("a");
+        var factory = new com.rabbitmq.client.ConnectionFactory();
+        factory.setUri(shards.broker("a").amqpUri("guest", "guest", "/"));
+        factory.setClientProperties(Map.of()); // channel.flow would stop a known client before the last publish
+        Channel producer = factory.newConnection().createChannel();
+        shards.closing(() -> producer.getConnection().abort());
+        producer.confirmSelect();
         int published = 0;
         while (!isBlocked(producer, "amq.topic", topic, Integer.toString(published++),
                 "max-size-messages 20 of topic '" + topic + "'")) {
