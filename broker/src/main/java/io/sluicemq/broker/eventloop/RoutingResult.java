@@ -239,7 +239,8 @@ public record RoutingResult(QueueProxy[] targets, long[] journaledIds, boolean i
     /** Returns whether any target would rather pause the connection of a blocked producer than reject its publishes. */
     public boolean prefersPause() {
         return queues().stream()
-                .anyMatch(queue -> queue.account().limits().uncooperativeProducers() == UncooperativeProducerAction.PAUSE);
+                .anyMatch(queue -> queue.account().limits().uncooperativeProducers()
+                        == UncooperativeProducerAction.PAUSE);
     }
 
     /** Whether a publish must wait behind parked ones, for its turn at the journal or to preserve a queue's order. */

@@ -393,7 +393,9 @@ final class PublishSpool {
                 boolean durable = waiting.element().durable;
                 if (producer.waitsForAlarms() && session.alarm().reason(route, durable) instanceof String text) {
                     reason = new BlockedReason("", session.host().name(), text,
-                            route.prefersPause() ? UncooperativeProducerAction.PAUSE : UncooperativeProducerAction.REJECT);
+                            route.prefersPause()
+                                    ? UncooperativeProducerAction.PAUSE
+                                    : UncooperativeProducerAction.REJECT);
                     session.alarm().onPublish(route, durable);
                     return;
                 }

@@ -81,6 +81,6 @@ public record AddressLimits(
     public static AddressLimits ofVirtualHost(long maxBytes, long maxMessages) {
         return new AddressLimits(
                 maxBytes, maxMessages, AddressFullPolicy.BLOCK, DEFAULT_RESUME_THRESHOLD_PERCENT, NONE, NONE,
-                        UncooperativeProducerAction.PAUSE);
+                UncooperativeProducerAction.PAUSE);
     }
 }

@@ -18,7 +18,7 @@ import org.jspecify.annotations.Nullable;
 public final class DeferralQueue {
     public static final AddressLimits LIMITS = new AddressLimits(
             16L << 20, AddressLimits.NONE, AddressFullPolicy.BLOCK, 100, AddressLimits.NONE, AddressLimits.NONE,
-                    UncooperativeProducerAction.PAUSE);
+            UncooperativeProducerAction.PAUSE);
 
     private static final String PREFIX = "amq.deferred.";
     private static final int MAX_ADDRESS_CHARACTERS = 64;

@@ -30,7 +30,7 @@ class BlockedProducerGateTest {
     private static AddressLimits limits(AddressFullPolicy policy, long messages, int lowWaterPercent) {
         return new AddressLimits(
                 AddressLimits.NONE, messages, policy, lowWaterPercent, AddressLimits.NONE, AddressLimits.NONE,
-                        UncooperativeProducerAction.PAUSE);
+                UncooperativeProducerAction.PAUSE);
     }
 
     /** A requester that records its callbacks. */

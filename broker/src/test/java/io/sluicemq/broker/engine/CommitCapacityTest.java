@@ -40,7 +40,7 @@ class CommitCapacityTest {
         BrokerConfig config = new BrokerConfig(List.of("/"), 1L << 40, () -> "n");
         AddressLimits limits = new AddressLimits(
                 AddressLimits.NONE, 2, AddressFullPolicy.BLOCK, 80, AddressLimits.NONE, AddressLimits.NONE,
-                        UncooperativeProducerAction.PAUSE);
+                UncooperativeProducerAction.PAUSE);
         AddressRule rule = AddressRule.of(limited)
                 .with(MAX_SIZE_MESSAGES, 2L)
                 .with(ADDRESS_FULL_POLICY, AddressFullPolicy.BLOCK);

@@ -548,7 +548,7 @@ class FullAddressCasesTest {
 
         broker.engine.virtualHostLimits(Map.of("/", new AddressLimits(
                 AddressLimits.NONE, 2, AddressFullPolicy.BLOCK, 80, AddressLimits.NONE, AddressLimits.NONE,
-                        UncooperativeProducerAction.PAUSE)));
+                UncooperativeProducerAction.PAUSE)));
         broker.settle();
         accept(first.gets("b"));
         for (int i = 0; i < 200; i++) {

@@ -111,7 +111,8 @@ public record RabbitMqHealthHttpRoutes(BrokerAdmin broker, ServerAdmin server, H
     }
 
     private ObjectNode protocols(ApiRequest call) {
-        List<String> active = server.listeners().stream().flatMap(each -> servedBy(each.protocol())).distinct().toList();
+        List<String> active =
+                server.listeners().stream().flatMap(each -> servedBy(each.protocol())).distinct().toList();
         List<String> missing = Stream.of(call.path("protocols").split(",", -1))
                 .filter(each -> !active.contains(protocol(each)))
                 .toList();

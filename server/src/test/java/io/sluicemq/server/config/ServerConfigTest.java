@@ -227,7 +227,7 @@ class ServerConfigTest {
         assertThat(config.addressSettings().limitsOf("jms.queue.news"))
                 .isEqualTo(new AddressLimits(
                         10 << 20, AddressLimits.NONE, AddressFullPolicy.PAGE, 0, 1 << 30, AddressLimits.NONE,
-                                UncooperativeProducerAction.CLOSE_CHANNEL));
+                        UncooperativeProducerAction.CLOSE_CHANNEL));
         assertThat(config.virtualHostLimits())
                 .isEqualTo(Map.of("orders", new AddressLimits(
                         AddressLimits.NONE, 7, AddressFullPolicy.BLOCK, 80, AddressLimits.NONE, AddressLimits.NONE,
