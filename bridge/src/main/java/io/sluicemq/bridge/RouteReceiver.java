@@ -189,7 +189,9 @@ final class RouteReceiver extends RouteLink implements PeerReceiver.Handler {
             link().start(newAttach(Role.RECEIVER), toQueue ? route.queue() : null);
             if (route.linkQueue() != null && !peer.isForeign() && !route.carriesShardTopics()) {
                 interestWatch = peer.operations().watchInterests(route.linkQueue(), this::sendInterests);
-                if (new LinkProperties(remote().getProperties()).flag(LinkProperties.HOLDS_TOPICS)) {
+                // A link with one topic has nothing to isolate, so its subscriptions keep their exact limits.
+                if (route.linkQueue().hasSeveralTopics()
+                        && new LinkProperties(remote().getProperties()).flag(LinkProperties.HOLDS_TOPICS)) {
                     stream().isolateTopics(peer.entry().policy().prefetchSize(), () -> {
                         heldTopicsChanged = true;
                         schedule();

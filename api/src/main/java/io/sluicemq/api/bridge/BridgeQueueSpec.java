@@ -82,6 +82,11 @@ public record BridgeQueueSpec(
         return pattern == null;
     }
 
+    /** Returns whether the pattern has a wildcard. */
+    public boolean hasSeveralTopics() {
+        return pattern != null && WildcardPattern.hasWildcardCharacter(pattern);
+    }
+
     /** Tests a topic, whose name is the key in the topic exchange and otherwise the name of the exchange. */
     public boolean includes(String exchange, String key) {
         return isTopic(exchange) && topics.test(topicName(exchange, key));

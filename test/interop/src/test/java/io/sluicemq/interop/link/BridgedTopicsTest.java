@@ -305,11 +305,12 @@ class BridgedTopicsTest extends LinkedBrokers {
         for (int i = 0; i < 5; i++) {
             publish(a, TOPICS, "slow", i);
         }
-        b.awaitLink("(topic slow)", BridgeState.NO_ROOM, "'q'");
+        b.awaitReady("q", 2);
 
         publish(a, TOPICS, "fast", 1);
 
         awaitNumbers(fast, 1);
+        b.awaitLink("(topic slow)", BridgeState.NO_ROOM, "'q'");
         b.consume("q", 1, true).awaitInOrder(5);
     }
 
