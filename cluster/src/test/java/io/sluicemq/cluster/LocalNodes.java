@@ -35,7 +35,7 @@ import java.util.stream.Stream;
 import org.awaitility.Awaitility;
 
 /** Cluster nodes without brokers, in this JVM, on loopback ports. */
-final class LocalNodes implements AutoCloseable {
+public final class LocalNodes implements AutoCloseable {
     /** Below the ephemeral range, so that no outgoing connection takes the port of a stopped node. */
     private static final AtomicInteger NEXT_PORT = new AtomicInteger(10_000 + new Random().nextInt(20_000));
 
@@ -74,7 +74,7 @@ final class LocalNodes implements AutoCloseable {
         }
     }
 
-    private static int freePort() {
+    public static int freePort() {
         return IntStream.generate(NEXT_PORT::getAndIncrement).filter(LocalNodes::isFree).findFirst().orElseThrow();
     }
 

@@ -5,10 +5,12 @@ import io.sluicemq.cluster.net.PendingHandshakes;
 import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.net.SocketAddress;
+import java.nio.channels.SelectableChannel;
 import java.time.Duration;
 import java.util.EnumSet;
 import java.util.HashMap;
 import java.util.Map;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.logging.Level;
 import java.util.logging.Logger;
@@ -57,6 +59,9 @@ final class ConsensusPort extends ServerTransportFilter implements GrpcServices.
 
     private final EventLoopGroup loop;
 
+    /** Completes when the operating system has released the port of the latest listener. */
+    private volatile CompletableFuture<Void> released = CompletableFuture.completedFuture(null);
+
     ConsensusPort(InetSocketAddress address, Duration timeout, ServerInterceptor interceptor) {
         this.address = address;
         this.timeout = timeout;
@@ -77,7 +82,15 @@ final class ConsensusPort extends ServerTransportFilter implements GrpcServices.
     }
 
     private ServerChannel newListener() {
-        var listener = new NioServerSocketChannel();
+        var closed = new CompletableFuture<Void>();
+        released = closed;
+        var listener = new NioServerSocketChannel() {
+            @Override
+            protected void doClose() throws Exception {
+                super.doClose();
+                completeWhenDeregistered(javaChannel(), closed);
+            }
+        };
         listener.pipeline().addLast(new ChannelInboundHandlerAdapter() {
             @Override
             public void channelRead(ChannelHandlerContext context, Object accepted) {
@@ -86,6 +99,20 @@ final class ConsensusPort extends ServerTransportFilter implements GrpcServices.
             }
         });
         return listener;
+    }
+
+    /** The JDK closes a registered socket only in its selector's next poll, and has no event for that. */
+    private void completeWhenDeregistered(SelectableChannel socket, CompletableFuture<Void> closed) {
+        if (socket.isRegistered() && !loop.isShuttingDown()) {
+            loop.schedule(() -> completeWhenDeregistered(socket, closed), 0, TimeUnit.NANOSECONDS);
+        } else {
+            closed.complete(null);
+        }
+    }
+
+    /** Call after closing the gRPC server, which returns before the port can be bound again. */
+    void awaitReleased() {
+        released.completeOnTimeout(null, timeout.toMillis(), TimeUnit.MILLISECONDS).join();
     }
 
     private void onAccepted(Channel connection) {

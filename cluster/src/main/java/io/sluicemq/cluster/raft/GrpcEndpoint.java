@@ -253,5 +253,6 @@ final class GrpcEndpoint implements ServerFactory, RaftServerRpc {
     private void close(GrpcServicesImpl closing) throws IOException {
         peers.forEach(peer -> disconnect(closing, peer));
         closing.close();
+        port.awaitReleased();
     }
 }
