@@ -32,7 +32,8 @@ public final class LogCapture extends AppenderBase<ILoggingEvent> implements Aut
     @Override
     protected void append(ILoggingEvent event) {
         // Ratis summarizes repeated failures up to five seconds later, which may be during another test.
-        if (event.getLoggerName().startsWith("org.apache.ratis") && event.getFormattedMessage().contains("(Repeated ")) {
+        if (event.getLoggerName().startsWith("org.apache.ratis")
+                && event.getFormattedMessage().contains("(Repeated ")) {
             return;
         }
         event.prepareForDeferredProcessing();
