@@ -1,6 +1,6 @@
 package io.sluicemq.security;
 
-import io.sluicemq.base.Crypto;
+import io.sluicemq.base.CryptoFunctions;
 import java.nio.charset.StandardCharsets;
 import java.security.MessageDigest;
 import java.util.Arrays;
@@ -30,14 +30,14 @@ final class ConfiguredPassword {
             ScramHash.SHA_256, "4096:N5JhHmXaX5y42D+VYMllNA=="
                     + ":K9zIt0AHALdbRy2fV17tzBMLOFB4ho4PykIYTqPw83M=:xf7MJjCSeHY2TiYrTi0mieu39Otpy6Nh2NnpK0mkKwk=");
 
-    private final byte[] salt = Crypto.randomBytes(SALT_BYTES);
+    private final byte[] salt = CryptoFunctions.randomBytes(SALT_BYTES);
     private final byte[] digest;
     /** Empty if SASLprep rejects the name or the password. */
     private final Map<ScramHash, ScramKeys> scramKeys = new EnumMap<>(ScramHash.class);
 
     /** Derives SCRAM keys, which is too slow for an event loop. The name is null if SASLprep rejects it. */
     ConfiguredPassword(@Nullable String preparedName, String text) {
-        digest = Crypto.sha256(salt, text.getBytes(StandardCharsets.UTF_8));
+        digest = CryptoFunctions.sha256(salt, text.getBytes(StandardCharsets.UTF_8));
         String prepared = SaslPrep.prepare(text);
         if (GUEST.equals(preparedName) && GUEST.equals(prepared)) {
             GUEST_KEYS.forEach((hash, keys) -> scramKeys.put(hash, ScramKeys.parse(hash, keys)));
@@ -67,7 +67,8 @@ final class ConfiguredPassword {
 
     /** Compares a password in time that depends only on its length. */
     boolean matches(byte[] bytes, int from, int length) {
-        return MessageDigest.isEqual(digest, Crypto.sha256(salt, Arrays.copyOfRange(bytes, from, from + length)));
+        return MessageDigest.isEqual(digest,
+                CryptoFunctions.sha256(salt, Arrays.copyOfRange(bytes, from, from + length)));
     }
 
     @Override

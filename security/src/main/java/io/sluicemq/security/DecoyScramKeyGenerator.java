@@ -2,7 +2,7 @@ package io.sluicemq.security;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
-import io.sluicemq.base.Crypto;
+import io.sluicemq.base.CryptoFunctions;
 import java.util.Arrays;
 import org.jspecify.annotations.Nullable;
 
@@ -26,7 +26,7 @@ final class DecoyScramKeyGenerator {
     }
 
     static byte[] newSecret() {
-        return Crypto.randomBytes(32);
+        return CryptoFunctions.randomBytes(32);
     }
 
     boolean isSlow() {

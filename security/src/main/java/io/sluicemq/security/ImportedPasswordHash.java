@@ -1,6 +1,6 @@
 package io.sluicemq.security;
 
-import io.sluicemq.base.Crypto;
+import io.sluicemq.base.CryptoFunctions;
 import java.nio.ByteBuffer;
 import java.security.MessageDigest;
 import java.security.NoSuchAlgorithmException;
@@ -32,7 +32,7 @@ record ImportedPasswordHash(String algorithm, String base64) {
     }
 
     static ImportedPasswordHash ofGenerated(byte[] password) {
-        byte[] salt = Crypto.randomBytes(SALT_BYTES);
+        byte[] salt = CryptoFunctions.randomBytes(SALT_BYTES);
         MessageDigest digest = digest(GENERATED);
         digest.update(salt);
         return new ImportedPasswordHash(GENERATED, Base64.getEncoder().encodeToString(

@@ -3,7 +3,7 @@ package io.sluicemq.security;
 import static io.sluicemq.security.ScramMessageParser.base64;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
-import io.sluicemq.base.Crypto;
+import io.sluicemq.base.CryptoFunctions;
 import java.security.MessageDigest;
 import java.util.Arrays;
 import java.util.Base64;
@@ -29,7 +29,7 @@ record ScramKeys(int iterations, byte[] salt, byte[] storedKey, byte[] serverKey
 
     /** Derives keys with a random salt. */
     static ScramKeys of(ScramHash hash, String preparedPassword, int iterations) {
-        return of(hash, preparedPassword, iterations, Crypto.randomBytes(SALT_BYTES));
+        return of(hash, preparedPassword, iterations, CryptoFunctions.randomBytes(SALT_BYTES));
     }
 
     static ScramKeys of(ScramHash hash, String preparedPassword, int iterations, byte[] salt) {

@@ -1,6 +1,6 @@
 package io.sluicemq.security;
 
-import io.sluicemq.base.Crypto;
+import io.sluicemq.base.CryptoFunctions;
 import java.nio.charset.StandardCharsets;
 import java.util.Base64;
 
@@ -118,7 +118,7 @@ final class ScramMessageParser {
     }
 
     static String newNonce() {
-        return base64(Crypto.randomBytes(NONCE_BYTES));
+        return base64(CryptoFunctions.randomBytes(NONCE_BYTES));
     }
 
     static String base64(byte[] bytes) {

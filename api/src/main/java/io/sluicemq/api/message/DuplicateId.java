@@ -3,7 +3,7 @@ package io.sluicemq.api.message;
 import io.sluicemq.api.value.Binary;
 import io.sluicemq.api.value.LongString;
 import io.sluicemq.api.value.Symbol;
-import io.sluicemq.base.Crypto;
+import io.sluicemq.base.CryptoFunctions;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.util.UUID;
@@ -24,7 +24,7 @@ public record DuplicateId(long scope, long high, long low) {
 
     /** Returns an application's ID: the first 128 bits of its SHA-256 hash. */
     public static DuplicateId of(byte[] id) {
-        ByteBuffer hash = ByteBuffer.wrap(Crypto.sha256(id));
+        ByteBuffer hash = ByteBuffer.wrap(CryptoFunctions.sha256(id));
         return new DuplicateId(0, hash.getLong(), hash.getLong());
     }
 

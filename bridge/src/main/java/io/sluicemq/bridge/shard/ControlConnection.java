@@ -6,7 +6,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import io.netty.buffer.ByteBuf;
 import io.sluicemq.api.transport.ProtocolEngine;
 import io.sluicemq.api.transport.TransportConnection;
-import io.sluicemq.base.Crypto;
+import io.sluicemq.base.CryptoFunctions;
 import io.sluicemq.base.LogSanitizer;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
@@ -186,7 +186,7 @@ final class ControlConnection implements ProtocolEngine {
 
     /** Covers the role and both names, so that a proof is of no use in the other direction or for another shard. */
     private byte[] proof(boolean ofDialer, byte[] proverNonce, byte[] verifierNonce) {
-        return Crypto.hmacSha256(secret.getBytes(UTF_8), proverNonce, verifierNonce,
+        return CryptoFunctions.hmacSha256(secret.getBytes(UTF_8), proverNonce, verifierNonce,
                 (HEADER + " " + ofDialer + " " + names).getBytes(UTF_8));
     }
 

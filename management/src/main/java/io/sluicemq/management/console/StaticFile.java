@@ -1,6 +1,6 @@
 package io.sluicemq.management.console;
 
-import io.sluicemq.base.Crypto;
+import io.sluicemq.base.CryptoFunctions;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.UncheckedIOException;
@@ -39,7 +39,7 @@ record StaticFile(String contentType, byte[] bytes, String etag) {
     }
 
     private static String etag(byte[] bytes) {
-        byte[] digest = Arrays.copyOf(Crypto.sha256(bytes), 12);
+        byte[] digest = Arrays.copyOf(CryptoFunctions.sha256(bytes), 12);
         return '"' + Base64.getUrlEncoder().withoutPadding().encodeToString(digest) + '"';
     }
 

@@ -6,7 +6,7 @@ import io.sluicemq.api.admin.OperationRejectedException;
 import io.sluicemq.api.admin.ServerAdmin;
 import io.sluicemq.api.auth.Authenticator.Peer;
 import io.sluicemq.api.auth.ExternalLogin;
-import io.sluicemq.base.Crypto;
+import io.sluicemq.base.CryptoFunctions;
 import io.sluicemq.management.http.route.ApiException;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
@@ -40,7 +40,7 @@ final class HttpAuthenticator {
     private final ServerAdmin server;
     private final long ttlNanos;
     private final Duration timeout;
-    private final byte[] key = Crypto.randomBytes(32);
+    private final byte[] key = CryptoFunctions.randomBytes(32);
     private final Map<String, CachedLogin> cache = new LinkedHashMap<>() {
         private static final long serialVersionUID = 1L;
 
@@ -84,7 +84,8 @@ final class HttpAuthenticator {
     }
 
     private String cacheKey(String text) {
-        return Base64.getEncoder().encodeToString(Crypto.hmacSha256(key, text.getBytes(StandardCharsets.UTF_8)));
+        return Base64.getEncoder()
+                .encodeToString(CryptoFunctions.hmacSha256(key, text.getBytes(StandardCharsets.UTF_8)));
     }
 
     private record Credentials(String name, String password) {}

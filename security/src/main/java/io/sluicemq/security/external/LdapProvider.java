@@ -16,7 +16,7 @@ import com.unboundid.ldap.sdk.SearchScope;
 import com.unboundid.ldap.sdk.extensions.StartTLSExtendedRequest;
 import io.sluicemq.api.auth.ExternalLogin;
 import io.sluicemq.api.auth.UserAccess;
-import io.sluicemq.base.Crypto;
+import io.sluicemq.base.CryptoFunctions;
 import io.sluicemq.base.TrustStores;
 import io.sluicemq.security.AuthenticationException;
 import io.sluicemq.security.ExternalUsers;
@@ -60,7 +60,7 @@ final class LdapProvider extends IdentityProvider {
     private final SSLContext tls;
     private final LDAPConnectionOptions options = new LDAPConnectionOptions();
     private final Semaphore connections = new Semaphore(MAX_CONNECTIONS, true);
-    private final byte[] salt = Crypto.randomBytes(16);
+    private final byte[] salt = CryptoFunctions.randomBytes(16);
     /** The logins since the last check, by a salted hash of name and password. Core logs in for every session. */
     private volatile Map<String, Identity> cache = new ConcurrentHashMap<>();
     /** The index of the server that responded last. */
@@ -85,7 +85,8 @@ final class LdapProvider extends IdentityProvider {
             throw new AuthenticationException(loginName, "the password is empty");
         }
         Map<String, Identity> recent = cache;
-        String key = HexFormat.of().formatHex(Crypto.sha256(salt, (loginName + '\0' + secret).getBytes(UTF_8)));
+        String key =
+                HexFormat.of().formatHex(CryptoFunctions.sha256(salt, (loginName + '\0' + secret).getBytes(UTF_8)));
         if (recent.get(key) instanceof Identity cached) {
             return cached;
         }

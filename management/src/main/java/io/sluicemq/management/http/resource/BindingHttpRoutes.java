@@ -3,7 +3,7 @@ package io.sluicemq.management.http.resource;
 import io.sluicemq.api.admin.BrokerAdmin;
 import io.sluicemq.api.topology.TopologyOperations.BindingSpec;
 import io.sluicemq.api.users.AdminRole;
-import io.sluicemq.base.Crypto;
+import io.sluicemq.base.CryptoFunctions;
 import io.sluicemq.management.http.route.ApiException;
 import io.sluicemq.management.http.route.ApiJson;
 import io.sluicemq.management.http.route.ApiRequest;
@@ -104,7 +104,7 @@ public record BindingHttpRoutes(BrokerAdmin broker) {
     }
 
     private static String hash(Map<String, @Nullable Object> arguments) {
-        byte[] digest = Crypto.sha256(ApiJson.bytes(ApiJson.map(new TreeMap<>(arguments))));
+        byte[] digest = CryptoFunctions.sha256(ApiJson.bytes(ApiJson.map(new TreeMap<>(arguments))));
         return Base64.getUrlEncoder().withoutPadding().encodeToString(digest).substring(0, 16);
     }
 

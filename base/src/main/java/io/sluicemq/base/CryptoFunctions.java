@@ -7,11 +7,11 @@ import javax.crypto.Mac;
 import javax.crypto.spec.SecretKeySpec;
 
 /** Cryptographic functions that every JVM provides. Thread-safe. */
-public final class Crypto {
+public final class CryptoFunctions {
 
     private static final SecureRandom RANDOM = new SecureRandom();
 
-    private Crypto() {}
+    private CryptoFunctions() {}
 
     /** Returns the SHA-256 hash of the concatenated parts. */
     public static byte[] sha256(byte[]... parts) {
