@@ -253,7 +253,7 @@ groups:
           runbook: >-
             Run 'sluicemq get links' for the last error. Messages stay in their queues and the link keeps retrying.
       - alert: SluiceMQLinkBlocked
-        expr: sluicemq_link_destinations{state=~"refused|no-room"} > 0
+        expr: sluicemq_link_destinations{state=~"refused|no-credit"} > 0
         for: 10m
         labels:
           severity: warning

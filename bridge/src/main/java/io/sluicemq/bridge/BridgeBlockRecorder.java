@@ -40,7 +40,7 @@ final class BridgeBlockRecorder implements BlockingEpisodeBuffer.CauseSampler {
     @Override
     public String reason() {
         return switch (state) {
-            case NO_ROOM -> "no credit";
+            case NO_CREDIT -> "no credit";
             case CONNECTING -> "no connection";
             default -> state.label();
         };

@@ -314,11 +314,11 @@ final class RouteReceiver extends RouteLink implements PeerReceiver.Handler {
         if (!wantsMessages()) {
             return BridgeState.NO_DEMAND;
         } else if (heldTopics != null || !route.carriesReplies() && link().producer().parkedMessages() > 0) {
-            return BridgeState.NO_ROOM; // a topic's credit reserves no capacity
+            return BridgeState.NO_CREDIT; // a topic's credit reserves no capacity
         } else if (link().remainingCredit() > 0) {
             return BridgeState.FLOWING;
         } else if (!link().blockedOn().isEmpty()) {
-            return BridgeState.NO_ROOM;
+            return BridgeState.NO_CREDIT;
         }
         return capacity != null && storing == 0 ? BridgeState.NO_CAPACITY : BridgeState.FLOWING;
     }

@@ -274,11 +274,11 @@ final class RouteSender extends RouteLink implements PeerSender.Handler, BridgeC
             route.setState(BridgeState.NO_DEMAND, List.of());
         } else if (remoteState != null) {
             route.setState(remoteState, remoteReasons);
-            if (remoteState == BridgeState.NO_ROOM && peer.entry().isShard()) {
+            if (remoteState == BridgeState.NO_CREDIT && peer.entry().isShard()) {
                 peer.engine().shards().onTargetFull(peer.session().virtualHost(), route.queue());
             }
         } else if (peer.isForeign() && credit() == 0 && unsettled() == 0) {
-            route.setState(BridgeState.NO_ROOM, List.of("the peer grants no credit"));
+            route.setState(BridgeState.NO_CREDIT, List.of("the peer grants no credit"));
         } else {
             route.setState(BridgeState.FLOWING, flowingReasons);
         }

@@ -49,7 +49,7 @@ final class WithheldCreditReporter {
             report(now == BridgeState.NO_DEMAND ? now : BridgeState.FLOWING, List.of());
         }
         route.setState(reported, reasons);
-        if (!describing && (now != reported || now == BridgeState.NO_ROOM)) {
+        if (!describing && (now != reported || now == BridgeState.NO_CREDIT)) {
             long refresh = Math.max(REFRESH_NANOS, peer.fullRoutes() * NANOS_PER_ROUTE);
             timer.start(reported == BridgeState.FLOWING ? FIRST_NANOS : refresh, this::sample);
         }
@@ -57,7 +57,7 @@ final class WithheldCreditReporter {
 
     private void sample() {
         BridgeState now = state.get();
-        if (now != BridgeState.NO_ROOM) {
+        if (now != BridgeState.NO_CREDIT) {
             report(now, List.of());
             update();
             return;
@@ -75,7 +75,8 @@ final class WithheldCreditReporter {
 
     private void report(BridgeState newState, List<String> newReasons) {
         if (newState != reported || !newReasons.equals(reasons)) {
-            peer.addFullRoutes((newState == BridgeState.NO_ROOM ? 1 : 0) - (reported == BridgeState.NO_ROOM ? 1 : 0));
+            peer.addFullRoutes(
+                    (newState == BridgeState.NO_CREDIT ? 1 : 0) - (reported == BridgeState.NO_CREDIT ? 1 : 0));
             reported = newState;
             reasons = newReasons;
             onChanged.run();

@@ -41,15 +41,15 @@ class LinkCommandsIT {
                     "queue q2 holds 3 of 3 messages; policy block", "\n    the queue has no consumers");
             awaitOutput(cli, "why q2 --since 8h", "bridge to-b for q2 to amqp://", "ongoing", "reason: no credit",
                     "the queue has no consumers");
-            awaitOutput(cli, "get links", "to-b", "q1", "flowing", "q2", "no-room");
-            awaitOutput(InProcessCli.of(b), "get link to-b", "q2", " in ", "no-room");
+            awaitOutput(cli, "get links", "to-b", "q1", "flowing", "q2", "no-credit");
+            awaitOutput(InProcessCli.of(b), "get link to-b", "q2", " in ", "no-credit");
             assertThat(cli.run("why", "to-b").out()).startsWith("queue q2").contains("queue q1");
-            assertThat(get(a, "/api/flow", "guest")).contains("\"state\":\"no-room\"");
+            assertThat(get(a, "/api/flow", "guest")).contains("\"state\":\"no-credit\"");
             assertThat(get(a, "/api/settings", "guest")).contains("to-b").doesNotContain("hunter2");
             assertThat(get(a, "/metrics", "guest")).contains(
                     "sluicemq_link_connections{link=\"to-b\",vhost=\"/\"} 1",
                     "sluicemq_link_sent_total{link=\"to-b\",vhost=\"/\"} 3",
-                    "sluicemq_link_destinations{link=\"to-b\",state=\"no-room\",vhost=\"/\"} 1");
+                    "sluicemq_link_destinations{link=\"to-b\",state=\"no-credit\",vhost=\"/\"} 1");
             for (String path : List.of("/api/links", "/api/why", "/api/why/history", "/api/flow")) {
                 assertThat(get(a, path, "tenant")).doesNotContain("to-b");
             }

@@ -11,7 +11,7 @@ public enum BridgeState {
     /** The receiving queue's consumers have all the messages that they can process. */
     NO_CAPACITY,
     /** The receiver withholds credit, typically because its queue is full. */
-    NO_ROOM,
+    NO_CREDIT,
     /** One side rejected the login, the link or a message. */
     REFUSED,
     /** The sender holds messages that the receiver may already have stored. */
@@ -23,7 +23,7 @@ public enum BridgeState {
         return this != FLOWING && this != NO_DEMAND && this != NO_CAPACITY;
     }
 
-    /** Returns the name shown to operators, such as {@code no-room}. */
+    /** Returns the name shown to operators, such as {@code no-credit}. */
     public String label() {
         return name().toLowerCase(Locale.ROOT).replace('_', '-');
     }

@@ -259,18 +259,18 @@ class EngineAdminTest {
         assertThat(moved).isNotDone();
         broker.loops.advance(TimeUnit.SECONDS.toNanos(10));
         broker.settle();
-        assertNoRoom(published, 10_000);
+        assertNoCapacity(published, 10_000);
         assertThat(moved).isNotDone();
         broker.loops.advance(TimeUnit.SECONDS.toNanos(50));
         broker.settle();
-        assertNoRoom(moved, 60_000);
+        assertNoCapacity(moved, 60_000);
         assertThat(browsed("from")).containsExactly("a");
         assertThat(browsed("held")).containsExactly("first");
         assertThat(broker.counters().get(Counter.DROPPED_UNCONFIRMED)).as("messages of disconnected clients").isZero();
         assertThat(broker.counters().parkedMessages()).isZero();
     }
 
-    private static void assertNoRoom(CompletableFuture<?> refused, int millis) {
+    private static void assertNoCapacity(CompletableFuture<?> refused, int millis) {
         assertThatThrownBy(refused::join).cause()
                 .isInstanceOfSatisfying(OperationRejectedException.class, why -> assertThat(why.error())
                         .isEqualTo(new BrokerError.AddressFull("held", "/",

@@ -47,7 +47,7 @@ record BridgeIsolationScenario(BridgedSluiceMq a, BridgedSluiceMq b, BridgeResul
             for (int i = 0; i < repeats; i++) {
                 BridgeJmsClient.send(a, mode, MESSAGES, q2, q1);
                 fast.receiveInOrder(MESSAGES);
-                BridgeResults.await(q2 + " is full", () -> b.messages(q2) >= LIMIT && a.hasLink(q2, "no-room"));
+                BridgeResults.await(q2 + " is full", () -> b.messages(q2) >= LIMIT && a.hasLink(q2, "no-credit"));
                 rates.add(rate(fast, q1, mode));
                 split = a.messages(q2) + " : " + b.messages(q2);
                 results.require(split.equals((MESSAGES - LIMIT) + " : " + LIMIT),

@@ -151,7 +151,7 @@ final class PeerScenarios {
                 link.local.createProducer().send(link.local.createQueue(queue), "message " + i);
             }
             link.awaitStatus(status -> assertThat(status.links())
-                    .anyMatch(each -> each.state() == BridgeState.REFUSED || each.state() == BridgeState.NO_ROOM));
+                    .anyMatch(each -> each.state() == BridgeState.REFUSED || each.state() == BridgeState.NO_CREDIT));
 
             JMSConsumer consumer = consumer(link.remote, peer.queueAddress(queue));
             Set<String> received = new HashSet<>();

@@ -14,7 +14,7 @@ export const isLinkConsumer = ({consumer_tag: tag, queue}, links) => links.some(
     && each.queue === queue.name && (tag === 'link ' + each.name || tag.startsWith('link ' + each.name + ' from ')));
 
 const ADVICE = {
-    'no-room': 'The receiving queue is full. On the receiving broker, free its capacity or raise its limit; the link then continues by itself.',
+    'no-credit': 'The receiving queue is full. On the receiving broker, free its capacity or raise its limit; the link then continues by itself.',
     connecting: 'The peer is not reachable. Check the peer and the network; the link reconnects by itself.',
     refused: 'One side refuses the login, the link or a message. Correct the user, its permissions or the queue that the cause names.',
     'in-doubt': 'The peer may already have these messages. They are settled when it reconnects, or by sluicemq link release.',

@@ -175,7 +175,7 @@ class BridgeTest extends LinkedBrokers {
         Node a = start("a", entry("bridges", b.port(), keys));
         a.publish("q", 0, 20);
 
-        a.awaitLink("q", BridgeState.NO_ROOM, "holds 5 of 5 messages", "holds 3 of 3 messages", "no consumers");
+        a.awaitLink("q", BridgeState.NO_CREDIT, "holds 5 of 5 messages", "holds 3 of 3 messages", "no consumers");
         a.awaitReady("q", 12);
         c.consume("q", 1, true).awaitInOrder(20);
         a.awaitLink("q", BridgeState.FLOWING);

@@ -310,7 +310,7 @@ class BridgedTopicsTest extends LinkedBrokers {
         publish(a, TOPICS, "fast", 1);
 
         awaitNumbers(fast, 1);
-        b.awaitLink("(topic slow)", BridgeState.NO_ROOM, "'q'");
+        b.awaitLink("(topic slow)", BridgeState.NO_CREDIT, "'q'");
         b.consume("q", 1, true).awaitInOrder(5);
     }
 
@@ -344,7 +344,7 @@ class BridgedTopicsTest extends LinkedBrokers {
         Integer[] all = range(100).toArray(Integer[]::new);
         awaitNumbers(europe, all);
         assertThat(b.channel.messageCount("full.us")).isBetween(2L, 12L);
-        b.awaitLink("(topic stocks.#)", BridgeState.NO_ROOM, "stocks.us.#", "'full.us'");
+        b.awaitLink("(topic stocks.#)", BridgeState.NO_CREDIT, "stocks.us.#", "'full.us'");
         awaitNumbers(b.consume("full.asia", 1, true), all);
         awaitNumbers(b.consume("full.us", 1, true), all);
         b.awaitLink("(topic stocks.#)", BridgeState.FLOWING);

@@ -205,7 +205,7 @@ class ImportedConfigurationTest extends LinkedBrokers {
                 producer.send(session.createQueue(queue), message);
             }
             eventually(() -> assertThat(a.status().links())
-                    .anyMatch(link -> link.queue().equals("Q2") && link.state() == BridgeState.NO_ROOM));
+                    .anyMatch(link -> link.queue().equals("Q2") && link.state() == BridgeState.NO_CREDIT));
         }
 
         fast.awaitInOrder(50);

@@ -92,7 +92,7 @@ class LinkLimitsTest extends LinkedBrokers {
         a.publish("q", 0, 50);
         publishBytes(a, "q", 16, 2 << 20);
         a.reload(entry("bridges", b.port(), STATIC));
-        a.awaitLink("q", BridgeState.NO_ROOM);
+        a.awaitLink("q", BridgeState.NO_CREDIT);
 
         a.publish("other", 0, 3000);
         b.consume("other", 100, true).awaitInOrder(3000);
@@ -148,7 +148,7 @@ class LinkLimitsTest extends LinkedBrokers {
         Node a = start("a", entry("bridges", b.port(), STATIC + ", topics: [t]"));
         a.publish("q", 0, 100);
 
-        a.awaitLink("q", BridgeState.NO_ROOM, "disk");
+        a.awaitLink("q", BridgeState.NO_CREDIT, "disk");
         assertThat(b.channel.messageCount("q")).isLessThan(10);
 
         for (int i = 0; i < 50; i++) {

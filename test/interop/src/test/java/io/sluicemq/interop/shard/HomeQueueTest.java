@@ -414,7 +414,7 @@ class HomeQueueTest {
         publish(producer, "home.full", numbers(5, 8));
 
         eventually(() -> assertThat(shards.broker("a").links()).flatMap(link -> link.links())
-                .filteredOn(link -> link.queue().equals("home.full") && link.state() == BridgeState.NO_ROOM)
+                .filteredOn(link -> link.queue().equals("home.full") && link.state() == BridgeState.NO_CREDIT)
                 .flatMap(link -> link.reasons())
                 .contains("the queue has no consumers"));
         assertThat(Subscriber.on("a", "home.full", 2, false).acknowledge(8)).isEqualTo(numbers(0, 8));

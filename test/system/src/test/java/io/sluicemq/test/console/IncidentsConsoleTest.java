@@ -80,7 +80,7 @@ class IncidentsConsoleTest {
             deadLetterThePoisonMessage();
             createResources();
             click("Bridges");
-            see("no room", "On the receiving broker");
+            see("no credit", "On the receiving broker");
             screenshot("bridges");
             assertThat(browser.drainErrors()).isEmpty();
             logIn(stage.warehouseUrl());

@@ -50,7 +50,7 @@ final class BridgeReport {
         boolean outgoing = link.path("direction").asString().equals("out");
         String state = link.path("state").asString();
         String condition = switch (state) {
-            case "no-room" -> "had no credit";
+            case "no-credit" -> "had no credit";
             case "no-demand" -> "had no demand";
             case "no-capacity" -> "been waiting for consumer capacity";
             default -> "been " + state.replace('-', ' ');
