@@ -3,9 +3,11 @@ package io.sluicemq.protocol.amqp10;
 import static java.util.Objects.requireNonNull;
 
 import io.netty.buffer.Unpooled;
+import io.sluicemq.api.message.BodyStore;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.protocol.amqp10.codec.Amqp10Exception;
 import io.sluicemq.protocol.amqp10.message.TransferAssembler;
+import io.sluicemq.protocol.amqp10.terminus.Amqp10Error;
 import io.sluicemq.protocol.common.connection.InboundFlowControl;
 import io.sluicemq.protocol.common.producer.BodyAssembler;
 import io.sluicemq.protocol.common.producer.StoredBody;
@@ -29,6 +31,12 @@ final class MultiFramePayload implements BodyAssembler.Listener {
     /** The memory that is charged for {@link #assembly}. */
     private int headBytes;
 
+    /** Runs when the delivery becomes too large for the heap; null if no check is due. */
+    private @Nullable Runnable addressCheck;
+
+    private @Nullable Amqp10Error refusal;
+    private boolean finishing;
+
     MultiFramePayload(ProducerLink link) {
         this.link = link;
         this.body = new BodyAssembler(link.connection(), this);
@@ -36,8 +44,27 @@ final class MultiFramePayload implements BodyAssembler.Listener {
 
     void begin() {
         body.begin(BodyAssembler.UNKNOWN_LENGTH);
+        refusal = null;
+        finishing = false;
         assembly = new TransferAssembler(
-                (bytes, at, length) -> body.append(Unpooled.wrappedBuffer(bytes), at, length), link::unwrapsBody);
+                (bytes, at, length) -> body.append(Unpooled.wrappedBuffer(bytes), at, length), sections -> {
+                    addressCheck = link.addressCheck(sections);
+                    return link.unwrapsBody(sections);
+                });
+    }
+
+    /** Discards the body and its remaining parts. Does nothing if all of them have arrived. */
+    void refuse(Amqp10Error error) {
+        if (!finishing) {
+            refusal = error;
+            body.abort();
+        }
+    }
+
+    /** Returns why the body of the latest delivery was discarded, or null. */
+    @Nullable
+    Amqp10Error refusal() {
+        return refusal;
     }
 
     void add(byte[] bytes, int at, int length) throws Amqp10Exception {
@@ -57,11 +84,20 @@ final class MultiFramePayload implements BodyAssembler.Listener {
             throw Amqp10Exception.link(AmqpError.RESOURCE_LIMIT_EXCEEDED,
                     "partially received messages exceed the limit of " + inbound.maxPartialBytes() + " bytes");
         }
+        if (addressCheck instanceof Runnable check && payload.length() > BodyStore.THRESHOLD_BYTES) {
+            addressCheck = null;
+            check.run();
+        }
     }
 
     /** Calls {@link ProducerLink#onPayloadReceived} once the body is stored. */
     void finish() {
-        body.finish();
+        finishing = true;
+        if (refusal == null) {
+            body.finish();
+        } else {
+            onComplete(new byte[0], StoredBody.NONE);
+        }
     }
 
     void abort() {
@@ -73,6 +109,7 @@ final class MultiFramePayload implements BodyAssembler.Listener {
         link.connection().inbound().addPartialBytes(-headBytes);
         headBytes = 0;
         assembly = null;
+        addressCheck = null;
     }
 
     @Override

@@ -303,6 +303,30 @@ sealed class ProducerLink extends TerminusLink permits PeerProducerLink {
         return false;
     }
 
+    /**
+     * Returns a task that discards the body of the partly received delivery if its address refuses it, so that it takes
+     * no space in the journal. Returns null unless the link is anonymous, because any other was checked at its attach.
+     */
+    final @Nullable Runnable addressCheck(Amqp10MessageParser sections) {
+        if (!(node instanceof AnonymousRelay relay)) {
+            return null;
+        }
+        PartialDelivery checked = partial;
+        String to = sections.to();
+        String subject = sections.subject();
+        DestinationKind kind = DestinationKind.ofAnnotation(sections.jmsDestination());
+        return () -> relay.resolve(to, kind, TerminusCallback.of(found -> {
+            if (partial == checked && connection().session().producers()
+                    .checkPublishAccess(found.exchange(), found.keyOf(subject)) instanceof BrokerError denied) {
+                requireNonNull(partialPayload).refuse(Amqp10Error.of(denied));
+            }
+        }, error -> {
+            if (partial == checked) {
+                requireNonNull(partialPayload).refuse(error);
+            }
+        }));
+    }
+
     /** Completes the partly received delivery. */
     final void onPayloadReceived(@Nullable TransferAssembler payload, byte[] bytes, StoredBody stored) {
         PartialDelivery assembled = requireNonNull(partial);
@@ -396,6 +420,10 @@ sealed class ProducerLink extends TerminusLink permits PeerProducerLink {
         if (format != PartialDelivery.AMQP_MESSAGE) {
             rejectUnpublished(received, transaction, AmqpError.NOT_IMPLEMENTED,
                     PartialDelivery.unsupportedFormat(format));
+            return;
+        }
+        if (payload != null && requireNonNull(partialPayload).refusal() instanceof Amqp10Error error) {
+            rejectUnpublished(received, transaction, error.condition(), error.description());
             return;
         }
         Amqp10MessageParser message = connection().parser();

@@ -66,17 +66,17 @@ public final class TransferAssembler {
             int end = headLength;
             head = Arrays.copyOf(all, scanned);
             headLength = scanned;
-            unwrapped = isUnwrapped(parser);
-            body = new BodySectionScanner(sink, unwrapped);
+            body = openBody(parser);
             body.scan(all, scanned, end - scanned);
         }
     }
 
-    private boolean isUnwrapped(Amqp10MessageParser parser) {
+    private BodySectionScanner openBody(Amqp10MessageParser parser) {
         try {
-            return unwraps.test(parser.read(head, 0, headLength));
+            unwrapped = unwraps.test(parser.read(head, 0, headLength));
+            return new BodySectionScanner(sink, unwrapped);
         } catch (MalformedMessageException e) {
-            return false; // read reports the error
+            return new BodySectionScanner((_, _, _) -> {}, false); // read reports the error
         } finally {
             parser.clear();
         }
