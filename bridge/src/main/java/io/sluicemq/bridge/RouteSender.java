@@ -14,6 +14,7 @@ import io.sluicemq.api.consumer.Delivery.Outcome;
 import io.sluicemq.api.message.MessageFilter;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.protocol.amqp10.message.Amqp10MessageEncoder;
+import io.sluicemq.protocol.amqp10.message.CommaSeparatedList;
 import io.sluicemq.protocol.amqp10.message.ForeignMessageCodec;
 import io.sluicemq.protocol.amqp10.message.StoredMessageCodec;
 import io.sluicemq.protocol.amqp10.peer.PeerSender;
@@ -74,7 +75,12 @@ final class RouteSender extends RouteLink implements PeerSender.Handler, BridgeC
     /** The peer's latest interests, until they are passed to the broker. */
     private @Nullable List<BridgeInterest> interests;
 
-    private @Nullable String heldTopics;
+    /** The encoded patterns of the peer's latest flow frame. */
+    private String topicsToHold = "";
+
+    /** The encoded patterns that the queue has applied; null while a change is in flight. */
+    private @Nullable String heldTopics = "";
+
     private boolean declared;
     private List<Settlement> settlements = new ArrayList<>(0);
     private @Nullable PeerSender link;
@@ -240,9 +246,9 @@ final class RouteSender extends RouteLink implements PeerSender.Handler, BridgeC
             fail(new ErrorCondition(AmqpError.INVALID_FIELD, "invalid flow frame: " + e.getMessage()));
             return;
         }
-        if (route.linkQueue() != null && !Objects.equals(heldTopics, properties.text(LinkProperties.HELD_TOPICS))) {
-            heldTopics = properties.text(LinkProperties.HELD_TOPICS);
-            consumer().holdTopics(properties.list(LinkProperties.HELD_TOPICS));
+        if (route.linkQueue() != null) {
+            topicsToHold = Objects.requireNonNullElse(properties.text(LinkProperties.HELD_TOPICS), "");
+            holdTopics();
         }
         peerMayReject = properties.flag(LinkProperties.MAY_REJECT);
         remoteReasons = remoteState == null ? List.of() : peer.attribute(properties.list(LinkProperties.REASONS));
@@ -255,6 +261,18 @@ final class RouteSender extends RouteLink implements PeerSender.Handler, BridgeC
             stop();
         } else if (stop != null) {
             fail(new ErrorCondition(LinkError.DETACH_FORCED, stop));
+        }
+    }
+
+    /** Passes on one change at a time, so that a peer cannot make tasks accumulate on the queue's loop. */
+    private void holdTopics() {
+        String next = topicsToHold;
+        if (heldTopics != null && !heldTopics.equals(next)) {
+            heldTopics = null;
+            consumer().holdTopics(CommaSeparatedList.split(next), request(done -> {
+                heldTopics = next;
+                holdTopics();
+            }));
         }
     }
 

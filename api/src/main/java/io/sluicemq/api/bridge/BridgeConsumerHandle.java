@@ -29,7 +29,7 @@ public interface BridgeConsumerHandle extends ConsumerHandle {
     void demand(boolean active);
 
     /** Leaves the messages of the topics that match these patterns in the link queue, and dispatches the others. */
-    void holdTopics(List<String> patterns);
+    void holdTopics(List<String> patterns, Callback<@Nullable Void> callback);
 
     /**
      * Cancels the consumer and waits until its settlements are durable. The result is true if nothing is in doubt, so

@@ -25,7 +25,7 @@ public interface InboundStream {
      * back the {@link #heldTopics}.
      *
      * @param maxInTransit the most messages that the sender has in transit
-     * @param onChanged runs when these topics may have changed, possibly during {@link #publish}
+     * @param onChanged runs when these topics may have changed, possibly during this call or {@link #publish}
      */
     default void isolateTopics(int maxInTransit, Runnable onChanged) {}
 

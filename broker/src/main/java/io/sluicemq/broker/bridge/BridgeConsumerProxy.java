@@ -78,8 +78,11 @@ final class BridgeConsumerProxy implements BridgeConsumerHandle, SessionBridgeOp
     }
 
     @Override
-    public void holdTopics(List<String> patterns) {
-        proxy.run(loop, () -> opened().holdTopics(patterns));
+    public void holdTopics(List<String> patterns, Callback<@Nullable Void> callback) {
+        request(callback, response -> {
+            opened().holdTopics(patterns);
+            response.done(queue.loop(), null);
+        });
     }
 
     @Override

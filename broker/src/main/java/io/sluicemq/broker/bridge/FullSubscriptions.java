@@ -2,17 +2,19 @@ package io.sluicemq.broker.bridge;
 
 import io.sluicemq.api.bridge.BridgeQueueSpec;
 import io.sluicemq.api.message.Message;
+import io.sluicemq.api.topology.AddressOperations;
 import io.sluicemq.base.LoopOwned;
-import io.sluicemq.base.WildcardPattern;
 import io.sluicemq.broker.capacity.CapacityAccount;
 import io.sluicemq.broker.routing.Binding;
+import io.sluicemq.broker.routing.TopicPatternSet;
+import io.sluicemq.broker.settings.AddressFullPolicy;
 import io.sluicemq.broker.vhost.VirtualHost;
+import java.util.HashSet;
 import java.util.LinkedHashMap;
-import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
-import java.util.Set;
 import java.util.stream.Collectors;
+import java.util.stream.Stream;
 
 /**
  * Keeps a topic link flowing while some subscriptions are full. The messages in transit overdraw them, and the sender
@@ -27,20 +29,48 @@ final class FullSubscriptions {
     /** The patterns of one account after which a further topic makes the sender hold back all. */
     private static final int MAX_TOPICS = 1024;
 
+    /** The most accounts, and patterns of each, that {@link #describe} names. */
+    private static final int MAX_DESCRIBED = 4;
+
+    /** The bindings of a full account, and their patterns plus the topics that have reached it in another way. */
+    private record Hold(List<Binding> bindings, TopicPatternSet topics) {}
+
+    private final BridgeSession session;
     private final VirtualHost host;
+    private final BridgeQueueSpec spec;
     private final long maxExcessMessages;
     private final Runnable onChanged;
     private final OverdrawnAccounts accounts;
-    private final Map<CapacityAccount, Set<String>> patterns = new LinkedHashMap<>();
+    private final TopologyRescan rescan;
+    private final Map<CapacityAccount, Hold> holds = new LinkedHashMap<>();
 
-    FullSubscriptions(BridgeSession session, String link, int maxInTransit, Runnable onChanged) {
+    FullSubscriptions(BridgeSession session, BridgeQueueSpec spec, int maxInTransit, Runnable onChanged) {
+        this.session = session;
         this.host = session.host();
+        this.spec = spec;
         this.maxExcessMessages = 2L * maxInTransit;
         this.onChanged = onChanged;
-        this.accounts = new OverdrawnAccounts(session.loop(), "link " + link, account -> {
-            patterns.remove(account);
+        this.accounts = new OverdrawnAccounts(session.loop(), "link " + spec.link(), account -> {
+            holds.remove(account);
             onChanged.run();
         });
+        this.rescan = new TopologyRescan(host, () -> {
+            host.home().loop.send(session.loop(), this::releaseUnbound);
+            return host.table().exchanges().stream().mapToInt(each -> 1 + each.bindingCount()).sum();
+        });
+        session.loop().send(host.home().loop, rescan::start);
+        holdExceeded();
+    }
+
+    /** Otherwise each reconnection would add its messages in transit to the excess, until the whole link blocks. */
+    private void holdExceeded() {
+        // A link queue is left out, because it may be the one that leads back to the sender.
+        Stream.concat(host.table().queues().stream().map(each -> each.queue().account()),
+                        host.multicastAccounts().stream())
+                .filter(account -> account.isExceeded() && account.limits().policy() != AddressFullPolicy.DROP
+                        && !account.name().startsWith(BridgeQueueSpec.PREFIX)
+                        && bindingsOf(account).stream().anyMatch(this::concernsPeer) && accounts.add(account))
+                .forEach(this::hold);
     }
 
     /** Otherwise the account's policy applies to the link, so that no sender can make the excess grow. */
@@ -53,40 +83,70 @@ final class FullSubscriptions {
 
     void onOverdrawn(CapacityAccount account, Message message) {
         if (accounts.add(account)) {
-            List<Binding> bindings = account.kind() == CapacityAccount.Kind.QUEUE
-                    ? List.copyOf(host.table().bindingsToQueue(account.name()))
-                    : List.of();
-            patterns.put(account, bindings.stream()
-                    .map(binding -> pattern(binding.source(), binding.routingKey()))
-                    .collect(Collectors.toCollection(LinkedHashSet::new)));
+            hold(account);
         }
-        if (patterns.get(account) instanceof Set<String> held) {
-            // The message may have come through a divert or another exchange.
-            String topic = pattern(message.exchange(), message.routingKey());
-            if (!held.contains(topic) && held.stream().noneMatch(each -> WildcardPattern.of(each).matches(topic))) {
-                held.add(held.size() < MAX_TOPICS ? topic : "#");
-            }
+        // The message may have come through a divert or another exchange.
+        String topic = BridgeQueueSpec.topicName(message.exchange(), message.routingKey());
+        if (holds.get(account) instanceof Hold hold && hold.topics.match(topic) == null) {
+            hold.topics.add(hold.topics.patterns().size() < MAX_TOPICS ? topic : "#");
             onChanged.run();
         }
     }
 
-    private static String pattern(String exchange, String key) {
-        String name = BridgeQueueSpec.topicName(exchange, key);
-        return name.isEmpty() ? "*" : name;
+    private void hold(CapacityAccount account) {
+        Hold hold = new Hold(bindingsOf(account), new TopicPatternSet());
+        if (hold.bindings.size() < MAX_TOPICS) {
+            hold.bindings.stream().filter(this::concernsPeer)
+                    .forEach(each -> hold.topics.add(BridgeQueueSpec.topicName(each.source(), each.routingKey())));
+        }
+        holds.put(account, hold);
+        onChanged.run();
+    }
+
+    /** A topic or an exchange counts as bound to itself. */
+    private List<Binding> bindingsOf(CapacityAccount account) {
+        String name = account.name();
+        return switch (account.kind()) {
+            case TOPIC -> List.of(Binding.toQueue(AddressOperations.TOPIC_EXCHANGE, name, name));
+            case EXCHANGE -> List.of(Binding.toQueue(name, name, name));
+            case QUEUE, VIRTUAL_HOST -> host.table().bindingsToQueue(name);
+        };
+    }
+
+    /** The peer learns only of the bindings that could be its interests. */
+    private boolean concernsPeer(Binding binding) {
+        boolean linked = BridgeBindings.isTopicExchange(binding.source())
+                ? BridgeBindings.narrow(spec, binding.routingKey()) != null
+                : spec.includes(binding.source(), "");
+        return linked && InterestWatch.mayKnow(
+                session.principal().permissionsIn(host.name(), ""), binding.source(), binding.routingKey());
+    }
+
+    /** A subscription that stays full must not hold back a topic that it no longer receives. */
+    private void releaseUnbound() {
+        for (CapacityAccount account : List.copyOf(holds.keySet())) {
+            if (holds.get(account) instanceof Hold hold
+                    && !new HashSet<>(bindingsOf(account)).containsAll(hold.bindings)) {
+                hold(account);
+            }
+        }
     }
 
     List<String> heldTopics() {
-        return patterns.values().stream().flatMap(Set::stream).distinct().toList();
+        return holds.values().stream().flatMap(hold -> hold.topics.patterns().stream()).distinct().toList();
     }
 
     String describe() {
-        return patterns.entrySet().stream()
-                .map(each -> "topics " + each.getValue() + " are blocked by "
-                        + OverdrawnAccounts.describe(each.getKey()))
+        return holds.entrySet().stream()
+                .filter(each -> !each.getValue().topics.patterns().isEmpty())
+                .limit(MAX_DESCRIBED)
+                .map(each -> "topics " + each.getValue().topics.patterns().stream().limit(MAX_DESCRIBED).toList()
+                        + " are blocked by " + OverdrawnAccounts.describe(each.getKey()))
                 .collect(Collectors.joining("; "));
     }
 
     void close() {
         accounts.close();
+        session.loop().send(host.home().loop, rescan::stop);
     }
 }

@@ -110,7 +110,7 @@ final class InterestWatch implements BridgeOperations.Watch, SessionBridgeOperat
     }
 
     /** The peer learns of a subscription only if its user has a permission for some of the messages. */
-    private static boolean mayKnow(VirtualHostPermissions granted, String exchange, String key) {
+    static boolean mayKnow(VirtualHostPermissions granted, String exchange, String key) {
         return Stream.of(Permission.WRITE, Permission.READ).anyMatch(permission -> granted.allows(permission, exchange)
                 || BridgeBindings.isTopicExchange(exchange) && granted.mayAllowSomeMatching(permission, key));
     }

@@ -146,7 +146,7 @@ final class StreamReceiver implements InboundStream, StreamMarkRegistry.Receiver
 
     @Override
     public void isolateTopics(int maxInTransit, Runnable onChanged) {
-        full = new FullSubscriptions(session, requireNonNull(topics).link(), maxInTransit, onChanged);
+        full = new FullSubscriptions(session, requireNonNull(topics), maxInTransit, onChanged);
     }
 
     @Override

@@ -127,9 +127,9 @@ public final class BridgeConsumer {
     /** See {@link io.sluicemq.api.bridge.BridgeConsumerHandle#holdTopics}. */
     public void holdTopics(List<String> patterns) {
         if (rule.held == null) {
-            rule.held = new HeldTopics(links.queue);
+            rule.held = new HeldTopics(links.queue, consumer);
         }
-        rule.held.replace(patterns, consumer.cursor());
+        rule.held.replace(patterns);
         links.dispatcher.reoffer(consumer);
     }
 

@@ -3,18 +3,16 @@ package io.sluicemq.broker.queue.bridge;
 import io.sluicemq.api.bridge.BridgeQueueSpec;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.base.LoopOwned;
-import io.sluicemq.base.WildcardPattern;
 import io.sluicemq.broker.queue.entry.ConsumerCursor;
+import io.sluicemq.broker.queue.entry.QueueConsumer;
 import io.sluicemq.broker.queue.entry.QueueEntry;
 import io.sluicemq.broker.queue.options.BridgeQueueFilter;
 import io.sluicemq.broker.queue.pending.QueueState;
+import io.sluicemq.broker.routing.TopicPatternSet;
 import java.util.Arrays;
 import java.util.HashMap;
-import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.Set;
-import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 
@@ -31,20 +29,27 @@ final class HeldTopics {
     /** With more positions than this, the scan starts again from the head of the queue. */
     private static final int MAX_POSITIONS = 4096;
 
+    /** If the peer sends a longer pattern, or more characters in all, every topic is held. */
+    private static final int MAX_PATTERN_CHARS = 1024;
+
+    private static final int MAX_CHARS = 64 << 10;
+
     private final QueueState queue;
+    private final QueueConsumer consumer;
     private final Map<String, long[]> firstHeld = new HashMap<>();
     private final long[] scanned;
-    private Set<String> patterns = Set.of();
-    private Map<String, WildcardPattern> wildcards = Map.of();
+    private TopicPatternSet held = new TopicPatternSet();
 
-    HeldTopics(QueueState queue) {
+    HeldTopics(QueueState queue, QueueConsumer consumer) {
         this.queue = queue;
+        this.consumer = consumer;
         this.scanned = new long[queue.ready.nextSequences().length];
+        consumer.cursor().lowerOnRewind(scanned);
     }
 
     /** Returns whether the message must stay in the queue, and if so records its position. */
     boolean holds(QueueEntry entry) {
-        if (patterns.isEmpty() || !(patternOf(entry.message) instanceof String pattern)) {
+        if (held.patterns().isEmpty() || !(patternOf(entry.message) instanceof String pattern)) {
             return false;
         }
         long[] first = firstHeld.computeIfAbsent(pattern, _ -> {
@@ -67,38 +72,36 @@ final class HeldTopics {
         String topic = linked.isEmpty()
                 ? BridgeQueueSpec.topicName(message.exchange(), message.routingKey())
                 : BridgeQueueSpec.topicName(linked.get(0), linked.get(1));
-        if (patterns.contains(topic)) {
-            return topic;
-        }
-        for (Map.Entry<String, WildcardPattern> each : wildcards.entrySet()) {
-            if (each.getValue().matches(topic)) {
-                return each.getKey();
-            }
-        }
-        return null;
+        String pattern = held.match(topic);
+        // The cost is known only afterwards, so the scan pays it before the next message.
+        consumer.linkRuleCost = held.work();
+        return pattern;
     }
 
-    void replace(List<String> next, ConsumerCursor cursor) {
+    void replace(List<String> next) {
+        ConsumerCursor cursor = consumer.cursor();
         Arrays.setAll(scanned, level -> Math.max(scanned[level], cursor.next(level)));
-        firstHeld.entrySet().removeIf(each -> !patterns.contains(each.getKey()) && catchUp(each.getValue(), cursor));
-        if (next.isEmpty() || firstHeld.size() > MAX_POSITIONS) {
+        firstHeld.entrySet().removeIf(each -> !isHeld(each.getKey()) && catchUp(each.getValue(), cursor));
+        if (firstHeld.size() > MAX_POSITIONS) {
             firstHeld.clear();
             Arrays.fill(scanned, 0);
         }
-        patterns = Set.copyOf(next);
-        wildcards = next.stream()
-                .filter(WildcardPattern::hasWildcardCharacter)
-                .collect(Collectors.toMap(text -> text, WildcardPattern::of, (one, _) -> one, LinkedHashMap::new));
+        boolean tooLong = next.stream().anyMatch(pattern -> pattern.length() > MAX_PATTERN_CHARS)
+                || next.stream().mapToLong(String::length).sum() > MAX_CHARS;
+        held = new TopicPatternSet();
+        (tooLong ? List.of("#") : next).forEach(held::add);
+        consumer.linkRuleCost = 0;
         long[] from = scanned.clone();
         firstHeld.forEach((pattern, first) -> {
-            if (!patterns.contains(pattern)) {
+            if (!isHeld(pattern)) {
                 Arrays.setAll(from, level -> Math.min(from[level], first[level]));
             }
         });
-        cursor.reset();
-        for (int level = 0; level < from.length; level++) {
-            cursor.advanceTo(level, from[level]);
-        }
+        cursor.moveTo(from);
+    }
+
+    private boolean isHeld(String pattern) {
+        return held.patterns().contains(pattern);
     }
 
     /** Advances the positions of a pattern that is not held; returns whether none of its messages is left behind. */

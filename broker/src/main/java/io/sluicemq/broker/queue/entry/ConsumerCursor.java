@@ -15,6 +15,9 @@ public final class ConsumerCursor {
     private static final int MAX_REQUEUED = 1024;
 
     private long[] positions = {};
+
+    /** See {@link #lowerOnRewind}. */
+    private long[] scannedBefore = positions;
     /** Sequence numbers requeued before the position, by level; elements may be null. */
     private final List<TreeSet<Long>> requeued = new ArrayList<>(0);
     /** The level for which it awaits a journal read; negative if none. */
@@ -77,7 +80,21 @@ public final class ConsumerCursor {
         return true;
     }
 
+    /** Lowers the caller's position of a level whenever a message before it must be examined again. */
+    public void lowerOnRewind(long[] scanned) {
+        scannedBefore = scanned;
+    }
+
+    /** Continues at these positions, none of which may be after a message that must still be examined. */
+    public void moveTo(long[] next) {
+        positions = next;
+        requeued.clear();
+    }
+
     public void onRequeued(int level, long sequence) {
+        if (level < scannedBefore.length) {
+            scannedBefore[level] = Math.min(scannedBefore[level], sequence);
+        }
         if (sequence >= position(level)) {
             return;
         }
@@ -97,7 +114,7 @@ public final class ConsumerCursor {
     }
 
     public void reset() {
-        positions = new long[0];
-        requeued.clear();
+        moveTo(new long[0]);
+        Arrays.fill(scannedBefore, 0);
     }
 }

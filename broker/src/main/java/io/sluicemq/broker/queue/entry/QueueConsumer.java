@@ -95,6 +95,9 @@ public final class QueueConsumer {
     /** Selects the messages that a link to another broker may take; null for any other consumer. */
     public @Nullable Predicate<QueueEntry> linkRule;
 
+    /** The matching work that {@link #linkRule} needed for the latest message. */
+    public long linkRuleCost;
+
     /** Whether its constraint or link rule has excluded a message. Until then it takes the head of the queue. */
     public boolean scans;
 
@@ -230,7 +233,7 @@ public final class QueueConsumer {
 
     /** Returns the work of {@link #matches}, including the constraint, which has no work limit. */
     public long matchCost(QueueEntry entry) {
-        return filterCost(entry) + (constraint == null ? 0 : constraint.cost(entry.message));
+        return filterCost(entry) + linkRuleCost + (constraint == null ? 0 : constraint.cost(entry.message));
     }
 
     /** Applies the constraint, and reports the first message that it excludes. */

@@ -350,6 +350,26 @@ class BridgedTopicsTest extends LinkedBrokers {
         b.awaitLink("(topic stocks.#)", BridgeState.FLOWING);
     }
 
+    /** The sender either does not announce that it holds back topics, or announces it and ignores the requests. */
+    @ParameterizedTest
+    @CsvSource({"sluicemq:holds-topics, 2", "sluicemq:held-topics, 12"})
+    void shouldBlockTheLinkOfASenderThatDoesNotHoldBackTopics(String hiddenProperty, int stored) throws Exception {
+        Node b = start("b", "address-settings: [{match: full, max-size-messages: 2, address-full-policy: block}]\n")
+                .declare("full");
+        b.channel.queueBind("full", TOPICS, "stocks.us");
+        int relay = closing(new PropertyHidingRelay(b.port(), hiddenProperty)).port();
+        Node a = start("a", entry("bridges", relay, "topics: ['stocks.#'], prefetch-size: 5"));
+        awaitRouted(a, TOPICS, "stocks.us", true);
+
+        for (int i = 0; i < 30; i++) {
+            a.channel.basicPublish(TOPICS, "stocks.us", MessageProperties.PERSISTENT_BASIC, Node.body(i));
+        }
+
+        b.awaitLink("(topic stocks.#)", BridgeState.NO_CREDIT, "the link is blocked", "'full'");
+        b.awaitReady("full", stored);
+        awaitNumbers(b.consume("full", 1, true), range(30).toArray(Integer[]::new));
+    }
+
     @ParameterizedTest
     @ValueSource(ints = {1, 10})
     void shouldReachEachBrokerOfARingOnceWithinTheHopLimit(int maxHops) throws Exception {
