@@ -34,6 +34,7 @@ import io.sluicemq.broker.vhost.VirtualHost;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
+import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
@@ -73,6 +74,9 @@ final class ReplicatedTopology implements SharedTopology, TopologyListener {
 
     /** The automatic deletions that wait for a shard, each with the test whether its resource still exists. */
     private final Map<DefinitionCommand, BooleanSupplier> postponed = new LinkedHashMap<>();
+
+    /** The auto-delete exchanges that are known to have had a binding on any shard. */
+    private final Set<String> boundExchanges = new LinkedHashSet<>();
 
     private final SnapshotRef<Boolean> caughtUp = new SnapshotRef<>(false);
     private final List<Runnable> awaitingCatchUp = new ArrayList<>();
@@ -157,8 +161,12 @@ final class ReplicatedTopology implements SharedTopology, TopologyListener {
     void onListChanged() {
         ShardList before = list;
         list = network.list();
-        if (list.isOwner() && before.shards().stream().anyMatch(each -> list.find(each.name()).isEmpty())) {
-            // The removed shard may have been the one that was to ask for a deletion.
+        // A removed shard may have been the one that was to ask for a deletion.
+        boolean removed = before.peers().stream().anyMatch(each -> list.find(each.name()).isEmpty());
+        if (removed && list.find(list.self()).isPresent()) {
+            boundExchanges.forEach(this::deleteIfUnbound); // on every shard, because the owner may have restarted
+        }
+        if (removed && list.isOwner()) {
             host.table().queues().stream().filter(QueueProxy::isShared)
                     .forEach(queue -> deleteWhenUnused(queue, queue.spec().durable() || !local.wasConsumed(queue)));
         }
@@ -510,6 +518,13 @@ final class ReplicatedTopology implements SharedTopology, TopologyListener {
     }
 
     @Override
+    public void onExchangeChanged(String name, boolean exists) {
+        if (!exists) {
+            boundExchanges.remove(name);
+        }
+    }
+
+    @Override
     public void onAddressDeclared(String name, Set<RoutingType> types) {
         if (!types.isEmpty()) {
             onDefined(DefinitionMapper.of(new AddressSpec(name, types)));
@@ -520,17 +535,19 @@ final class ReplicatedTopology implements SharedTopology, TopologyListener {
 
     @Override
     public void onBindingChanged(Binding binding, RoutingTable<QueueProxy> table, boolean exists) {
-        if (!exists) {
-            onUnbound(binding);
-        } else if (!DefinitionMapper.isLocal(table, binding.toSpec())) {
+        if (table.exchange(binding.source()) instanceof Exchange<QueueProxy> source && source.spec().autoDelete()) {
+            boundExchanges.add(binding.source());
+        }
+        if (!exists && !DefinitionMapper.isMirrored(binding)) {
+            deleteIfUnbound(binding.source());
+        } else if (exists && !DefinitionMapper.isLocal(table, binding.toSpec())) {
             onDefined(DefinitionMapper.of(Type.DECLARE, binding.toSpec()));
         }
     }
 
-    private void onUnbound(Binding binding) {
-        String name = binding.source();
+    private void deleteIfUnbound(String name) {
         if (host.table().exchange(name) instanceof Exchange<QueueProxy> source && source.spec().autoDelete()
-                && !DefinitionMapper.isMirrored(binding) && !DefinitionMapper.isUsed(source)) {
+                && !DefinitionMapper.isUsed(source)) {
             loop.atIterationEnd(() -> deleteAutomatically(
                     DefinitionCommand.of(Type.DELETE_EXCHANGE, name).with(DefinitionCommand.IF_UNUSED),
                     () -> host.table().exchange(name) instanceof Exchange<QueueProxy> now

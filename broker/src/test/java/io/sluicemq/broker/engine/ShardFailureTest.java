@@ -15,6 +15,7 @@ import io.sluicemq.api.session.BrokerSession;
 import io.sluicemq.api.topology.AddressSpec;
 import io.sluicemq.api.topology.RoutingType;
 import io.sluicemq.api.topology.TopologyOperations.BindingSpec;
+import io.sluicemq.api.topology.TopologyOperations.ExchangeSpec;
 import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
 import io.sluicemq.api.topology.TopologyOperations.QueueStatus;
 import io.sluicemq.broker.engine.TestBroker.RecordingCallback;
@@ -307,6 +308,43 @@ class ShardFailureTest {
 
         assertThat(depths()).startsWith(-1L, -1L);
         assertThat(host("a").table().queue("never consumed")).isNotNull();
+    }
+
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    void shouldDeleteAnAutoDeleteExchangeWhoseLastBindingWasOnARemovedShard(boolean ownerRestarts) {
+        TestClient client = client("b");
+        for (String name : List.of("abandoned", "in use", "never bound")) {
+            ExchangeSpec spec = new ExchangeSpec(name, "fanout", true, true, false, Map.of());
+            shards.<Void>ask(client, reply -> client.client.topology().declareExchange(spec, reply)).result();
+        }
+        bindExclusiveQueue("c", "abandoned");
+        bindExclusiveQueue("b", "abandoned").closes();
+        bindExclusiveQueue("b", "in use");
+        bindExclusiveQueue("a", "in use").closes();
+        shards.advanceMillis(1);
+        if (ownerRestarts) {
+            shards.crash("a");
+            shards.connect("a");
+        }
+        assertThat(host("a").table().exchange("abandoned")).isNotNull();
+
+        shards.remove("c");
+        shards.advanceMillis(3_000);
+
+        for (String shard : List.of("a", "b")) {
+            assertThat(host(shard).table().exchange("abandoned")).isNull();
+            assertThat(host(shard).table().exchange("in use")).isNotNull();
+            assertThat(host(shard).table().exchange("never bound")).isNotNull();
+        }
+    }
+
+    private TestClient bindExclusiveQueue(String shard, String exchange) {
+        TestClient client = client(shard);
+        QueueSpec queue = new QueueSpec(shard + " " + exchange, false, true, false, Map.of());
+        shards.<QueueStatus>ask(client, reply -> client.client.topology().declareBoundQueue(queue, exchange, "", reply))
+                .result();
+        return client;
     }
 
     @Test
