@@ -155,6 +155,7 @@ public final class AdmissionController {
                 continue; // its session closed while earlier requests were admitted
             }
             AdmissionRequest request = next.request();
+            request.refreshTargets();
             QueueProxy[] targets = request.targets();
             fanOut += targets.length - 1;
             // The request stays at the head until admitted, so re-entrant submissions queue behind it.

@@ -199,13 +199,20 @@ final class BindingAnnouncer implements TopologyListener {
                         RoutingArguments.of(Map.of(BindingFilter.SELECTOR, filter.text())));
     }
 
+    interface GateListener {
+        /** The peer blocks the account's producers, or no longer needs to. */
+        void onGateClosed();
+    }
+
     /** The announcements to one shard, for the lifetime of a data connection. */
     final class Peer {
 
         private final Consumer<byte[]> output;
-        /** In order: a binding's record under the binding, other records under themselves, and waiting responses. */
+        /** In order: a binding's record under the binding, other records under themselves, and what waits for them. */
         private final Map<Object, Object> unsent = new LinkedHashMap<>();
         private final List<Completion> unacknowledged = new ArrayList<>();
+        /** Unlike responses, these wait for the unacknowledged batch without a timeout. */
+        private final List<GateListener> closingGates = new ArrayList<>();
         private final Map<CapacityAccount, Long> gates = new LinkedHashMap<>();
         private long lastGate;
         private boolean flushScheduled;
@@ -237,11 +244,13 @@ final class BindingAnnouncer implements TopologyListener {
                 timeout.cancel();
             }
             stopWaiting();
+            unsent.values().removeIf(item -> item instanceof GateListener listener && closingGates.add(listener));
+            confirmGates();
             unsent.clear();
         }
 
         /** Makes the peer block, or refuse, the publishes that would count against an account of this shard. */
-        void block(CapacityAccount account, String reason) {
+        void block(CapacityAccount account, String reason, GateListener listener) {
             long id = ++lastGate;
             gates.put(account, id);
             AddressLimits limits = account.limits();
@@ -250,6 +259,7 @@ final class BindingAnnouncer implements TopologyListener {
                     TIMEOUT_NANOS, limits.blockTimeoutNanos()));
             add(id, gate);
             bindingsOf(account).distinct().forEach(each -> change(each, Long.toString(id), true));
+            add(new Object(), listener);
         }
 
         void unblock(CapacityAccount account) {
@@ -299,11 +309,14 @@ final class BindingAnnouncer implements TopologyListener {
                     batch.writeBytes(ByteBuffer.allocate(Integer.BYTES).putInt(bytes.length).array());
                     batch.writeBytes(bytes);
                     i++;
+                } else if (item instanceof GateListener listener) {
+                    closingGates.add(listener);
                 } else {
                     unacknowledged.add((Completion) item);
                 }
             }
             if (batch.size() == 0) {
+                confirmGates();
                 respond();
             } else {
                 timeout = loop.schedule(MAX_WAIT_NANOS, this::stopWaiting);
@@ -316,9 +329,15 @@ final class BindingAnnouncer implements TopologyListener {
                 timeout.cancel();
                 timeout = null;
                 late = false;
+                confirmGates();
                 respond();
                 flush();
             }
+        }
+
+        private void confirmGates() {
+            closingGates.forEach(GateListener::onGateClosed);
+            closingGates.clear();
         }
 
         /** No client waits for this peer until it answers again. */

@@ -18,6 +18,7 @@ import io.sluicemq.broker.eventloop.CrossLoopCallback;
 import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.journal.TopologyRecord;
 import io.sluicemq.broker.memory.Budget;
+import io.sluicemq.broker.queue.enqueue.BacklogLimit;
 import io.sluicemq.broker.queue.options.BridgeQueueFilter;
 import io.sluicemq.broker.queue.options.QueueOptions;
 import io.sluicemq.broker.routing.Binding;
@@ -48,6 +49,9 @@ import org.jspecify.annotations.Nullable;
  */
 @LoopOwned
 final class BindingMirror implements TopologyListener, BridgeQueueFilter.Rule {
+
+    /** Bounds the excess of a full queue on the peer, which receives these messages even after its gate has closed. */
+    private static final int MAX_BACKLOG_MIB = 8;
 
     private final BridgeSession session;
     private final VirtualHost host;
@@ -84,9 +88,20 @@ final class BindingMirror implements TopologyListener, BridgeQueueFilter.Rule {
         if (!(declare(spec.queue()) instanceof QueueProxy queue)) {
             return new BrokerError.Unavailable("a limit prevents the creation of queue '" + spec.queue() + "'");
         }
+        queue.run(loop, () -> limitBacklog(queue));
         ((BridgeQueueFilter) requireNonNull(queue.queue().options().filter())).update(this);
         wanted.values().forEach(bindings -> bindings.forEach(each -> change(each, true)));
         return null;
+    }
+
+    /** Runs on the loop of the link queue, which is also that of the gates. */
+    private BacklogLimit limitBacklog(QueueProxy link) {
+        return link.queue().limitBacklog(
+                MAX_BACKLOG_MIB << 20, "the backlog of " + MAX_BACKLOG_MIB + " MiB for the subscribers" + onPeer());
+    }
+
+    private String onPeer() {
+        return " on shard '" + spec.link().substring(BridgeConsumerSpec.SHARD_PREFIX.length()) + "'";
     }
 
     /** The queues are exclusive, so they end with the session. */
@@ -122,6 +137,9 @@ final class BindingMirror implements TopologyListener, BridgeQueueFilter.Rule {
             case TopologyRecord.Unbound unbound -> apply(unbound.binding(), false);
             case TopologyRecord.QueueDeclared gate -> closeGate(gateName("" + gate.id()), gate.arguments());
             case TopologyRecord.QueueDeleted gate -> {
+                if (host.table().queue(spec.queue()) instanceof QueueProxy link) {
+                    link.run(loop, () -> limitBacklog(link).apply());
+                }
                 if (host.table().queue(gateName("" + gate.id())) instanceof QueueProxy queue) {
                     queue.run(loop, queue.queue()::remove);
                 }
@@ -143,8 +161,7 @@ final class BindingMirror implements TopologyListener, BridgeQueueFilter.Rule {
                 AddressLimits.DEFAULT_RESUME_THRESHOLD_PERCENT, AddressLimits.NONE,
                 arguments.get(BindingAnnouncer.TIMEOUT_NANOS) instanceof Long nanos ? nanos : AddressLimits.NONE,
                 UncooperativeProducerAction.PAUSE);
-        String reason = arguments.get(BindingAnnouncer.REASON) + " on shard '"
-                + spec.link().substring(BridgeConsumerSpec.SHARD_PREFIX.length()) + "'";
+        String reason = arguments.get(BindingAnnouncer.REASON) + onPeer();
         if (declare(name) instanceof QueueProxy gate) {
             gate.run(loop, () -> {
                 if (!gate.queue().isRemoved()) {

@@ -36,7 +36,8 @@ import org.jspecify.annotations.Nullable;
  * of the peer's messages to the local queues only, because the peer has served the shared ones.
  *
  * <p>All topics share the link, so no message waits here. A message for a full account overdraws it, and the peer
- * blocks the account's producers until it has capacity again. Owned by the session's loop.
+ * blocks the account's producers until it has capacity again. Until the peer confirms that, such transfers stay
+ * unsettled, so that the limit of its link queue bounds the excess. Owned by the session's loop.
  */
 @LoopOwned
 final class ShardTopicLink implements InboundStream, SessionBridgeOperations.Resource {
@@ -53,6 +54,8 @@ final class ShardTopicLink implements InboundStream, SessionBridgeOperations.Res
     private final BindingMirror mirror;
     private final MessageRouter<QueueProxy> router = new MessageRouter<>();
     private final OverdrawnAccounts full;
+    private final List<Completion> unsettled = new ArrayList<>();
+    private int unconfirmedGates;
 
     ShardTopicLink(BridgeSession session, BindingAnnouncer bindings, BridgeQueueSpec spec, Consumer<byte[]> output,
             Runnable onRetained) {
@@ -134,6 +137,14 @@ final class ShardTopicLink implements InboundStream, SessionBridgeOperations.Res
         }
     }
 
+    private void onGateClosed() {
+        if (--unconfirmedGates == 0) {
+            List<Completion> transfers = List.copyOf(unsettled);
+            unsettled.clear();
+            transfers.forEach(transfer -> transfer.succeed(loop));
+        }
+    }
+
     @Override
     public void close() {
         full.close();
@@ -146,6 +157,7 @@ final class ShardTopicLink implements InboundStream, SessionBridgeOperations.Res
     private final class Publish extends Completion implements CapacityOverdraft {
 
         private final Completion transfer;
+        private boolean overdrew;
 
         Publish(Completion transfer) {
             super(session.loop());
@@ -154,16 +166,23 @@ final class ShardTopicLink implements InboundStream, SessionBridgeOperations.Res
 
         @Override
         public void onOverdrawn(CapacityAccount account) {
+            overdrew = true;
             if (full.add(account)) {
+                unconfirmedGates++;
                 String reason = OverdrawnAccounts.describe(account);
-                loop.send(home, () -> announcer.block(account, reason));
+                loop.send(home, () -> announcer.block(
+                        account, reason, () -> home.send(loop, ShardTopicLink.this::onGateClosed)));
             }
         }
 
         @Override
         protected void complete(@Nullable BrokerError error) {
             // One subscriber's length limit may have rejected it; sending it again would duplicate it elsewhere.
-            transfer.succeed(loop);
+            if (overdrew && unconfirmedGates > 0) {
+                unsettled.add(transfer);
+            } else {
+                transfer.succeed(loop);
+            }
         }
     }
 }

@@ -22,7 +22,7 @@ import org.jspecify.annotations.Nullable;
  * reserved before a message is admitted; releasing it wakes the producers blocked at the {@link BlockedProducerGate}.
  *
  * <p>Any event loop may reserve, release and read. Only the home loop changes limits and uses the gate. Invariant:
- * stored plus reserved usage never exceeds a limit, unless the limit was lowered or overdrawn.
+ * stored plus reserved usage never exceeds a limit, unless the limit is soft, or was lowered or overdrawn.
  */
 public final class CapacityAccount {
 
@@ -201,6 +201,11 @@ public final class CapacityAccount {
      */
     public void limits(AddressLimits next, AddressLimits nextBase, @Nullable String slowConsumer) {
         change(next, new BaseLimits(nextBase, slowConsumer));
+    }
+
+    /** Lets one request of any size exceed the byte limit. */
+    public void makeLimitSoft() {
+        usage.makeSoft();
     }
 
     /** The limits without temporary overrides. */

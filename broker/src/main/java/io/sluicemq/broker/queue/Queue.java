@@ -24,6 +24,7 @@ import io.sluicemq.broker.queue.bridge.QueueBridges;
 import io.sluicemq.broker.queue.bridge.SupplyTracker;
 import io.sluicemq.broker.queue.context.QueueDefinition;
 import io.sluicemq.broker.queue.context.QueueJournal;
+import io.sluicemq.broker.queue.enqueue.BacklogLimit;
 import io.sluicemq.broker.queue.enqueue.OverflowPolicyHandler;
 import io.sluicemq.broker.queue.entry.CommittedMessage;
 import io.sluicemq.broker.queue.entry.QueueConsumer;
@@ -240,6 +241,17 @@ public final class Queue {
     public @Nullable SlowConsumerSettings slowConsumerSettings() {
         parts.loop().assertCurrent();
         return parts.slowConsumers.settings();
+    }
+
+    /**
+     * Blocks the producers of a queue to which no settings apply while it holds more than {@code maxBytes}. Later
+     * calls return the same limit.
+     *
+     * @param reason a noun phrase that completes "blocked by"
+     */
+    public BacklogLimit limitBacklog(long maxBytes, String reason) {
+        parts.loop().assertCurrent();
+        return parts.overflow.limitBacklog(maxBytes, reason);
     }
 
     private void limitMemory(AddressLimits limits) {

@@ -26,6 +26,7 @@ import io.sluicemq.broker.journal.BrokerJournal;
 import io.sluicemq.broker.journal.StreamCompletion;
 import io.sluicemq.broker.journal.StreamSequence;
 import io.sluicemq.broker.memory.InputBudget;
+import io.sluicemq.broker.vhost.VirtualHost;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.HashSet;
@@ -43,6 +44,7 @@ final class PublishHandler {
     private static final boolean[] ONE_RESERVED = {true};
 
     private final LoopContext context;
+    private final VirtualHost host;
     private final AdmissionController admission;
     private final InputBudget.Account input;
     final DuplicateDetector duplicates;
@@ -55,6 +57,7 @@ final class PublishHandler {
     PublishHandler(SessionProducers session, LoopContext context, SpoolReader reader) {
         this.duplicates = new DuplicateDetector(context, session.host().name());
         this.context = context;
+        this.host = session.host();
         this.admission = session.admission();
         this.input = session.input();
         this.spool = new PublishSpool(session, context, this, reader);
@@ -402,6 +405,11 @@ final class PublishHandler {
         }
 
         @Override
+        protected QueueProxy[] currentTargets() {
+            return ShardGates.addTo(targets(), message(), host);
+        }
+
+        @Override
         protected @Nullable CapacityOverdraft overdraft() {
             return completion instanceof CapacityOverdraft overdraft ? overdraft : null;
         }
@@ -452,7 +460,7 @@ final class PublishHandler {
 
         @Override
         public void resubmit() {
-            publish(message(), route, exchange, completion, producer, false);
+            publish(message(), RoutingResult.of(currentTargets()), exchange, completion, producer, false);
             message().releaseBody();
             if (completion != null) {
                 completion.succeed(context.loop);

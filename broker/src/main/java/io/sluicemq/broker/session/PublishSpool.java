@@ -19,6 +19,7 @@ import io.sluicemq.broker.admission.PublishDeferrer;
 import io.sluicemq.broker.admission.RouteProbe;
 import io.sluicemq.broker.capacity.CapacityAccount;
 import io.sluicemq.broker.eventloop.LoopContext;
+import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.eventloop.RoutingResult;
 import io.sluicemq.broker.journal.BrokerJournal;
 import io.sluicemq.broker.journal.MalformedRecordException;
@@ -410,6 +411,7 @@ final class PublishSpool {
             Request request = deferred == null || admission.mustFollow(producer, to.route, to.address)
                     ? new Request(this, entry, to.route, to.exchange)
                     : new Request(this, entry, deferred, null);
+            request.refreshTargets();
             requests.add(request);
             submitted++;
             admission.submit(request, producer, deferred == null ? entry.sinceNanos : context.loop.nanoTime());
@@ -512,6 +514,12 @@ final class PublishSpool {
         @Override
         protected List<Message> routedMessages() {
             return List.of(entry.destination.address);
+        }
+
+        @Override
+        protected QueueProxy[] currentTargets() {
+            return ShardGates.addTo(
+                    targets(), Objects.requireNonNullElse(entry.message, entry.destination.address), session.host());
         }
 
         @Override

@@ -12,8 +12,10 @@ import io.sluicemq.api.bridge.BridgeState;
 import io.sluicemq.api.bridge.BridgeStatus;
 import io.sluicemq.clients.StompClient;
 import jakarta.jms.ConnectionFactory;
+import jakarta.jms.DeliveryMode;
 import jakarta.jms.JMSConsumer;
 import jakarta.jms.JMSContext;
+import jakarta.jms.JMSProducer;
 import jakarta.jms.TextMessage;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -23,6 +25,7 @@ import java.util.Collections;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.BlockingQueue;
+import java.util.concurrent.FutureTask;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
@@ -373,6 +376,34 @@ class ShardTopicsTest {
         channel.queueDelete("small");
 
         assertThat(producer.waitForConfirms(TIMEOUT.toMillis())).isTrue();
+    }
+
+    /** These producers reserve capacity as credit, also in the link queue once that has its limit. */
+    @ParameterizedTest
+    @ValueSource(strings = {"amqp", "core"})
+    void shouldBoundTheExcessOfAFullQueueForAProducerWithCredit(String protocol) throws Exception {
+        String name = "bounded-" + protocol;
+        Channel channel = shards.channel("b");
+        channel.queueDeclare(name, false, true, false, Map.of("x-qpid-capacity", 200_000));
+        channel.queueBind(name, "amq.topic", name);
+        ConnectionFactory factory = protocol.equals("amqp")
+                ? new JmsConnectionFactory(shards.url("a"))
+                : shards.closing(new ActiveMQConnectionFactory(
+                        "tcp://127.0.0.1:" + shards.port("a") + "?useTopologyForLoadBalancing=false"));
+        JMSContext context = shards.closing(factory.createContext("guest", "guest"));
+        JMSProducer producer = context.createProducer().setDeliveryMode(DeliveryMode.NON_PERSISTENT);
+        FutureTask<Void> sending = new FutureTask<>(() -> numbers(1000).forEach(
+                number -> producer.send(context.createTopic(name), (number + " ".repeat(32_000)).getBytes(UTF_8))),
+                null);
+        Thread.ofVirtual().start(sending);
+
+        eventually(() -> assertThat(shards.broker("a").addressStates().toString())
+                .contains("of queue '" + name + "' on shard 'b'"));
+        assertThat(channel.messageCount(name)).isLessThanOrEqualTo((200_000 + (8 << 20)) / 32_000 + 1);
+
+        Subscriber full = new Subscriber(channel, name, new LinkedBlockingQueue<>()).consume();
+        assertThat(full.take(1000)).map(String::strip).isEqualTo(numbers(1000));
+        sending.get(TIMEOUT.toSeconds(), TimeUnit.SECONDS);
     }
 
     @Test
