@@ -75,9 +75,9 @@ enum BenchmarkScenario {
     AMQP010_PERSISTENT_500("amqp010", true),
     CORE_500("core", false),
     CORE_PERSISTENT_500("core", true),
-    CORE_PACED_35000(
-            "Over core: 35,000 messages per second on a fixed schedule, up to 500 sends in flight, 1 KiB transient",
-            "--protocol core --rate 35000 --confirm 500 --prefetch 500 --ack-every 50"),
+    CORE_PACED_30000(
+            "Over core: 30,000 messages per second on a fixed schedule, up to 500 sends in flight, 1 KiB transient",
+            "--protocol core --rate 30000 --confirm 500 --prefetch 500 --ack-every 50"),
     OPENWIRE_500("openwire", false),
     OPENWIRE_PERSISTENT_500("openwire", true),
     STOMP_500("stomp", false),

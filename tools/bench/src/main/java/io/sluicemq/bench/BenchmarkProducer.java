@@ -26,6 +26,7 @@ final class BenchmarkProducer implements Runnable {
     private final Thread thread;
     private @Nullable Histogram interval;
     private long startNanos;
+    private long scheduled;
     private volatile boolean stopping;
 
     BenchmarkProducer(BenchmarkConfig plan, int index, LoadGeneratorClient client, FirstFailureRecorder failure)
@@ -57,7 +58,7 @@ final class BenchmarkProducer implements Runnable {
         try {
             int target = 0;
             for (long n = 0; !stopping; n++) {
-                long nanos = schedule == null ? 0 : awaitDue(schedule.dueNanos(n));
+                long nanos = schedule == null ? 0 : awaitNext(schedule);
                 if ((confirms != null && !confirms.awaitCapacity()) || stopping) {
                     break;
                 }
@@ -82,7 +83,13 @@ final class BenchmarkProducer implements Runnable {
         }
     }
 
-    private long awaitDue(long dueNanos) {
+    /** Skips what the warm-up left unsent, because a cold JVM's delay would count against the whole measurement. */
+    private long awaitNext(BenchmarkSendSchedule schedule) {
+        long firstMeasured = schedule.countWithin(plan.warmupSeconds());
+        if (scheduled < firstMeasured && System.nanoTime() - schedule.dueNanos(firstMeasured) >= 0) {
+            scheduled = firstMeasured;
+        }
+        long dueNanos = schedule.dueNanos(scheduled++);
         long remaining = dueNanos - System.nanoTime();
         while (remaining > 0 && !stopping) {
             LockSupport.parkNanos(this, remaining);

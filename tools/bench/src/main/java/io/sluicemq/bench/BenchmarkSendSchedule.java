@@ -16,4 +16,9 @@ record BenchmarkSendSchedule(long ratePerSecond, long startNanos, int producer, 
         long slot = n * producers + producer;
         return startNanos + slot / ratePerSecond * NANOS + slot % ratePerSecond * NANOS / ratePerSecond;
     }
+
+    /** Returns the number of this producer's messages that are due in the first {@code seconds} of the schedule. */
+    long countWithin(int seconds) {
+        return Math.ceilDiv(seconds * ratePerSecond - producer, producers);
+    }
 }

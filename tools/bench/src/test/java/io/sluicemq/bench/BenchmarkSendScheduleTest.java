@@ -36,6 +36,20 @@ class BenchmarkSendScheduleTest {
         assertThat(sent).containsOnly((int) rate);
     }
 
+    @Property
+    void shouldCountTheMessagesOfTheWarmUp(
+            @ForAll @LongRange(min = 1, max = 2000) long rate,
+            @ForAll @IntRange(max = 6) int producer,
+            @ForAll @IntRange(max = 3) int seconds) {
+        BenchmarkSendSchedule schedule = new BenchmarkSendSchedule(rate, 0, producer, 7);
+        long due = 0;
+        while (schedule.dueNanos(due) < seconds * SECOND) {
+            due++;
+        }
+
+        assertThat(schedule.countWithin(seconds)).isEqualTo(due);
+    }
+
     @Test
     void shouldInterleaveProducers() {
         TreeSet<Long> times = new TreeSet<>();
