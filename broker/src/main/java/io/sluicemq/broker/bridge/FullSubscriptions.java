@@ -66,7 +66,7 @@ final class FullSubscriptions {
     private void holdExceeded() {
         // A link queue is left out, because it may be the one that leads back to the sender.
         Stream.concat(host.table().queues().stream().map(each -> each.queue().account()),
-                        host.multicastAccounts().stream())
+                host.multicastAccounts().stream())
                 .filter(account -> account.isExceeded() && account.limits().policy() != AddressFullPolicy.DROP
                         && !account.name().startsWith(BridgeQueueSpec.PREFIX)
                         && bindingsOf(account).stream().anyMatch(this::concernsPeer) && accounts.add(account))
