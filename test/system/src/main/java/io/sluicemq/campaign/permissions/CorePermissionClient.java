@@ -132,10 +132,19 @@ final class CorePermissionClient extends PermissionClient {
     private void receive(String queue) throws ActiveMQException {
         try (ClientConsumer consumer = session.createConsumer(queue)) {
             for (int i = 0; i < BATCH && consumer.receiveImmediate() instanceof ClientMessage message; i++) {
-                round.received(user, queue, message.getBodyBuffer().readNullableSimpleString().toString(),
-                        message.getValidatedUserID());
+                round.received(user, queue, bodyOf(message), message.getValidatedUserID());
             }
         }
+    }
+
+    /** MQTT clients send bytes, and the others send text. */
+    private static String bodyOf(ClientMessage message) {
+        if (message.getType() == Message.TEXT_TYPE) {
+            return message.getBodyBuffer().readNullableSimpleString().toString();
+        }
+        byte[] bytes = new byte[message.getBodySize()];
+        message.getBodyBuffer().readBytes(bytes);
+        return new String(bytes, UTF_8);
     }
 
     @Override

@@ -1,6 +1,9 @@
 package io.sluicemq.campaign.permissions;
 
+import static java.nio.charset.StandardCharsets.UTF_8;
+
 import io.sluicemq.campaign.permissions.PermissionModel.Violation;
+import jakarta.jms.BytesMessage;
 import jakarta.jms.Connection;
 import jakarta.jms.ConnectionFactory;
 import jakarta.jms.Destination;
@@ -166,7 +169,11 @@ final class JmsPermissionClient extends PermissionClient {
 
     private void receive(MessageConsumer consumer, String source, int limit) throws JMSException {
         for (int i = 0; i < limit && consumer.receiveNoWait() instanceof Message message; i++) {
-            round.received(user, source, message.getBody(String.class), message.getStringProperty("JMSXUserID"));
+            // MQTT clients send bytes, and the others send text.
+            String body = message instanceof BytesMessage
+                    ? new String(message.getBody(byte[].class), UTF_8)
+                    : message.getBody(String.class);
+            round.received(user, source, body, message.getStringProperty("JMSXUserID"));
         }
     }
 
