@@ -39,6 +39,7 @@ class Amqp10MemoryTest {
 
     private static final int MIB = 1 << 20;
     private static final int PART = 60_000;
+    private static final int MAX_HEADER_BYTES = 64;
     private static final int SMALL_RECEIVE_BUFFER = 4096;
 
     @TempDir
@@ -108,6 +109,9 @@ class Amqp10MemoryTest {
             byte[] payload = frame.payload();
             if (arrived == 0) {
                 start = Amqp10TestFrames.join(start, payload);
+                if (start.length < 2 * MAX_HEADER_BYTES) {
+                    continue; // a frame may end anywhere, and the first one has only the sections before the body
+                }
                 int data = dataAt(start);
                 payload = Arrays.copyOfRange(start, data, start.length);
             }
@@ -124,7 +128,7 @@ class Amqp10MemoryTest {
 
     /** Returns the offset of the data, after the header section and the data section's prefix. */
     private static int dataAt(byte[] start) {
-        for (int at = 0; at < 64; at++) {
+        for (int at = 0; at < MAX_HEADER_BYTES; at++) {
             if (start[at] == 0 && start[at + 1] == 0x53 && start[at + 2] == 0x75) {
                 return at + 8;
             }
