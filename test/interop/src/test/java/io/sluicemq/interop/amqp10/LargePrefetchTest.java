@@ -87,13 +87,11 @@ class LargePrefetchTest {
                     sockets.add(subscribeAndStall(factory.clone(), queue, resume));
                     publishResult(channel);
                 }
-                // The broker must close the first connection itself, or the other messages cannot be read.
-                for (Socket socket : sockets.subList(1, sockets.size())) {
-                    socket.close();
-                }
 
+                // Each message must be readable while the consumers of the remaining queues are still stalled.
                 BlockingQueue<Integer> sizes = new LinkedBlockingQueue<>();
                 for (String queue : queues.reversed()) {
+                    sockets.removeLast().close();
                     channel.basicConsume(queue, (tag, delivery) -> sizes.add(delivery.getBody().length), tag -> {});
                     assertThat(sizes.take()).isEqualTo(bytes);
                 }

@@ -8,6 +8,7 @@ import io.sluicemq.interop.identity.TestDirectory;
 import io.sluicemq.interop.identity.TestIssuer;
 import io.sluicemq.interop.qpid.QpidClient;
 import jakarta.jms.Connection;
+import java.io.EOFException;
 import java.nio.file.Path;
 import java.time.Instant;
 import java.util.Date;
@@ -127,6 +128,9 @@ class ExternalLoginTest {
         connection.session();
 
         Exception error = connection.awaitError();
+        if (client == ContractClient.ACTIVEMQ_6 && error.getCause() instanceof EOFException) {
+            error = connection.awaitError(); // this client reports the reason and the closed socket in either order
+        }
 
         if (client != ContractClient.ARTEMIS) { // Core's disconnect packet has no reason
             assertThat(error).hasStackTraceContaining("the access token of user 'olga' expired at");
