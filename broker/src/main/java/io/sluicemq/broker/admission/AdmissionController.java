@@ -2,6 +2,7 @@ package io.sluicemq.broker.admission;
 
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.admin.Counter;
+import io.sluicemq.api.bridge.BridgeQueueSpec;
 import io.sluicemq.api.message.ConnectionIdentity;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.base.Histogram;
@@ -36,6 +37,9 @@ public final class AdmissionController {
 
     /** The enqueues, beyond one per request, after which the admission of blocked requests yields the loop. */
     private static final int MAX_FAN_OUT = 2048;
+
+    /** The enqueues that a request for another shard counts as, because each attempt routes it again. */
+    private static final int REROUTING_FAN_OUT = 128;
 
     final Loop loop;
     final LoopCounters counters;
@@ -157,7 +161,7 @@ public final class AdmissionController {
             AdmissionRequest request = next.request();
             request.refreshTargets();
             QueueProxy[] targets = request.targets();
-            fanOut += targets.length - 1;
+            fanOut += targets.length - 1 + (crossesShards(targets) ? REROUTING_FAN_OUT : 0);
             // The request stays at the head until admitted, so re-entrant submissions queue behind it.
             next.admitting(true);
             CapacityAccount full = tryAdmit(request, pool);
@@ -178,6 +182,10 @@ public final class AdmissionController {
         if (pool != null) {
             pool.close(loop);
         }
+    }
+
+    private static boolean crossesShards(QueueProxy[] targets) {
+        return Arrays.stream(targets).anyMatch(target -> BridgeQueueSpec.isForShard(target.queue().name()));
     }
 
     private void unblock(BlockedRequest blocked, ArrayDeque<BlockedRequest> ready) {

@@ -34,6 +34,7 @@ import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
+import java.util.function.UnaryOperator;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
@@ -82,13 +83,11 @@ final class BindingAnnouncer implements TopologyListener {
     }
 
     /** Returns the bindings that another shard needs for a local queue. Its name counts as one. */
-    private Stream<Binding> bindingsOf(QueueProxy queue) {
+    private Stream<Binding> bindingsOf(QueueProxy queue, UnaryOperator<Binding> announce) {
         RoutingTable<QueueProxy> table = host.table();
         return Stream.concat(
                 Stream.ofNullable(nameOf(queue)),
-                table.bindingsToQueue(queue.spec().name()).stream()
-                        .filter(each -> crosses(each, table))
-                        .map(each -> announced(each, table)));
+                table.bindingsToQueue(queue.spec().name()).stream().filter(each -> crosses(each, table)).map(announce));
     }
 
     /** Generated names need no announcement, because they name their shard. */
@@ -180,7 +179,7 @@ final class BindingAnnouncer implements TopologyListener {
         return switch (account.kind()) {
             case QUEUE -> Stream.ofNullable(host.table().queue(name))
                     .filter(BindingAnnouncer::isLocal)
-                    .flatMap(queue -> bindingsOf(queue).map(each -> withSelector(each, queue)));
+                    .flatMap(queue -> bindingsOf(queue, each -> withSelector(each, queue)));
             case TOPIC -> Stream.of(Binding.toQueue(AddressOperations.TOPIC_EXCHANGE, LINK_QUEUE, name));
             case EXCHANGE -> Stream.ofNullable(host.table().exchange(name))
                     .flatMap(exchange -> requireNonNull(exchange).bindings().stream())
@@ -191,12 +190,17 @@ final class BindingAnnouncer implements TopologyListener {
     }
 
     /** A full subscription does not block the messages that its selector rejects. */
-    private static Binding withSelector(Binding binding, QueueProxy queue) {
-        MessageFilter filter = queue.queue().options().filter();
-        return filter == null || !binding.arguments().isEmpty()
-                ? binding
-                : Binding.toQueue(binding.source(), LINK_QUEUE, binding.routingKey(),
-                        RoutingArguments.of(Map.of(BindingFilter.SELECTOR, filter.text())));
+    private Binding withSelector(Binding binding, QueueProxy queue) {
+        String selector = BindingFilter.selectorOf(binding.arguments().asMap());
+        if (selector.isEmpty() && queue.queue().options().filter() instanceof MessageFilter filter) {
+            selector = filter.text();
+        }
+        Map<String, @Nullable Object> arguments =
+                new LinkedHashMap<>(announced(binding, host.table()).arguments().asMap());
+        if (!selector.isEmpty() && !arguments.containsKey(Binding.STANDS_FOR)) {
+            arguments.put(BindingFilter.SELECTOR, selector);
+        }
+        return Binding.toQueue(binding.source(), LINK_QUEUE, binding.routingKey(), RoutingArguments.of(arguments));
     }
 
     interface GateListener {
@@ -227,7 +231,7 @@ final class BindingAnnouncer implements TopologyListener {
         void open() {
             if (peers.isEmpty()) {
                 host.topologyListeners().add(BindingAnnouncer.this);
-                localQueues().forEach(queue -> bindingsOf(queue)
+                localQueues().forEach(queue -> bindingsOf(queue, each -> announced(each, host.table()))
                         .forEach(each -> count(each, queue.spec().name(), host.table(), true)));
             }
             peers.add(this);

@@ -5,12 +5,14 @@ import io.sluicemq.api.message.Message;
 import io.sluicemq.broker.admission.RouteProbe;
 import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.eventloop.RoutingResult;
+import io.sluicemq.broker.routing.BindingFilter;
 import io.sluicemq.broker.routing.Exchange;
 import io.sluicemq.broker.routing.MatchingLimitException;
 import io.sluicemq.broker.routing.MessageRouter;
 import io.sluicemq.broker.routing.RoutingTable;
 import io.sluicemq.broker.vhost.VirtualHost;
 import java.util.Arrays;
+import java.util.List;
 import java.util.stream.Stream;
 
 /**
@@ -24,7 +26,7 @@ final class ShardGates {
     /**
      * Returns the targets with the missing gates, or the same array if there is none.
      *
-     * @param message a {@link RouteProbe} passes all selectors
+     * @param message a {@link RouteProbe} has no content, so it finds only the gates without a selector
      */
     static QueueProxy[] addTo(QueueProxy[] targets, Message message, VirtualHost host) {
         if (host.shards() == null
@@ -54,6 +56,12 @@ final class ShardGates {
         }
         RoutingResult route =
                 RoutingResult.of(router.targets(), queue -> BridgeQueueSpec.isForShard(queue.queue().name()));
-        return message.format() == RouteProbe.FORMAT ? route : route.forMessage(message, "");
+        if (message.format() != RouteProbe.FORMAT) {
+            return route.forMessage(message, "");
+        }
+        return RoutingResult.of(Arrays.stream(route.targets())
+                .filter(queue -> !(route.filters().get(queue) instanceof List<BindingFilter> filters)
+                        || filters.stream().anyMatch(filter -> filter.selector() == null))
+                .toArray(QueueProxy[]::new));
     }
 }

@@ -14,6 +14,9 @@ import org.jspecify.annotations.Nullable;
  * Blocks the producers of an internal queue at a fixed size. The account has that limit only from half the size until
  * the queue is found empty, because idle producers would otherwise reserve all of it as credit. The limit is soft, so
  * that it refuses no message or transaction as too large.
+ *
+ * <p>What the account still holds when the queue is empty, such as scheduled messages and prepared transactions, is
+ * not a backlog, because no consumer can free it. The limit is raised by that amount.
  */
 @LoopOwned
 public final class BacklogLimit {
@@ -27,6 +30,8 @@ public final class BacklogLimit {
     /** Null while the account has no limit. */
     private Loop.@Nullable Timer check;
 
+    private long heldBytes;
+
     BacklogLimit(QueueState queue, long maxBytes, String reason) {
         this.queue = queue;
         this.account = queue.account();
@@ -36,8 +41,11 @@ public final class BacklogLimit {
     }
 
     void onAdded() {
-        if (check == null && account.usedBytes() > maxBytes / 2) {
-            apply();
+        if (check == null) {
+            heldBytes = Math.min(heldBytes, account.usedBytes());
+            if (account.usedBytes() - heldBytes > maxBytes / 2) {
+                apply();
+            }
         }
     }
 
@@ -49,19 +57,24 @@ public final class BacklogLimit {
         if (!queue.isRemoved()) {
             AddressLimits limits = new AddressLimits(
                     AddressLimits.NONE, AddressLimits.NONE, AddressFullPolicy.PAGE,
-                    AddressLimits.DEFAULT_RESUME_THRESHOLD_PERCENT, maxBytes, AddressLimits.NONE,
+                    AddressLimits.DEFAULT_RESUME_THRESHOLD_PERCENT, maxBytes + heldBytes, AddressLimits.NONE,
                     UncooperativeProducerAction.PAUSE);
             account.limits(limits, AddressLimits.UNLIMITED, reason);
-            check = queue.loop().schedule(CHECK_NANOS, this::liftIfEmpty);
+            check = queue.loop().schedule(CHECK_NANOS, this::adjust);
         }
     }
 
-    private void liftIfEmpty() {
-        if (queue.isRemoved() || queue.ready.size() + queue.unacked.size() == 0 && !account.hasWaiters()) {
+    private void adjust() {
+        boolean empty = queue.ready.size() + queue.unacked.size() == 0;
+        long heldBefore = heldBytes;
+        heldBytes = empty ? account.usedBytes() : Math.min(heldBytes, account.usedBytes());
+        if (queue.isRemoved() || empty && !account.hasWaiters()) {
             check = null;
             account.limits(AddressLimits.UNLIMITED);
+        } else if (heldBytes != heldBefore) {
+            apply();
         } else {
-            check = queue.loop().schedule(CHECK_NANOS, this::liftIfEmpty);
+            check = queue.loop().schedule(CHECK_NANOS, this::adjust);
         }
     }
 }

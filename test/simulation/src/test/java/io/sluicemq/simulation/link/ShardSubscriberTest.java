@@ -16,6 +16,7 @@ import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
 import io.sluicemq.broker.capacity.CapacityAccount;
 import io.sluicemq.broker.engine.EngineInspector;
 import io.sluicemq.broker.queue.Queue;
+import io.sluicemq.broker.routing.BindingFilter;
 import io.sluicemq.broker.session.ServerSession;
 import io.sluicemq.broker.settings.AddressLimits;
 import io.sluicemq.simulation.SimulatedMessageFormat;
@@ -138,6 +139,49 @@ class ShardSubscriberTest {
     }
 
     @Test
+    void shouldNotCountScheduledMessagesAsABacklog() {
+        subscriber.subscribe("amq.topic", "news", Map.of());
+        subscriber.subscribe("amq.topic", "other", Map.of());
+        List<Long> other = subscriber.consume("other");
+
+        producer.delayMillis = TimeUnit.DAYS.toMillis(1);
+        publishAll("news");
+        producer.delayMillis = 0;
+        producer.publish("other", -1, BODY_BYTES);
+        shards.settle();
+        shards.settle();
+
+        assertThat(other).containsExactly(-1L);
+        assertThat(producer.confirmed).isEqualTo(MESSAGES + 1);
+    }
+
+    @Test
+    void shouldNotBlockAtAFullSubscriptionWhoseSelectorRejectsTheMessages() {
+        subscriber.subscribe("amq.topic", "news", Map.of());
+        subscriber.subscribe("amq.direct", "full", Map.of(AddressLimits.CAPACITY, CAPACITY_BYTES));
+        BindingSpec selective =
+                new BindingSpec("amq.topic", "full", false, "news", Map.of(BindingFilter.SELECTOR, "(1)"));
+        subscriber.loop.execute(() -> subscriber.session.topology().bind(selective, SimulatedSession.expect(_ -> {})));
+        shards.settle();
+        Client filler = new Client(shards.nodes.get(0));
+        shards.settle();
+        for (int i = 0; i < 2 * CAPACITY_BYTES / BODY_BYTES; i++) {
+            filler.publish("news", 1, BODY_BYTES);
+        }
+        shards.settle();
+        assertThat(subscriber.account("full").isExceeded()).isTrue();
+
+        // The backlog blocks these publishes, and those beyond the limit in memory move to the journal.
+        shards.linkStalled = true;
+        for (int i = 0; i < MESSAGES; i++) {
+            producer.publish("news", 0, BODY_BYTES);
+        }
+        shards.settle();
+
+        assertThat(producer.confirmed).isEqualTo(MESSAGES);
+    }
+
+    @Test
     void shouldDeleteAnAutoDeleteExchangeThatOnlyARemovedShardHasBound() {
         producer.loop.execute(() -> producer.session.topology().declareExchange(
                 new ExchangeSpec("short-lived", "fanout", false, true, false, Map.of()),
@@ -198,6 +242,7 @@ class ShardSubscriberTest {
         private final SimulatedNode node;
         private final Producer channel = new UnstoppableProducer();
         private long confirmed;
+        private long delayMillis;
 
         Client(SimulatedNode node) {
             super(node, node.pickLoop());
@@ -223,6 +268,7 @@ class ShardSubscriberTest {
             Message message = new Message(
                     SimulatedMessageFormat.FORMAT, "amq.topic", topic, List.of(), SimulatedMessageFormat.header(id, -1),
                     SimulatedMessageFormat.body(id, bodyBytes), false, 0, Message.NO_TTL, session);
+            message.delay(loop.currentTimeMillis(), delayMillis);
             loop.execute(() -> {
                 Completion confirm = completion(error -> {
                     assertThat(error).isNull();
