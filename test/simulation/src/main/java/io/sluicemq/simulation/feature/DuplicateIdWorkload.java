@@ -6,7 +6,9 @@ import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.message.DuplicateId;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.broker.settings.AddressRule;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 
 /**
  * Two clients resend recent messages to a queue that blocks, also in transactions and after crashes. The queue stores
@@ -16,6 +18,9 @@ final class DuplicateIdWorkload extends FeatureWorkload {
 
     /** Few enough that the smallest memory budget retains their IDs. */
     private static final int RECENT = 4;
+
+    /** The number of transactions that have sent each message, by its ID. */
+    private final Map<Long, Integer> transactions = new HashMap<>();
 
     DuplicateIdWorkload(FeatureSimulation simulation) {
         super(simulation, "duplicates");
@@ -41,9 +46,14 @@ final class DuplicateIdWorkload extends FeatureWorkload {
     private void send(FeatureClient client, TrackedMessage tracked) {
         Message message = tracked.toMessage().duplicateId(DuplicateId.of(Long.toString(tracked.id)));
         if (random.nextInt(4) > 0) {
-            publish(client, message, () -> onStored(tracked, FeatureEvent.DUPLICATES_CONFIRMED), client::onUnexpected);
+            publish(client, message, () -> onStored(tracked, FeatureEvent.DUPLICATES_CONFIRMED), error -> {
+                if (!mayShareFailure(error, tracked, 0)) {
+                    client.onUnexpected(error);
+                }
+            });
             return;
         }
+        transactions.merge(tracked.id, 1, Integer::sum);
         boolean duplicate = tracked.confirmed;
         commit(
                 client,
@@ -55,10 +65,15 @@ final class DuplicateIdWorkload extends FeatureWorkload {
                 error -> {
                     if (error instanceof BrokerError.InvalidArgument) {
                         onStored(tracked, FeatureEvent.DUPLICATE_COMMITS_REJECTED);
-                    } else {
+                    } else if (!mayShareFailure(error, tracked, 1)) {
                         client.onCommitFailed(error);
                     }
                 });
+    }
+
+    /** An alarm can abort a commit, and the duplicates that wait for its result then fail with it. */
+    private boolean mayShareFailure(BrokerError error, TrackedMessage tracked, int ownTransactions) {
+        return error instanceof BrokerError.Unavailable && transactions.getOrDefault(tracked.id, 0) > ownTransactions;
     }
 
     private void onStored(TrackedMessage message, FeatureEvent ifDuplicate) {
