@@ -18,7 +18,6 @@ import io.sluicemq.broker.eventloop.CrossLoopCallback;
 import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.journal.TopologyRecord;
 import io.sluicemq.broker.memory.Budget;
-import io.sluicemq.broker.queue.enqueue.BacklogLimit;
 import io.sluicemq.broker.queue.options.BridgeQueueFilter;
 import io.sluicemq.broker.queue.options.QueueOptions;
 import io.sluicemq.broker.routing.Binding;
@@ -88,16 +87,14 @@ final class BindingMirror implements TopologyListener, BridgeQueueFilter.Rule {
         if (!(declare(spec.queue()) instanceof QueueProxy queue)) {
             return new BrokerError.Unavailable("a limit prevents the creation of queue '" + spec.queue() + "'");
         }
-        queue.run(loop, () -> limitBacklog(queue));
+        queue.run(loop, () -> queue.queue().limitBacklog(MAX_BACKLOG_MIB << 20, backlogReason()));
         ((BridgeQueueFilter) requireNonNull(queue.queue().options().filter())).update(this);
         wanted.values().forEach(bindings -> bindings.forEach(each -> change(each, true)));
         return null;
     }
 
-    /** Runs on the loop of the link queue, which is also that of the gates. */
-    private BacklogLimit limitBacklog(QueueProxy link) {
-        return link.queue().limitBacklog(
-                MAX_BACKLOG_MIB << 20, "the backlog of " + MAX_BACKLOG_MIB + " MiB for the subscribers" + onPeer());
+    private String backlogReason() {
+        return "the backlog of " + MAX_BACKLOG_MIB + " MiB for the subscribers" + onPeer();
     }
 
     private String onPeer() {
@@ -138,7 +135,8 @@ final class BindingMirror implements TopologyListener, BridgeQueueFilter.Rule {
             case TopologyRecord.QueueDeclared gate -> closeGate(gateName("" + gate.id()), gate.arguments());
             case TopologyRecord.QueueDeleted gate -> {
                 if (host.table().queue(spec.queue()) instanceof QueueProxy link) {
-                    link.run(loop, () -> limitBacklog(link).apply());
+                    // The link queue and the gates share a loop, so this runs before the gate is removed.
+                    link.run(loop, () -> link.queue().limitBacklogNow(MAX_BACKLOG_MIB << 20, backlogReason()));
                 }
                 if (host.table().queue(gateName("" + gate.id())) instanceof QueueProxy queue) {
                     queue.run(loop, queue.queue()::remove);

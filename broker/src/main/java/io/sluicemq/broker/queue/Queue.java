@@ -24,7 +24,6 @@ import io.sluicemq.broker.queue.bridge.QueueBridges;
 import io.sluicemq.broker.queue.bridge.SupplyTracker;
 import io.sluicemq.broker.queue.context.QueueDefinition;
 import io.sluicemq.broker.queue.context.QueueJournal;
-import io.sluicemq.broker.queue.enqueue.BacklogLimit;
 import io.sluicemq.broker.queue.enqueue.OverflowPolicyHandler;
 import io.sluicemq.broker.queue.entry.CommittedMessage;
 import io.sluicemq.broker.queue.entry.QueueConsumer;
@@ -245,13 +244,19 @@ public final class Queue {
 
     /**
      * Blocks the producers of a queue to which no settings apply while it holds more than {@code maxBytes}. Later
-     * calls return the same limit.
+     * calls keep the first limit.
      *
      * @param reason a noun phrase that completes "blocked by"
      */
-    public BacklogLimit limitBacklog(long maxBytes, String reason) {
+    public void limitBacklog(long maxBytes, String reason) {
         parts.loop().assertCurrent();
-        return parts.overflow.limitBacklog(maxBytes, reason);
+        parts.overflow.limitBacklog(maxBytes, reason);
+    }
+
+    /** Like {@link #limitBacklog}, and prepares the limit for many blocked publishes that are admitted at once. */
+    public void limitBacklogNow(long maxBytes, String reason) {
+        parts.loop().assertCurrent();
+        parts.overflow.limitBacklog(maxBytes, reason).apply();
     }
 
     private void limitMemory(AddressLimits limits) {
