@@ -563,6 +563,9 @@ final class BridgedPeer implements PeerConnection.Handler, RunningEntry {
         drainTimeout.cancel();
         stopRoutes(() -> {
             released.run();
+            if (partitions != null) {
+                engine.shards().onReleased(entry.name());
+            }
             listener.onClosed(this, LinkProperties.printable(reason), refused);
             closed.complete(null);
         });

@@ -183,12 +183,17 @@ final class ShardLinks implements ShardNetwork.Listener {
     }
 
     void onClosed(PartitionRoutes connection) {
-        home.execute(() -> {
-            connections.remove(connection);
-            connections.stream()
-                    .filter(each -> each.shard().equals(connection.shard()))
-                    .forEach(each -> each.loop().execute(each::resolveInDoubt));
-        });
+        home.execute(() -> connections.remove(connection));
+    }
+
+    /**
+     * Lets a newer connection resolve the messages that a closed one has left in doubt. They are known only once its
+     * links are released, which a slow disk can delay until the newer connection has opened.
+     */
+    void onReleased(String shard) {
+        home.execute(() -> connections.stream()
+                .filter(each -> each.shard().equals(shard))
+                .forEach(each -> each.loop().execute(each::resolveInDoubt)));
     }
 
     /**

@@ -23,6 +23,12 @@ class BridgeSimulationTest {
         assertThat(totals.crashes() + totals.cuts()).isPositive();
     }
 
+    /** In this run, a stalled disk delays the release of a link until the shards have reconnected. */
+    @Test
+    void shouldResolveMessagesThatBecomeInDoubtAfterAShardHasReconnected() {
+        assertThat(BridgeSimulation.run(1_798_333_524_499L, 1000, true).forwarded()).isPositive();
+    }
+
     @ParameterizedTest
     @ValueSource(longs = {1, 2, 3})
     void shouldNeitherLoseDuplicateNorStrandMessagesAmongShards(long seed) {
