@@ -164,6 +164,21 @@ class MessageGroupTest {
     }
 
     @Test
+    void shouldDispatchNewMessagesThatArePagedBehindTheBacklogOfASlowGroup() {
+        JournaledTestBroker stored = JournaledTestBroker.fresh(1);
+        TestClient connected = stored.connect(0);
+        connected.declaresDurable("q", Map.of());
+        connected.does(() -> stored.queue("q").pageLimits(-1, 3));
+        TestConsumer slow = connected.consumes("q", 1);
+        TestConsumer idle = connected.consumes("q", 0);
+        for (String text : new String[] {"a1", "a2", "a3", "a4", "a5", "b1", "a6", "b2"}) {
+            connected.publishesConfirmed(grouped("q", text.substring(0, 1), text, true)).result();
+        }
+        assertThat(slow.texts()).containsExactly("a1");
+        assertThat(idle.texts()).containsExactly("b1", "b2");
+    }
+
+    @Test
     void shouldKeepTheGroupOfAPagedMessage() {
         JournaledTestBroker stored = JournaledTestBroker.fresh(1);
         stored.connect(0).declaresDurable("q", Map.of());

@@ -92,6 +92,9 @@ public final class Dispatcher {
         } else if (!gets.isEmpty()) {
             serveGets(); // the messages they waited for are gone
         }
+        if (scanner.pollAbandonedPageIn()) {
+            dispatchNew();
+        }
         drains.check();
     }
 
@@ -102,9 +105,10 @@ public final class Dispatcher {
 
     /** Dispatches a newly paged message, which only filtering consumers can take out of order. */
     public void dispatchNewPaged() {
-        // All consumers filter while a delayed group may occupy the resident messages.
-        if (queue.consumers.hasFiltering() || queue.groups.anyDelayed()) {
-            queue.consumers.offerFiltering(queue.groups.anyDelayed(), scanner.isReading());
+        // All consumers filter while a group that is delayed, or whose owner is slow, occupies the resident messages.
+        boolean grouped = queue.groups.anyReady() || queue.groups.anyDelayed();
+        if (grouped || queue.consumers.hasFiltering()) {
+            queue.consumers.offerFiltering(grouped, scanner.isReading());
             dispatch();
         }
     }
@@ -339,6 +343,9 @@ public final class Dispatcher {
     public void onReadCancelled() {
         serveGets();
         readAhead();
+        if (scanner.pollAbandonedPageIn()) {
+            dispatchNew();
+        }
         returnRetainedCredit();
         drains.check();
     }

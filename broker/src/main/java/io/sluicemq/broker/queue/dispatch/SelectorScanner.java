@@ -47,6 +47,8 @@ final class SelectorScanner {
     /** The batch being read or offered; null if none. */
     private @Nullable ScanBatch batch;
     private long reads;
+    /** Whether an unfiltered consumer has scanned past the groups of others and relies on the pager's read-ahead. */
+    private boolean awaitsPageIn;
 
     SelectorScanner(QueueState queue, QueuePager pager, Dispatcher dispatcher) {
         this.queue = queue;
@@ -174,7 +176,16 @@ final class SelectorScanner {
         if (consumer.filters() || !pager.readsAhead()) {
             consumer.cursor().readLevel = level;
             waiting.add(consumer);
+        } else {
+            awaitsPageIn = true;
         }
+    }
+
+    /** Returns true once if a consumer waits for a page-in that was cancelled, or that memory no longer allows. */
+    boolean pollAbandonedPageIn() {
+        boolean abandoned = awaitsPageIn && !pager.readsAhead();
+        awaitsPageIn &= !abandoned;
+        return abandoned;
     }
 
     private void stopWaiting(QueueConsumer consumer) {
