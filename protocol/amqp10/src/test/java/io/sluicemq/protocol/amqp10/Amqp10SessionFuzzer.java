@@ -138,7 +138,7 @@ public final class Amqp10SessionFuzzer {
         // Links of non-expiring subscriptions legitimately retain deliveries.
         long unsettled = Math.max(0, now.unsettledMessages() - now.get(Counter.SUSPENDED_DELIVERIES));
         long left = now.connections() + now.channels() + now.consumers() + unsettled + now.parkedMessages();
-        if (left > 0 || now.readyMessages() == 0 && now.messageBytes() > 0) {
+        if (left > 0 || now.readyMessages() + now.unsettledMessages() == 0 && now.messageBytes() > 0) {
             throw new AssertionError("leaked resources: " + now);
         }
     }
