@@ -359,7 +359,7 @@ public final class BrokerEngine implements BridgeBroker {
             return;
         }
         if (host.sharedTopology() instanceof SharedTopology shared) {
-            shared.whenCaughtUp(loop, () -> sessions[loop.index()].open(spec, host, callback));
+            shared.whenCaughtUp(loop, () -> sessions[loop.index()].open(spec, host, callback), callback::onFailure);
         } else {
             sessions[loop.index()].open(spec, host, callback);
         }

@@ -79,7 +79,11 @@ final class ReplicatedTopology implements SharedTopology, TopologyListener {
     private final Set<String> boundExchanges = new LinkedHashSet<>();
 
     private final SnapshotRef<Boolean> caughtUp = new SnapshotRef<>(false);
-    private final List<Runnable> awaitingCatchUp = new ArrayList<>();
+    private final List<Consumer<@Nullable BrokerError>> awaitingCatchUp = new ArrayList<>();
+
+    /** Whether the wait for the first catch-up of this shard's life has timed out. */
+    private boolean refusesClients;
+
     private ShardList list;
 
     ReplicatedTopology(VirtualHost host, ShardNetwork network) {
@@ -114,9 +118,16 @@ final class ReplicatedTopology implements SharedTopology, TopologyListener {
     }
 
     private void onCatchUpTimeout() {
-        if (!isCaughtUp() && follower.isFollowing()) {
+        if (isCaughtUp()) {
+            return;
+        }
+        if (!isOwner() && network.unavailable(network.list().owner()) == null) {
             loop.schedule(RETRY_NANOS, this::onCatchUpTimeout);
-        } else if (!isCaughtUp()) {
+        } else if (!isOwner() && host.deletionLog().mark() == 0) {
+            // Without the bindings of the others, it would confirm messages that reach none of their queues.
+            refusesClients = true;
+            answerWaitingClients();
+        } else {
             follower.recordIfAlone();
             onCaughtUp();
         }
@@ -128,20 +139,29 @@ final class ReplicatedTopology implements SharedTopology, TopologyListener {
 
     void onCaughtUp() {
         caughtUp.publish(true);
-        awaitingCatchUp.forEach(Runnable::run);
+        refusesClients = false;
+        answerWaitingClients();
+    }
+
+    private void answerWaitingClients() {
+        BrokerError refusal = refusesClients
+                ? new BrokerError.Unavailable("shard '" + list.self() + "' has not yet received the definitions of"
+                        + " virtual host '" + host.name() + "' from the owner, shard '" + list.owner() + "'")
+                : null;
+        awaitingCatchUp.forEach(client -> client.accept(refusal));
         awaitingCatchUp.clear();
     }
 
     @Override
-    public void whenCaughtUp(Loop here, Runnable task) {
+    public void whenCaughtUp(Loop here, Runnable task, Consumer<BrokerError> refused) {
         if (isCaughtUp()) {
             task.run();
             return;
         }
         here.send(loop, () -> {
-            awaitingCatchUp.add(() -> here.execute(task));
-            if (isCaughtUp()) {
-                onCaughtUp();
+            awaitingCatchUp.add(error -> here.execute(error == null ? task : () -> refused.accept(error)));
+            if (isCaughtUp() || refusesClients) {
+                answerWaitingClients();
             }
         });
     }
@@ -174,6 +194,9 @@ final class ReplicatedTopology implements SharedTopology, TopologyListener {
             owner.resign();
             follower.onOwnerLost();
             follower.sync();
+            if (refusesClients && list.isOwner()) {
+                onCaughtUp();
+            }
         }
     }
 

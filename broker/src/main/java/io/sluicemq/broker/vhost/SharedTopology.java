@@ -1,6 +1,7 @@
 package io.sluicemq.broker.vhost;
 
 import io.sluicemq.api.BrokerError;
+import io.sluicemq.api.BrokerError;
 import io.sluicemq.base.Loop;
 import io.sluicemq.broker.eventloop.CrossLoopCallback;
 import io.sluicemq.broker.eventloop.QueueProxy;
@@ -36,6 +37,10 @@ public interface SharedTopology extends TopologyChanges {
     /** Runs {@code task} when the connected shards have applied what this shard has published as their owner. */
     void whenReplicated(Runnable task);
 
-    /** Runs {@code task} on {@code here}, which may be any loop, when the host may serve clients after its start. */
-    void whenCaughtUp(Loop here, Runnable task);
+    /**
+     * Runs {@code task} on {@code here}, which may be any loop, when the host may serve clients after its start.
+     *
+     * @param refused runs instead if this shard has never received the owner's definitions and cannot reach it
+     */
+    void whenCaughtUp(Loop here, Runnable task, Consumer<BrokerError> refused);
 }

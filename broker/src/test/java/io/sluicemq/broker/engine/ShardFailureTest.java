@@ -227,12 +227,7 @@ class ShardFailureTest {
     void shouldHoldNewSessionsUntilTheCatchUpOrItsTimeout() {
         for (boolean reachesOwner : List.of(true, false)) {
             shards.crash("c");
-            JournaledTestBroker broker = shards.broker("c");
-            TestClient client = new TestClient(broker, broker.loops.get(1));
-            SessionSpec spec =
-                    new SessionSpec("/", UserPrincipal.named("guest", UserAccess.ALL), "test", "test", "", client);
-            RecordingCallback<BrokerSession> opened =
-                    shards.ask(client, reply -> broker.engine.connect(spec, client.loop, reply));
+            RecordingCallback<BrokerSession> opened = openSession("c");
             shards.advanceMillis(4_800);
             assertThat(opened.done).isFalse();
             if (reachesOwner) {
@@ -242,6 +237,42 @@ class ShardFailureTest {
             }
             opened.result();
         }
+    }
+
+    @Test
+    void shouldHoldNewSessionsWhileAConnectedOwnerIsSlowToStartTheCatchUp() {
+        shards.crash("c");
+        RecordingCallback<BrokerSession> opened = openSession("c");
+        shards.hung.add("a");
+        shards.connect("c");
+        shards.advanceMillis(8_000);
+        assertThat(opened.done).isFalse();
+
+        shards.hung.clear();
+        shards.advanceMillis(1_000);
+        opened.result();
+    }
+
+    @Test
+    void shouldRefuseSessionsOnANewShardUntilItHasTheDefinitions() {
+        shards.disconnect("c");
+        shards.start("c", JournaledTestBroker.fresh(2));
+        RecordingCallback<BrokerSession> held = openSession("c");
+        shards.advanceMillis(5_100);
+        assertThat(held.error).isEqualTo(new BrokerError.Unavailable(
+                "shard 'c' has not yet received the definitions of virtual host '/' from the owner, shard 'a'"));
+        assertThat(openSession("c").error).isEqualTo(held.error);
+
+        shards.connect("c");
+        openSession("c").result();
+    }
+
+    private RecordingCallback<BrokerSession> openSession(String shard) {
+        JournaledTestBroker broker = shards.broker(shard);
+        TestClient client = new TestClient(broker, broker.loops.get(1));
+        SessionSpec spec =
+                new SessionSpec("/", UserPrincipal.named("guest", UserAccess.ALL), "test", "test", "", client);
+        return shards.ask(client, reply -> broker.engine.connect(spec, client.loop, reply));
     }
 
     @Test

@@ -117,13 +117,16 @@ class ShardSettingsTest {
         shards.start("c"); // catches up from b
         shards.stop("b");
         shards.restart("c");
-        assertThat(canConnect("c", "ann", "secret", "sales")).isTrue();
+        assertThatThrownBy(() -> shards.channel("c", "ann", "secret", "sales"))
+                .as("c has the new virtual host and permission, but only the owner has its queues and bindings")
+                .hasStackTraceContaining("has not yet received the definitions of virtual host 'sales'");
         assertThat(canConnect("c", "ann", "secret", "/")).isFalse();
         assertThat(canConnect("c", "admin", "admin", "old")).isFalse();
 
         shards.broker("c").shardMembership().orElseThrow().forget("a");
         shards.reload("c");
         assertThat(canConnect("c", "admin", "admin", "sales")).as("the new owner's file has neither key").isTrue();
+        assertThat(canConnect("c", "ann", "secret", "sales")).isTrue();
     }
 
     @Test
