@@ -3,7 +3,6 @@ package io.sluicemq.broker.queue.dispatch;
 import io.sluicemq.broker.queue.entry.QueueConsumer;
 import java.util.ArrayList;
 import java.util.List;
-import org.jspecify.annotations.Nullable;
 
 /**
  * Pending consumer drain requests. Each is completed once, by the first {@link #check} that finds it drained;
@@ -12,7 +11,7 @@ import org.jspecify.annotations.Nullable;
 final class ConsumerDrainTracker {
 
     /** See {@link Dispatcher#isDrained}; {@code limitChanges} is the consumer's count when the drain began. */
-    private record DrainRequest(QueueConsumer consumer, int limitChanges, long pageInTarget, long @Nullable [] ends,
+    private record DrainRequest(QueueConsumer consumer, int limitChanges, long pageInTarget, long[] ends,
             Runnable callback) {}
 
     private final Dispatcher dispatcher;
@@ -22,7 +21,7 @@ final class ConsumerDrainTracker {
         this.dispatcher = dispatcher;
     }
 
-    void add(QueueConsumer consumer, long pageInTarget, long @Nullable [] ends, Runnable callback) {
+    void add(QueueConsumer consumer, long pageInTarget, long[] ends, Runnable callback) {
         requests.add(new DrainRequest(consumer, consumer.limitChanges(), pageInTarget, ends, callback));
     }
 

@@ -509,7 +509,7 @@ public final class Dispatcher {
     public void drain(QueueConsumer consumer, Runnable callback) {
         drains.add(
                 consumer, pager.loaded() + queue.ready.size() - queue.ready.resident(),
-                consumer.filters() ? queue.ready.nextSequences() : null, callback);
+                queue.ready.nextSequences(), callback);
         reoffer(consumer);
         drains.check();
     }
@@ -518,9 +518,9 @@ public final class Dispatcher {
      * Returns whether a draining consumer has received everything that is available to it.
      *
      * @param pageInTarget the page-in count that covers all messages present when the drain began
-     * @param ends for a filtering consumer, each level's next sequence number at that time; otherwise null
+     * @param ends each level's next sequence number at that time, which ends a scan
      */
-    boolean isDrained(QueueConsumer consumer, long pageInTarget, long @Nullable [] ends) {
+    boolean isDrained(QueueConsumer consumer, long pageInTarget, long[] ends) {
         if (queue.isRemoved()) {
             return true;
         }
@@ -536,7 +536,7 @@ public final class Dispatcher {
         }
         // With an open window it has already received every resident match.
         if (consumer.isScanPending() && consumer.isWindowOpen()) {
-            return !consumer.cursor().yielded && !pager.mayScan() || ends != null && consumer.cursor().hasReached(ends);
+            return !consumer.cursor().yielded && !pager.mayScan() || consumer.cursor().hasReached(ends);
         }
         return consumer.isWindowOpen()
                 && (!pager.isLoading() || pager.loaded() >= pageInTarget);
