@@ -13,6 +13,7 @@ import io.sluicemq.api.message.ConnectionIdentity;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.message.MessageFilter;
 import io.sluicemq.base.LoopOwned;
+import io.sluicemq.base.OneShotTimer;
 import io.sluicemq.broker.journal.BridgeRecord;
 import io.sluicemq.broker.journal.BridgeRecord.NumberedPosition;
 import io.sluicemq.broker.queue.bridge.HomeCommand.Kind;
@@ -30,6 +31,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.TreeMap;
+import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
@@ -44,6 +46,8 @@ import org.jspecify.annotations.Nullable;
 @LoopOwned
 final class LoanStream {
 
+    private static final long SOLICIT_NANOS = TimeUnit.SECONDS.toNanos(5);
+
     private final HomeQueue home;
     private final QueueState queue;
     private final Dispatcher dispatcher;
@@ -51,6 +55,7 @@ final class LoanStream {
     private final TreeMap<Long, QueueEntry> loans = new TreeMap<>();
     private final Map<Long, Proxy> proxies = new LinkedHashMap<>();
     private final HeldDeliveries output;
+    private final OneShotTimer solicitation;
     private List<NumberedPosition> unrecorded = new ArrayList<>(0);
     private @Nullable HomeSession session;
     private long probed;
@@ -61,6 +66,7 @@ final class LoanStream {
         this.queue = home.queue;
         this.dispatcher = home.links.dispatcher;
         this.shard = shard;
+        this.solicitation = new OneShotTimer(queue.loop());
         this.sinceMillis = queue.loop().currentTimeMillis();
         this.output = new HeldDeliveries(queue.loop(), task -> {
             record();
@@ -203,6 +209,8 @@ final class LoanStream {
     void solicit() {
         if (hasInDoubt() && home.channels.find(shard) instanceof ShardChannel channel) {
             new HomeSession(queue, channel, 0).send(HomeCommand.of(Kind.SOLICIT));
+            // A shard that has restarted ignores this until its catch-up has given it a non-durable queue again.
+            solicitation.start(SOLICIT_NANOS, this::solicit);
         }
     }
 
