@@ -351,6 +351,15 @@ public final class BrokerEngine implements BridgeBroker {
 
     @Override
     public void connect(SessionSpec spec, Loop loop, Callback<BrokerSession> callback) {
+        connect(spec, loop, true, callback);
+    }
+
+    @Override
+    public void connectForDeclarations(SessionSpec spec, Loop loop, Callback<BrokerSession> callback) {
+        connect(spec, loop, false, callback);
+    }
+
+    private void connect(SessionSpec spec, Loop loop, boolean needsDefinitions, Callback<BrokerSession> callback) {
         loop.assertCurrent();
         VirtualHost host = hosts.get(spec.virtualHost());
         if (host == null || host.isDeleted()) {
@@ -358,10 +367,11 @@ public final class BrokerEngine implements BridgeBroker {
                     new BrokerError.NotFound(BrokerError.Kind.VIRTUAL_HOST, spec.virtualHost(), spec.virtualHost()));
             return;
         }
+        Runnable open = () -> sessions[loop.index()].open(spec, host, callback);
         if (host.sharedTopology() instanceof SharedTopology shared) {
-            shared.whenCaughtUp(loop, () -> sessions[loop.index()].open(spec, host, callback), callback::onFailure);
+            shared.whenCaughtUp(loop, open, needsDefinitions ? callback::onFailure : _ -> open.run());
         } else {
-            sessions[loop.index()].open(spec, host, callback);
+            open.run();
         }
     }
 

@@ -65,6 +65,10 @@ final class DefinitionFollower {
         this.log = host.deletionLog();
     }
 
+    boolean isFollowing() {
+        return following;
+    }
+
     /** Asks the owner for a catch-up soon, if it is connected. */
     void sync() {
         sync(0);

@@ -57,6 +57,10 @@ final class ReplicatedTopology implements SharedTopology, TopologyListener {
     private static final int REQUEST_TIMEOUT_SECONDS = 10;
 
     private static final long CATCH_UP_TIMEOUT_NANOS = TimeUnit.SECONDS.toNanos(5);
+
+    /** A connected owner gets longer, but not forever: its full disk can postpone a catch-up indefinitely. */
+    private static final int MAX_CATCH_UP_TIMEOUTS = 6;
+
     private static final long RETRY_NANOS = TimeUnit.SECONDS.toNanos(2);
 
     private final VirtualHost host;
@@ -81,7 +85,7 @@ final class ReplicatedTopology implements SharedTopology, TopologyListener {
     private final SnapshotRef<Boolean> caughtUp = new SnapshotRef<>(false);
     private final List<Consumer<@Nullable BrokerError>> awaitingCatchUp = new ArrayList<>();
 
-    /** Whether the wait for the first catch-up of this shard's life has timed out. */
+    /** Whether the wait has timed out while this shard has no definitions, or is in the middle of a catch-up. */
     private boolean refusesClients;
 
     private ShardList list;
@@ -113,16 +117,20 @@ final class ReplicatedTopology implements SharedTopology, TopologyListener {
         if (isOwner() && (host.deletionLog().mark() == 0 || network.list().peers().isEmpty())) {
             onCaughtUp();
         } else {
-            loop.schedule(CATCH_UP_TIMEOUT_NANOS, this::onCatchUpTimeout);
+            loop.schedule(CATCH_UP_TIMEOUT_NANOS, () -> onCatchUpTimeout(1));
         }
     }
 
-    private void onCatchUpTimeout() {
+    private void onCatchUpTimeout(int timeouts) {
         if (isCaughtUp()) {
             return;
         }
-        if (!isOwner() && network.unavailable(network.list().owner()) == null) {
-            loop.schedule(RETRY_NANOS, this::onCatchUpTimeout);
+        if (!isOwner() && network.unavailable(network.list().owner()) == null && timeouts < MAX_CATCH_UP_TIMEOUTS) {
+            loop.schedule(CATCH_UP_TIMEOUT_NANOS, () -> onCatchUpTimeout(timeouts + 1));
+        } else if (follower.isFollowing()) {
+            refusesClients = true;
+            answerWaitingClients();
+            loop.schedule(CATCH_UP_TIMEOUT_NANOS, () -> onCatchUpTimeout(timeouts)); // the owner may fail meanwhile
         } else if (!isOwner() && host.deletionLog().mark() == 0) {
             // Without the bindings of the others, it would confirm messages that reach none of their queues.
             refusesClients = true;

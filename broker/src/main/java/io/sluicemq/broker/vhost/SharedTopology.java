@@ -1,7 +1,6 @@
 package io.sluicemq.broker.vhost;
 
 import io.sluicemq.api.BrokerError;
-import io.sluicemq.api.BrokerError;
 import io.sluicemq.base.Loop;
 import io.sluicemq.broker.eventloop.CrossLoopCallback;
 import io.sluicemq.broker.eventloop.QueueProxy;
@@ -40,7 +39,7 @@ public interface SharedTopology extends TopologyChanges {
     /**
      * Runs {@code task} on {@code here}, which may be any loop, when the host may serve clients after its start.
      *
-     * @param refused runs instead if this shard has never received the owner's definitions and cannot reach it
+     * @param refused runs instead if the wait has timed out, and this shard has no usable definitions
      */
     void whenCaughtUp(Loop here, Runnable task, Consumer<BrokerError> refused);
 }

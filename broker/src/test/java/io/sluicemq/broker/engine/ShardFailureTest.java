@@ -254,6 +254,30 @@ class ShardFailureTest {
     }
 
     @Test
+    void shouldServeWithTheStoredDefinitionsIfAConnectedOwnerNeverStartsTheCatchUp() {
+        shards.crash("c");
+        RecordingCallback<BrokerSession> opened = openSession("c");
+        shards.hung.add("a");
+        shards.connect("c");
+        shards.advanceMillis(29_000);
+        assertThat(opened.done).isFalse();
+        shards.advanceMillis(2_000);
+        opened.result();
+    }
+
+    @Test
+    void shouldLetABridgeDeclareItsQueuesOnANewShard() {
+        shards.disconnect("c");
+        shards.start("c", JournaledTestBroker.fresh(2));
+        JournaledTestBroker broker = shards.broker("c");
+        TestClient client = new TestClient(broker, broker.loops.get(1));
+        RecordingCallback<BrokerSession> opened =
+                shards.ask(client, reply -> broker.engine.connectForDeclarations(specOf(client), client.loop, reply));
+        shards.advanceMillis(5_100);
+        opened.result();
+    }
+
+    @Test
     void shouldRefuseSessionsOnANewShardUntilItHasTheDefinitions() {
         shards.disconnect("c");
         shards.start("c", JournaledTestBroker.fresh(2));
@@ -270,9 +294,11 @@ class ShardFailureTest {
     private RecordingCallback<BrokerSession> openSession(String shard) {
         JournaledTestBroker broker = shards.broker(shard);
         TestClient client = new TestClient(broker, broker.loops.get(1));
-        SessionSpec spec =
-                new SessionSpec("/", UserPrincipal.named("guest", UserAccess.ALL), "test", "test", "", client);
-        return shards.ask(client, reply -> broker.engine.connect(spec, client.loop, reply));
+        return shards.ask(client, reply -> broker.engine.connect(specOf(client), client.loop, reply));
+    }
+
+    private static SessionSpec specOf(TestClient client) {
+        return new SessionSpec("/", UserPrincipal.named("guest", UserAccess.ALL), "test", "test", "", client);
     }
 
     @Test
