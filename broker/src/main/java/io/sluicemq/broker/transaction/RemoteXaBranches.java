@@ -56,6 +56,10 @@ public final class RemoteXaBranches {
         });
     }
 
+    boolean isSelfDraining() {
+        return network.list().isDraining(network.list().self());
+    }
+
     /** Reports the result of the shard that knows the branch, on any thread. */
     void complete(Request request, XaId xid, String user, XaResult unknown, Consumer<XaResult> reply) {
         ask(request, xid.toString(), user, results -> {

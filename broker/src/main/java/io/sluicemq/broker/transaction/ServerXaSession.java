@@ -222,11 +222,15 @@ public final class ServerXaSession implements XaSession {
 
     private void complete(Request request, XaId xid, Consumer<XaResult> callback) {
         registry.complete(request, xid, user, result -> {
-            if (result.code() == XaResult.Code.XAER_NOTA
-                    && xid.isValid()
-                    && registry.remote() instanceof RemoteXaBranches remote) {
+            if (!xid.isValid() || !(registry.remote() instanceof RemoteXaBranches remote)) {
+                reply(callback).accept(result);
+            } else if (result.code() == XaResult.Code.XAER_NOTA) {
                 remote.complete(request, xid, user, result, reply(callback));
             } else {
+                if (request == Request.ROLLBACK) {
+                    // A client that has replayed the branch here has left the original on its previous shard.
+                    remote.complete(request, xid, user, result, _ -> {});
+                }
                 reply(callback).accept(result);
             }
         });

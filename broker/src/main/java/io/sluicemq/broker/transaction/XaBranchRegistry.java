@@ -84,6 +84,10 @@ public final class XaBranchRegistry implements MemoryHolderTracker.Source {
         return remote.get();
     }
 
+    boolean isDraining() {
+        return remote() instanceof RemoteXaBranches shards && shards.isSelfDraining();
+    }
+
     /** Runs a task on the home loop. Thread-safe. */
     void execute(Runnable task) {
         home.loop.execute(task);

@@ -236,11 +236,51 @@ class ShardClientsTest {
         assertThat(List.of(count("b", queue), count("c", queue))).containsExactly(1, 1);
     }
 
+    @Test
+    void shouldRollBackTheOriginalOfABranchThatWasRepeatedOnAnotherShard() throws Exception {
+        String queue = declare();
+        work(xaSession("b"), JmsLibrary.CORE, queue, xid("repeated"));
+        XASession replay = xaSession("c");
+        work(replay, JmsLibrary.CORE, queue, xid("repeated"));
+        assertThat(branchesOfAllShards()).isEqualTo(2);
+
+        replay.getXAResource().rollback(xid("repeated"));
+
+        eventually(() -> assertThat(branchesOfAllShards()).isZero());
+    }
+
+    @Test
+    void shouldRollBackOnlyTheUnpreparedBranchesOfTheClientsThatADrainCloses() throws Exception {
+        String queue = declare();
+        XASession session = xaSession("b");
+        prepare(session, JmsLibrary.CORE, queue, xid("prepared"));
+        work(session, JmsLibrary.CORE, queue, xid("ended"));
+        assertThat(branchesOfAllShards()).isEqualTo(2);
+
+        AdminSocketClient.request(
+                shards.data("a"), "POST", "/api/shards/b/drain", JsonNodeFactory.instance.objectNode());
+
+        eventually(() -> assertThat(branchesOfAllShards()).isOne());
+        xaSession("c").getXAResource().commit(xid("prepared"), false);
+    }
+
+    private XASession xaSession(String shard) throws Exception {
+        return shards.closing(JmsLibrary.CORE.connectXa(shards.port(shard), false)).createXASession();
+    }
+
+    private int branchesOfAllShards() throws Exception {
+        return AdminSocketClient.request(shards.data("a"), "GET", "/api/xa", null).json().size();
+    }
+
     private static void prepare(XASession session, JmsLibrary library, String queue, Xid branch) throws Exception {
+        work(session, library, queue, branch);
+        session.getXAResource().prepare(branch);
+    }
+
+    private static void work(XASession session, JmsLibrary library, String queue, Xid branch) throws Exception {
         session.getXAResource().start(branch, XAResource.TMNOFLAGS);
         session.createProducer(library.queue(session, queue)).send(session.createTextMessage("work"));
         session.getXAResource().end(branch, XAResource.TMSUCCESS);
-        session.getXAResource().prepare(branch);
     }
 
     private static Xid xid(String name) {
