@@ -4,9 +4,11 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.fail;
 
 import java.util.SplittableRandom;
+import java.util.concurrent.TimeUnit;
 import java.util.stream.LongStream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
@@ -59,6 +61,7 @@ class SimulationTest {
 
     @Test
     @Tag("extended")
+    @Timeout(value = 1, unit = TimeUnit.HOURS) // the number of seeds grows with test.effort
     void shouldPassFurtherSeeds() {
         SimulationSeeds.from(101, 60).forEach(seed -> run(seed, false));
         shouldRespectLimitsAndLoseNoWakeUp(1101);
