@@ -58,7 +58,7 @@ final class ReplicatedTopology implements SharedTopology, TopologyListener {
 
     private static final long CATCH_UP_TIMEOUT_NANOS = TimeUnit.SECONDS.toNanos(5);
 
-    /** A connected owner gets longer, but not forever: its full disk can postpone a catch-up indefinitely. */
+    /** A connected shard gets longer, but not forever: its full disk can postpone a catch-up indefinitely. */
     private static final int MAX_CATCH_UP_TIMEOUTS = 6;
 
     private static final long RETRY_NANOS = TimeUnit.SECONDS.toNanos(2);
@@ -125,7 +125,7 @@ final class ReplicatedTopology implements SharedTopology, TopologyListener {
         if (isCaughtUp()) {
             return;
         }
-        if (!isOwner() && network.unavailable(network.list().owner()) == null && timeouts < MAX_CATCH_UP_TIMEOUTS) {
+        if (canCatchUp() && timeouts < MAX_CATCH_UP_TIMEOUTS) {
             loop.schedule(CATCH_UP_TIMEOUT_NANOS, () -> onCatchUpTimeout(timeouts + 1));
         } else if (follower.isFollowing()) {
             refusesClients = true;
@@ -139,6 +139,13 @@ final class ReplicatedTopology implements SharedTopology, TopologyListener {
             follower.recordIfAlone();
             onCaughtUp();
         }
+    }
+
+    /** A follower catches up from the owner, and the owner from any other shard. */
+    private boolean canCatchUp() {
+        return isOwner()
+                ? network.list().peers().stream().anyMatch(peer -> network.unavailable(peer.name()) == null)
+                : network.unavailable(network.list().owner()) == null;
     }
 
     boolean isCaughtUp() {
@@ -203,7 +210,9 @@ final class ReplicatedTopology implements SharedTopology, TopologyListener {
             follower.onOwnerLost();
             follower.sync();
             if (refusesClients && list.isOwner()) {
-                onCaughtUp();
+                // The other shards have the bindings that this one lacks, so it waits like a restarted owner.
+                refusesClients = false;
+                loop.schedule(CATCH_UP_TIMEOUT_NANOS, () -> onCatchUpTimeout(1));
             }
         }
     }

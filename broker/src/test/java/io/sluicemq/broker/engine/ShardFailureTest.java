@@ -291,6 +291,33 @@ class ShardFailureTest {
         openSession("c").result();
     }
 
+    @ParameterizedTest
+    @ValueSource(booleans = {true, false})
+    void shouldHoldSessionsOnANewShardThatReplacesTheOwner(boolean reachesAnotherShard) {
+        declare("a", ORDERS).result();
+        bind("a").result();
+        shards.disconnect("c");
+        shards.start("c", JournaledTestBroker.fresh(2));
+        shards.advanceMillis(5_100);
+        shards.disconnect("a");
+        shards.changeOwner("c");
+        RecordingCallback<BrokerSession> opened = openSession("c");
+        shards.advanceMillis(4_000);
+        assertThat(opened.done).isFalse();
+
+        if (reachesAnotherShard) {
+            shards.hung.add("b");
+            shards.connect("c");
+            shards.advanceMillis(8_000);
+            assertThat(opened.done).isFalse();
+            shards.hung.clear();
+        }
+        shards.advanceMillis(1_100);
+
+        opened.result();
+        assertThat(host("c").table().hasBinding("amq.direct", "orders", "key")).isEqualTo(reachesAnotherShard);
+    }
+
     private RecordingCallback<BrokerSession> openSession(String shard) {
         JournaledTestBroker broker = shards.broker(shard);
         TestClient client = new TestClient(broker, broker.loops.get(1));

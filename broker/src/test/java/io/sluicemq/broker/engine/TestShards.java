@@ -17,7 +17,7 @@ import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
 
-/** The shards a, b and c on virtual clocks, with control connections but no data connections. The owner is a. */
+/** The shards a, b and c on virtual clocks, with control connections but no data connections. The first owner is a. */
 final class TestShards {
 
     static final List<String> NAMES = List.of("a", "b", "c");
@@ -28,6 +28,7 @@ final class TestShards {
     private final Map<String, Node> nodes = new TreeMap<>();
     private final Set<String> online = new HashSet<>();
     private final List<String> members = new ArrayList<>(NAMES);
+    private String owner = "a";
 
     /** Starts a shard that is not connected. */
     void start(String name, JournaledTestBroker broker) {
@@ -72,6 +73,12 @@ final class TestShards {
         disconnect(name);
         members.remove(name);
         online.stream().map(nodes::get).forEach(node -> node.tell(listener -> listener.onListChanged(node.list())));
+        settle();
+    }
+
+    void changeOwner(String name) {
+        owner = name;
+        nodes.values().forEach(node -> node.tell(listener -> listener.onListChanged(node.list())));
         settle();
     }
 
@@ -124,7 +131,7 @@ final class TestShards {
         @Override
         public ShardList list() {
             return new ShardList(
-                    name, "a", members.stream().map(each -> new ShardList.Shard(each, List.of(), false)).toList());
+                    name, owner, members.stream().map(each -> new ShardList.Shard(each, List.of(), false)).toList());
         }
 
         @Override
