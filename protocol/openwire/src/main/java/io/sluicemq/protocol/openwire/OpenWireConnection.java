@@ -171,9 +171,7 @@ final class OpenWireConnection extends ProtocolConnection {
 
     @Override
     protected void closeForced(String reason) {
-        if (handshake.isFaultTolerant()) { // the application must not notice
-            handshake.announceShards(false);
-        } else {
+        if (!handshake.isFaultTolerant()) { // with failover, the application must not notice
             notifyListener(OpenWireError.general(reason));
         }
         close();

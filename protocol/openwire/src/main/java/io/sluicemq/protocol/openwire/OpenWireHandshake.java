@@ -193,7 +193,7 @@ final class OpenWireHandshake {
     /** Only a new connection is asked to move, because a client that moves repeats its unconfirmed sends. */
     private void spread(CommandEnvelope request, FailoverRegistry.Key key) {
         if (!shards.isEmpty() && !connection.isClosing()) {
-            unsubscribe = shards.subscribe(() -> connection.loop().execute(() -> announceShards(false)));
+            unsubscribe = shards.subscribe(() -> connection.loop().execute(this::announceChange));
         }
         boolean first = !reconnected && !resumed;
         if (announceShards(first) && first) {
@@ -209,7 +209,7 @@ final class OpenWireHandshake {
      * Sends one address of each shard, and returns whether there is a choice. An update replaces the previous one, so it
      * includes the shards that seem to be down: this shard may be the one that is stopping or cut off.
      */
-    boolean announceShards(boolean rebalance) {
+    private boolean announceShards(boolean rebalance) {
         List<String> urls = shards.entries(connection.transport().entryPoint().tls()).stream()
                 .filter(shard -> rebalance ? shard.available() : !shard.draining())
                 .flatMap(shard -> shard.urls().stream().limit(1))
@@ -219,6 +219,16 @@ final class OpenWireHandshake {
             connection.send(OpenWireFrames.connectionControl(String.join(",", urls), rebalance && urls.size() > 1));
         }
         return urls.size() > 1;
+    }
+
+    /**
+     * A draining shard is about to close the connection. A new list wakes the client's reconnect thread, which can then
+     * reconnect without discarding the messages of this connection, and pass them to the application twice.
+     */
+    private void announceChange() {
+        if (shards.refusal() == null) {
+            announceShards(false);
+        }
     }
 
     private void open(CommandEnvelope request) {

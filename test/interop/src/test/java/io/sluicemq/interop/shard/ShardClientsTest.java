@@ -19,11 +19,14 @@ import jakarta.jms.Session;
 import jakarta.jms.XAConnection;
 import jakarta.jms.XASession;
 import java.io.IOException;
+import java.net.URI;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.Callable;
+import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.CountDownLatch;
 import javax.transaction.xa.XAException;
 import javax.transaction.xa.XAResource;
 import javax.transaction.xa.Xid;
@@ -31,6 +34,13 @@ import org.apache.activemq.ActiveMQConnection;
 import org.apache.activemq.ActiveMQXAConnectionFactory;
 import org.apache.activemq.artemis.core.transaction.impl.XidImpl;
 import org.apache.activemq.artemis.jms.client.ActiveMQConnectionFactory;
+import org.apache.activemq.command.ConnectionControl;
+import org.apache.activemq.command.ConnectionId;
+import org.apache.activemq.command.ConnectionInfo;
+import org.apache.activemq.command.Response;
+import org.apache.activemq.transport.DefaultTransportListener;
+import org.apache.activemq.transport.Transport;
+import org.apache.activemq.transport.TransportFactory;
 import org.apache.activemq.transport.failover.FailoverTransport;
 import org.apache.qpid.jms.JmsConnectionFactory;
 import org.junit.jupiter.api.AfterEach;
@@ -168,6 +178,39 @@ class ShardClientsTest {
                 assertThat(tryConnect(plainCore)).isTrue();
             }
         });
+    }
+
+    @Test
+    void shouldNotAnnounceADrainToTheOpenWireClientsThatItCloses() throws Exception {
+        List<String> lists = new CopyOnWriteArrayList<>();
+        CountDownLatch closed = new CountDownLatch(1);
+        Transport transport = TransportFactory.connect(URI.create(tcp("b")));
+        shards.<AutoCloseable>closing(transport::stop);
+        transport.setTransportListener(new DefaultTransportListener() {
+            @Override
+            public void onCommand(Object command) {
+                if (command instanceof ConnectionControl control) {
+                    lists.add(control.getConnectedBrokers());
+                }
+            }
+
+            @Override
+            public void onException(IOException error) {
+                closed.countDown();
+            }
+        });
+        transport.start();
+        ConnectionInfo login = new ConnectionInfo(new ConnectionId("drained"));
+        login.setUserName("guest");
+        login.setPassword("guest");
+        login.setFaultTolerant(true);
+        assertThat(transport.request(login)).isExactlyInstanceOf(Response.class);
+
+        AdminSocketClient.request(
+                shards.data("a"), "POST", "/api/shards/b/drain", JsonNodeFactory.instance.objectNode());
+
+        closed.await();
+        assertThat(lists).isNotEmpty().allSatisfy(list -> assertThat(list.split(",")).contains(tcp("b")));
     }
 
     private static boolean tryConnect(ConnectionFactory factory) {
