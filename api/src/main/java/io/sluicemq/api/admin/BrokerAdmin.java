@@ -60,6 +60,7 @@ public interface BrokerAdmin extends MessageAdmin {
     /** Returns the number of exchanges, including predeclared ones. */
     int exchangeCount(String virtualHost);
 
+    /** Returns the queues, sorted by name. */
     List<QueueDescriptor> queues(String virtualHost);
 
     Optional<QueueDescriptor> queue(String virtualHost, String name);

@@ -256,7 +256,7 @@ public final class EngineAdmin implements BrokerAdmin {
 
     @Override
     public List<QueueDescriptor> queues(String virtualHost) {
-        return host(virtualHost).table().queues().stream()
+        return host(virtualHost).table().queuesByName().stream()
                 .map(proxy -> AdminViewMapper.info(virtualHost, proxy))
                 .toList();
     }

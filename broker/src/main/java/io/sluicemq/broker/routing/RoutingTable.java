@@ -7,8 +7,11 @@ import io.sluicemq.api.topology.AddressOperations;
 import io.sluicemq.api.topology.RoutingType;
 import io.sluicemq.api.topology.ServiceNames;
 import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
+import io.vavr.Lazy;
+import io.vavr.Tuple2;
 import io.vavr.collection.HashMap;
 import io.vavr.collection.HashSet;
+import java.util.Comparator;
 import java.util.List;
 import java.util.Objects;
 import java.util.Set;
@@ -55,6 +58,7 @@ public final class RoutingTable<Q> {
     final AddressIndex<Q> addresses;
 
     private final Object version = new Object();
+    private final Lazy<List<Q>> queuesByName = Lazy.of(this::sortQueues);
 
     RoutingTable(
             HashMap<String, Exchange<Q>> exchanges,
@@ -192,6 +196,15 @@ public final class RoutingTable<Q> {
     /** Returns an unordered copy. */
     public List<Q> queues() {
         return queues.values().toJavaList();
+    }
+
+    /** Sorts once for each table, because monitoring tools list the same queues repeatedly. */
+    public List<Q> queuesByName() {
+        return queuesByName.get();
+    }
+
+    private List<Q> sortQueues() {
+        return queues.toJavaStream().sorted(Comparator.comparing(Tuple2::_1)).map(Tuple2::_2).toList();
     }
 
     public int exchangeCount() {

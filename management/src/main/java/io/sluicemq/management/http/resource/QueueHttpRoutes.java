@@ -13,6 +13,7 @@ import io.sluicemq.management.http.route.ApiException;
 import io.sluicemq.management.http.route.ApiJson;
 import io.sluicemq.management.http.route.ApiRequest;
 import io.sluicemq.management.http.route.ApiResponse;
+import io.sluicemq.management.http.route.ColumnSelection;
 import io.sluicemq.management.http.route.CommonJsonFields;
 import io.sluicemq.management.http.route.HttpRoute;
 import io.sluicemq.management.http.route.ListPaginator;
@@ -110,7 +111,9 @@ public final class QueueHttpRoutes {
     /** Keeps only the sort key of each queue, then fetches full statistics for the requested page. */
     private ApiResponse list(ApiRequest call, List<String> hosts) {
         QueueHealth health = QueueHealth.of(call, server);
-        Function<QueueView, ObjectNode> row = queue -> json(call, queue, health);
+        // The shard that merges a list needs whole rows.
+        ColumnSelection columns = call.part() == null ? ColumnSelection.of(call) : ColumnSelection.ALL;
+        Function<QueueView, ObjectNode> row = queue -> json(call, queue, health, columns);
         boolean internal = call.flag("internal");
         String sort = call.query("sort");
         if (sort == null || byDefinition.hasKey(sort)) {
@@ -139,7 +142,7 @@ public final class QueueHttpRoutes {
         if (found.isEmpty()) {
             throw ApiException.notFound("queue '" + info.name() + "' was deleted during the request");
         }
-        ObjectNode json = json(call, found.getFirst(), QueueHealth.of(call, server));
+        ObjectNode json = json(call, found.getFirst(), QueueHealth.of(call, server), ColumnSelection.ALL);
         Subscription.topicsOf(broker, info).forEach(json.putArray("topics")::add);
         ArrayNode consumers = json.putArray("consumer_details");
         call.await(broker.consumers(List.of(info)))
@@ -153,9 +156,10 @@ public final class QueueHttpRoutes {
                 .filter(each -> QueueArguments.isShown(call, info, each.name())).toList(), RecordJson::write);
     }
 
-    private ObjectNode json(ApiRequest call, QueueView queue, QueueHealth health) {
+    /** Omits the costly fields that are not selected, because monitoring tools list all queues with a few columns. */
+    private ObjectNode json(ApiRequest call, QueueView queue, QueueHealth health, ColumnSelection columns) {
         QueueSpec spec = queue.descriptor().spec();
-        ObjectNode json = ApiJson.object()
+        ObjectNode json = columns.newRow()
                 .put("name", queue.name())
                 .put("vhost", queue.descriptor().virtualHost())
                 .put("type", spec.type())
@@ -194,10 +198,17 @@ public final class QueueHttpRoutes {
                 .put("dropped_messages", queue.droppedMessages())
                 .put("refused_messages", queue.rejectedMessages())
                 .put("waiting_producers", queue.blockedProducers());
-        ObjectNode removed = json.put("enqueued_messages", queue.enqueuedMessages()).putObject("removed_messages");
-        queue.removedMessages().forEach((reason, count) -> removed.put(reason.label(), count));
-        json.set("limits", RecordJson.write(queue.limits()));
-        json.set("message_stats", CommonJsonFields.stats(queue.rates()));
+        json.put("enqueued_messages", queue.enqueuedMessages());
+        if (columns.includes("removed_messages")) {
+            ObjectNode removed = json.putObject("removed_messages");
+            queue.removedMessages().forEach((reason, count) -> removed.put(reason.label(), count));
+        }
+        if (columns.includes("limits")) {
+            json.set("limits", RecordJson.write(queue.limits()));
+        }
+        if (columns.includes("message_stats")) {
+            json.set("message_stats", CommonJsonFields.stats(queue.rates()));
+        }
         return json;
     }
 

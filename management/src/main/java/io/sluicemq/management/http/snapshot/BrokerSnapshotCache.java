@@ -85,9 +85,8 @@ public final class BrokerSnapshotCache {
     }
 
     private List<QueueDescriptor> all(ApiRequest call) {
-        return get(call, hasManyQueues(), definitions, () -> broker.virtualHosts().stream()
+        return get(call, hasManyQueues(), definitions, () -> broker.virtualHosts().stream().sorted()
                 .flatMap(each -> broker.queues(each).stream())
-                .sorted(Comparator.comparing(QueueDescriptor::virtualHost).thenComparing(QueueDescriptor::name))
                 .toList());
     }
 

@@ -25,7 +25,8 @@ import picocli.CommandLine.Option;
 
 /**
  * Measures the latency of HTTP queue listings on a broker with many queues, and their effect on throughput. Rounds with
- * and without listings alternate to cancel out machine noise.
+ * and without listings alternate to cancel out machine noise. There are many, because one round varies by more than the
+ * effect that is allowed.
  */
 @Command(name = "many-queues", mixinStandardHelpOptions = true, sortOptions = false,
         description = "Measures the latency of listing many queues over HTTP and its effect on throughput.",
@@ -35,10 +36,10 @@ public final class ManyQueuesCampaign implements Callable<Integer> {
     @Option(names = "--queues", defaultValue = "10000", description = "Queues (default: ${DEFAULT-VALUE}).")
     private int queues;
 
-    @Option(names = "--rounds", defaultValue = "5", description = "Pairs of rounds (default: ${DEFAULT-VALUE}).")
+    @Option(names = "--rounds", defaultValue = "21", description = "Pairs of rounds (default: ${DEFAULT-VALUE}).")
     private int rounds;
 
-    @Option(names = "--seconds", defaultValue = "6",
+    @Option(names = "--seconds", defaultValue = "4",
             description = "Duration of a round (default: ${DEFAULT-VALUE}).")
     private int seconds;
 
@@ -86,6 +87,9 @@ public final class ManyQueuesCampaign implements Callable<Integer> {
             "/api/queues?page=1&page_size=100&name=queue.7",
             "/api/queues?columns=name,messages");
 
+    /** Until the listing code is compiled, the compiler costs more throughput than the requests do. */
+    private static final int WARM_UP_REQUESTS = 100;
+
     @Override
     public Integer call() throws Exception {
         try (BrokerProcess broker = BrokerProcess.probed(1024).http().start()) {
@@ -97,8 +101,10 @@ public final class ManyQueuesCampaign implements Callable<Integer> {
             URI base = broker.httpUri();
             List<Double> ratios = new ArrayList<>();
             try (BackgroundTraffic flow = new BackgroundTraffic(factory, bytes, inFlight)) {
+                for (int i = 0; i < WARM_UP_REQUESTS; i++) {
+                    list(base, LISTS.get(i % LISTS.size()));
+                }
                 round(flow, base, false);
-                round(flow, base, true); // warm-up
                 millis.clear();
                 for (int i = 0; i < rounds; i++) {
                     double alone = round(flow, base, false);
