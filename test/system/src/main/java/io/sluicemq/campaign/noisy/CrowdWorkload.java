@@ -76,10 +76,10 @@ final class CrowdWorkload {
             clients.topology().queueBind(name, "amq.direct", name);
             clients.topology().queueBind(name, "amq.topic", queue);
         }
-        try (TcpProxy proxy = TcpProxy.to(clients.broker().port())) {
+        try (TcpProxy proxy = TcpProxy.to(clients.port())) {
             // The margin lets the login through.
             proxy.stallRequestsAfter(4096 + plan.bodyBytes() / (plan.compressed() ? 8 : 2));
-            int port = plan.paused() ? proxy.port() : clients.broker().port();
+            int port = plan.paused() ? proxy.port() : clients.port();
             List<Future<Void>> tasks = new ArrayList<>();
             for (int i = 0; i < plan.connections(); i++) {
                 int id = i;
@@ -153,7 +153,7 @@ final class CrowdWorkload {
 
     /** The broker may keep an ended branch until its timeout, which would look like a leak. */
     private void rollBackAbandonedBranches() throws Exception {
-        try (XAConnection connection = JmsLibrary.CORE.connectXa(clients.broker().port(), false)) {
+        try (XAConnection connection = JmsLibrary.CORE.connectXa(clients.port(), false)) {
             XAResource resource = connection.createXASession().getXAResource();
             for (int id = 0; id < plan.connections(); id++) {
                 try {
@@ -169,7 +169,7 @@ final class CrowdWorkload {
     }
 
     private void consume(String name) throws Exception {
-        try (Connection connection = plan.consumer().connect(clients.broker().port(), false)) {
+        try (Connection connection = plan.consumer().connect(clients.port(), false)) {
             Session session = connection.createSession(false, Session.CLIENT_ACKNOWLEDGE);
             MessageConsumer consumer = session.createConsumer(plan.consumer().queue(session, name));
             Set<Integer> received = new HashSet<>();

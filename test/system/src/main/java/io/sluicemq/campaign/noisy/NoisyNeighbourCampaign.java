@@ -24,8 +24,7 @@ import picocli.CommandLine.Option;
         footer = {"", "Exit codes: 0 passed, 1 failed, 2 usage error."})
 public final class NoisyNeighbourCampaign implements Callable<Integer> {
 
-    private static final int HEAP_MEBIBYTES = 128;
-    private static final long WORKLOAD_BYTES = 3L * HEAP_MEBIBYTES << 20;
+    static final int HEAP_MEBIBYTES = 128;
 
     /** Allows for the bystanders' messages in flight. */
     private static final long IDLE_BYTES = 4096;
@@ -113,21 +112,16 @@ public final class NoisyNeighbourCampaign implements Callable<Integer> {
 
     /** The workloads share one broker, so that leaks accumulate. */
     private void runSeedsUntilFailure(WorkloadRunner runner) throws Exception {
-        try (BrokerProcess broker = WorkloadRunner.broker(HEAP_MEBIBYTES, CrowdWorkload.CONFIG).start()) {
+        try (BrokerProcess broker = WorkloadRunner.broker(HEAP_MEBIBYTES, CrowdWorkload.CONFIG).start();
+                WorkloadProcess noise = new WorkloadProcess(broker.port())) {
             List<String> history = new ArrayList<>();
             while (passed + failed < workloads) {
                 int listed = Math.min(passed + failed, firstSeeds.size() - 1);
                 long seed = firstSeeds.get(listed) + passed + failed - listed;
                 history.add(Long.toString(seed));
-                WorkloadPlan plan = WorkloadPlan.of(seed, runner.protocols());
-                CrowdPlan crowd = seed % 2 == 0 ? CrowdPlan.of(seed) : null;
-                String name = (crowd == null ? plan : crowd).toString();
+                String name = WorkloadProcess.plan(seed).toString();
                 if (!report(name, "--seed " + seed + " --workloads 1", () -> runner.run(broker, clients -> {
-                    if (crowd == null) {
-                        new RandomNoisyWorkload(plan, WORKLOAD_BYTES, clients).run();
-                    } else {
-                        new CrowdWorkload(crowd, clients).run();
-                    }
+                    noise.run(seed, clients::recordProgress);
                     awaitMemoryRelease(broker, clients, runner.standstillTimeout().dividedBy(2));
                 }))) {
                     out.println("  this broker's full history: --seed " + String.join(",", history) + " --workloads "

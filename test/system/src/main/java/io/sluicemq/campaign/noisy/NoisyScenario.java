@@ -63,7 +63,7 @@ enum NoisyScenario {
         method.run(new ScenarioWorkloads(clients, protocol));
         // Unlike the bystanders, these clients connect and declare a queue when the broker is already overloaded.
         for (ClientProtocol late : ClientProtocol.values()) {
-            try (WorkloadClients newcomers = new WorkloadClients(clients.broker(), clients.virtualHost())) {
+            try (WorkloadClients newcomers = new WorkloadClients(clients.port(), clients.virtualHost())) {
                 String queue = "newcomer-" + late;
                 newcomers.declareQueue(queue);
                 ProtocolDriver driver = newcomers.connect(late);

@@ -158,7 +158,7 @@ final class RandomNoisyWorkload {
     }
 
     private void runKilledClient(boolean producer) throws Exception {
-        TcpProxy proxy = TcpProxy.to(clients.broker().port());
+        TcpProxy proxy = TcpProxy.to(clients.port());
         proxy.resetAfter(plan.killAfterBytes());
         ClientProtocol protocol = producer ? plan.producerProtocol() : plan.consumerProtocol();
         SessionMode mode = producer ? producerMode() : SessionMode.CLIENT_ACK;

@@ -37,7 +37,7 @@ record ScenarioWorkloads(WorkloadClients clients, ClientProtocol protocol) {
     void slowConsumer() throws Exception {
         fill(1200, 300 << 10);
         ConnectionFactory factory = JmsProtocolDriver.factory(
-                protocol, clients.broker().port(), clients.virtualHost(), ProtocolDriver.DEFAULT_PREFETCH);
+                protocol, clients.port(), clients.virtualHost(), ProtocolDriver.DEFAULT_PREFETCH);
         try (JMSContext context = factory.createContext("guest", "guest")) {
             BlockingQueue<Future<ReceivedMessage>> processed = new LinkedBlockingQueue<>();
             context.createConsumer(context.createQueue(QUEUE)).setMessageListener(message -> {
@@ -261,6 +261,6 @@ record ScenarioWorkloads(WorkloadClients clients, ClientProtocol protocol) {
 
     /** See {@link MqttNoise}. */
     void mqtt() throws Exception {
-        MqttNoise.run(clients.broker().port(), clients.virtualHost(), clients::recordProgress);
+        MqttNoise.run(clients.port(), clients.virtualHost(), clients::recordProgress);
     }
 }

@@ -22,7 +22,9 @@ final class WorkloadClients implements AutoCloseable {
         void run() throws Exception;
     }
 
+    /** Null in a {@link WorkloadProcess}. */
     private final BrokerProcess broker;
+    private final int port;
     private final String virtualHost;
     private final List<ProtocolDriver> drivers = new CopyOnWriteArrayList<>();
     private final List<Thread> threads = new CopyOnWriteArrayList<>();
@@ -32,12 +34,21 @@ final class WorkloadClients implements AutoCloseable {
     private Channel topology;
 
     WorkloadClients(BrokerProcess broker, String virtualHost) {
+        this(broker, broker.port(), virtualHost);
+    }
+
+    WorkloadClients(int port, String virtualHost) {
+        this(null, port, virtualHost);
+    }
+
+    private WorkloadClients(BrokerProcess broker, int port, String virtualHost) {
         this.broker = broker;
+        this.port = port;
         this.virtualHost = virtualHost;
     }
 
-    BrokerProcess broker() {
-        return broker;
+    int port() {
+        return port;
     }
 
     /** Returns the response of {@code /api/why}, or the reason that there is none. */
@@ -87,7 +98,7 @@ final class WorkloadClients implements AutoCloseable {
     }
 
     ProtocolDriver connect(ClientProtocol protocol, SessionMode mode, int prefetch) throws Exception {
-        ProtocolDriver driver = protocol.connect(broker.port(), virtualHost, mode, prefetch);
+        ProtocolDriver driver = protocol.connect(port, virtualHost, mode, prefetch);
         drivers.add(driver);
         return driver;
     }

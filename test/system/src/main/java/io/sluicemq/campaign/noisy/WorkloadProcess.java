@@ -1,0 +1,114 @@
+package io.sluicemq.campaign.noisy;
+
+import ch.qos.logback.classic.Level;
+import ch.qos.logback.classic.Logger;
+import io.sluicemq.testkit.ChildJvm;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.Future;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
+import org.slf4j.LoggerFactory;
+
+/**
+ * A child JVM that runs the seeded workloads, one at a time.
+ *
+ * <p>Real clients do not share a heap and two cores with the bystanders and the broker. In the bystanders' JVM, their
+ * garbage collections would count as latency. At the broker's priority, their threads would take most of its CPU time.
+ */
+final class WorkloadProcess implements AutoCloseable {
+
+    private static final long WORKLOAD_BYTES = 3L * NoisyNeighbourCampaign.HEAP_MEBIBYTES << 20;
+    private static final Duration REPORT_INTERVAL = Duration.ofMillis(500);
+
+    /** The clients hold many copies of large bodies. */
+    private static final String HEAP_OPTION = "-Xmx6g";
+
+    private static final String PROGRESS = "progress";
+    private static final String IDLE = "idle";
+    private static final String DONE = "done";
+
+    private final ChildJvm jvm;
+
+    WorkloadProcess(int port) throws IOException {
+        List<String> command = new ArrayList<>(List.of("nice", "-n", "10"));
+        command.addAll(ChildJvm.command(
+                List.of(HEAP_OPTION, "--enable-native-access=ALL-UNNAMED", "--sun-misc-unsafe-memory-access=allow",
+                        "-Dlogback.configurationFile=" + System.getProperty("logback.configurationFile", "")),
+                System.getProperty("java.class.path"), WorkloadProcess.class));
+        command.add(Integer.toString(port));
+        jvm = ChildJvm.start(new ProcessBuilder(command), ChildJvm.newLog());
+    }
+
+    /** Returns the {@link CrowdPlan} of an even seed, or the {@link WorkloadPlan} of an odd one. */
+    static Record plan(long seed) {
+        return seed % 2 == 0 ? CrowdPlan.of(seed) : WorkloadPlan.of(seed, List.of(ClientProtocol.values()));
+    }
+
+    /**
+     * Runs a workload and waits for its end.
+     *
+     * @throws IllegalStateException if a client fails
+     */
+    void run(long seed, Runnable onProgress) throws IOException {
+        jvm.sendLine(Long.toString(seed));
+        for (String line = jvm.nextLine(); !DONE.equals(line); line = jvm.nextLine()) {
+            if (line == null) {
+                throw new IllegalStateException("the clients' process exited; its log ends with:\n" + jvm.logTail());
+            }
+            if (PROGRESS.equals(line)) {
+                onProgress.run();
+            }
+        }
+        onProgress.run();
+    }
+
+    @Override
+    public void close() {
+        jvm.close();
+    }
+
+    /** Reads seeds from standard input, and exits at the first failure. The argument is the broker's port. */
+    public static void main(String[] arguments) {
+        // Clients are killed on purpose, and unexpected failures reach the workload as exceptions.
+        ((Logger) LoggerFactory.getLogger("org.apache")).setLevel(Level.OFF);
+        try {
+            for (String seed = IO.readln(); seed != null; seed = IO.readln()) {
+                runWorkload(Long.parseLong(seed), Integer.parseInt(arguments[0]));
+                IO.println(DONE);
+            }
+        } catch (InterruptedException | ExecutionException | RuntimeException e) {
+            e.printStackTrace();
+            System.exit(1);
+        }
+        System.exit(0);
+    }
+
+    private static void runWorkload(long seed, int port) throws InterruptedException, ExecutionException {
+        WorkloadClients clients = new WorkloadClients(port, WorkloadRunner.DEFAULT_HOST);
+        Future<Void> workload = clients.start(plan(seed) instanceof WorkloadPlan plan
+                ? new RandomNoisyWorkload(plan, WORKLOAD_BYTES, clients)::run
+                : new CrowdWorkload(CrowdPlan.of(seed), clients)::run);
+        boolean done;
+        do {
+            done = hasEnded(workload);
+            if (clients.failure() instanceof Throwable failure) {
+                throw new ExecutionException(failure); // without closing the clients, which may be blocked in a write
+            }
+            IO.println(clients.idleTime().compareTo(REPORT_INTERVAL.multipliedBy(2)) < 0 ? PROGRESS : IDLE);
+        } while (!done);
+        clients.close();
+    }
+
+    private static boolean hasEnded(Future<Void> workload) throws InterruptedException, ExecutionException {
+        try {
+            workload.get(REPORT_INTERVAL.toMillis(), TimeUnit.MILLISECONDS);
+            return true;
+        } catch (TimeoutException running) {
+            return false;
+        }
+    }
+}
