@@ -88,6 +88,10 @@ final class ReplicatedTopology implements SharedTopology, TopologyListener {
     /** Whether the wait has timed out while this shard has no definitions, or is in the middle of a catch-up. */
     private boolean refusesClients;
 
+    /** Whether this shard has become the owner before its first catch-up, and so needs the definitions of another. */
+    private boolean promoted;
+
+    private Loop.Timer catchUpTimer = () -> {};
     private ShardList list;
 
     ReplicatedTopology(VirtualHost host, ShardNetwork network) {
@@ -113,12 +117,29 @@ final class ReplicatedTopology implements SharedTopology, TopologyListener {
         host.topologyListeners().add(this);
         local.start();
         follower.sync();
+        boolean isNew = host.deletionLog().mark() == 0;
+        promoted = isNew && host.deletionLog().hasServedAlone();
         // An owner waits too, for the non-durable definitions that it has lost.
-        if (isOwner() && (host.deletionLog().mark() == 0 || network.list().peers().isEmpty())) {
+        if (isOwner() && ((isNew && !promoted) || network.list().peers().isEmpty())) {
             onCaughtUp();
         } else {
-            loop.schedule(CATCH_UP_TIMEOUT_NANOS, () -> onCatchUpTimeout(1));
+            awaitCatchUp(1);
         }
+    }
+
+    private void awaitCatchUp(int timeouts) {
+        catchUpTimer.cancel();
+        catchUpTimer = loop.schedule(CATCH_UP_TIMEOUT_NANOS, () -> onCatchUpTimeout(timeouts));
+    }
+
+    /** The other shards have the bindings that this one lacks, so it waits like a restarted owner. */
+    private void onPromotedBeforeCatchUp() {
+        refusesClients = false;
+        promoted = host.deletionLog().mark() == 0;
+        if (promoted) {
+            host.deletionLog().update(0, true); // after a restart, it must not pass for the first owner
+        }
+        awaitCatchUp(1);
     }
 
     private void onCatchUpTimeout(int timeouts) {
@@ -126,11 +147,11 @@ final class ReplicatedTopology implements SharedTopology, TopologyListener {
             return;
         }
         if (canCatchUp() && timeouts < MAX_CATCH_UP_TIMEOUTS) {
-            loop.schedule(CATCH_UP_TIMEOUT_NANOS, () -> onCatchUpTimeout(timeouts + 1));
+            awaitCatchUp(timeouts + 1);
         } else if (follower.isFollowing()) {
             refusesClients = true;
             answerWaitingClients();
-            loop.schedule(CATCH_UP_TIMEOUT_NANOS, () -> onCatchUpTimeout(timeouts)); // the owner may fail meanwhile
+            awaitCatchUp(timeouts); // the owner may fail meanwhile
         } else if (!isOwner() && host.deletionLog().mark() == 0) {
             // Without the bindings of the others, it would confirm messages that reach none of their queues.
             refusesClients = true;
@@ -154,6 +175,7 @@ final class ReplicatedTopology implements SharedTopology, TopologyListener {
 
     void onCaughtUp() {
         caughtUp.publish(true);
+        promoted = false;
         refusesClients = false;
         answerWaitingClients();
     }
@@ -209,10 +231,8 @@ final class ReplicatedTopology implements SharedTopology, TopologyListener {
             owner.resign();
             follower.onOwnerLost();
             follower.sync();
-            if (refusesClients && list.isOwner()) {
-                // The other shards have the bindings that this one lacks, so it waits like a restarted owner.
-                refusesClients = false;
-                loop.schedule(CATCH_UP_TIMEOUT_NANOS, () -> onCatchUpTimeout(1));
+            if (!isCaughtUp() && list.isOwner()) {
+                onPromotedBeforeCatchUp();
             }
         }
     }
@@ -248,7 +268,9 @@ final class ReplicatedTopology implements SharedTopology, TopologyListener {
     }
 
     private void onRequestToOwner(String shard, DefinitionCommand command, Callback<Long> result) {
-        if (!isOwner() || network.unavailable(shard) != null) {
+        // Two shards without definitions must not take each other for caught up.
+        boolean bothNew = promoted && command.type() == Type.SYNC && command.number() == 0;
+        if (!isOwner() || network.unavailable(shard) != null || bothNew) {
             result.onFailure(new BrokerError.Unavailable(
                     "shard '" + network.list().self() + "' is not ready to act as the owner of the definitions"));
         } else if (command.type() == Type.SYNC) {

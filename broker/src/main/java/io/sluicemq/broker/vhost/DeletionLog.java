@@ -38,7 +38,10 @@ public final class DeletionLog {
         return mark;
     }
 
-    /** Whether this shard has served clients without the owner since it last caught up. */
+    /**
+     * Whether this shard has served clients without the owner since it last caught up. With a mark of 0, whether it has
+     * become the owner before its first catch-up.
+     */
     public boolean hasServedAlone() {
         return servedAlone;
     }
@@ -100,7 +103,7 @@ public final class DeletionLog {
     }
 
     List<TopologyRecord> durableRecords() {
-        return mark == 0 || !canJournal()
+        return (mark == 0 && !servedAlone) || !canJournal()
                 ? List.of()
                 : Stream.<TopologyRecord>concat(entries.values().stream(), Stream.of(progress())).toList();
     }

@@ -33,6 +33,7 @@ import java.util.Set;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** Shared definitions while shards hang, crash or are cut off. */
@@ -292,15 +293,20 @@ class ShardFailureTest {
     }
 
     @ParameterizedTest
-    @ValueSource(booleans = {true, false})
-    void shouldHoldSessionsOnANewShardThatReplacesTheOwner(boolean reachesAnotherShard) {
+    @CsvSource({"5100, false, true", "5100, false, false", "4900, false, true", "5100, true, true"})
+    void shouldHoldSessionsOnANewShardThatReplacesTheOwner(int afterMillis, boolean restarts,
+            boolean reachesAnotherShard) {
         declare("a", ORDERS).result();
         bind("a").result();
         shards.disconnect("c");
         shards.start("c", JournaledTestBroker.fresh(2));
-        shards.advanceMillis(5_100);
+        shards.advanceMillis(afterMillis);
         shards.disconnect("a");
         shards.changeOwner("c");
+        if (restarts) {
+            shards.broker("c").checkpoint();
+            shards.crash("c");
+        }
         RecordingCallback<BrokerSession> opened = openSession("c");
         shards.advanceMillis(4_000);
         assertThat(opened.done).isFalse();
@@ -316,6 +322,30 @@ class ShardFailureTest {
 
         opened.result();
         assertThat(host("c").table().hasBinding("amq.direct", "orders", "key")).isEqualTo(reachesAnotherShard);
+    }
+
+    @Test
+    void shouldNotLetTwoNewShardsCatchUpFromEachOther() {
+        declare("b", ORDERS).result();
+        bind("b").result();
+        TestShards.NAMES.forEach(shards::disconnect);
+        shards.changeOwner("b");
+        shards.start("a", JournaledTestBroker.fresh(2));
+        shards.start("c", JournaledTestBroker.fresh(2));
+        shards.changeOwner("c");
+        shards.connect("a");
+        shards.connect("c");
+        RecordingCallback<BrokerSession> onOwner = openSession("c");
+        RecordingCallback<BrokerSession> onFollower = openSession("a");
+        shards.advanceMillis(8_000);
+        assertThat(List.of(onOwner.done, onFollower.done)).containsOnly(false);
+
+        shards.connect("b");
+        shards.advanceMillis(5_100);
+
+        onOwner.result();
+        onFollower.result();
+        assertThat(host("a").table().hasBinding("amq.direct", "orders", "key")).isTrue();
     }
 
     private RecordingCallback<BrokerSession> openSession(String shard) {
