@@ -123,6 +123,7 @@ public final class NoisyNeighbourCampaign implements Callable<Integer> {
                 if (!report(name, "--seed " + seed + " --workloads 1", () -> runner.run(broker, clients -> {
                     noise.run(seed, clients::recordProgress);
                     awaitMemoryRelease(broker, clients, runner.standstillTimeout().dividedBy(2));
+                    noise.closeClients(clients::recordProgress);
                 }))) {
                     out.println("  this broker's full history: --seed " + String.join(",", history) + " --workloads "
                             + history.size());

@@ -49,15 +49,24 @@ final class WorkloadProcess implements AutoCloseable {
     }
 
     /**
-     * Runs a workload and waits for its end.
+     * Runs a workload and waits for its end. Its clients stay connected until {@link #closeClients}.
      *
      * @throws IllegalStateException if a client fails
      */
     void run(long seed, Runnable onProgress) throws IOException {
-        jvm.sendLine(Long.toString(seed));
+        request(Long.toString(seed), onProgress);
+    }
+
+    void closeClients(Runnable onProgress) throws IOException {
+        request("close", onProgress);
+    }
+
+    private void request(String request, Runnable onProgress) throws IOException {
+        jvm.sendLine(request);
         for (String line = jvm.nextLine(); !DONE.equals(line); line = jvm.nextLine()) {
             if (line == null) {
-                throw new IllegalStateException("the clients' process exited; its log ends with:\n" + jvm.logTail());
+                throw new IllegalStateException(
+                        "the clients' " + jvm + " exited; its log ends with:\n" + jvm.logTail());
             }
             if (PROGRESS.equals(line)) {
                 onProgress.run();
@@ -77,30 +86,40 @@ final class WorkloadProcess implements AutoCloseable {
         ((Logger) LoggerFactory.getLogger("org.apache")).setLevel(Level.OFF);
         try {
             for (String seed = IO.readln(); seed != null; seed = IO.readln()) {
-                runWorkload(Long.parseLong(seed), Integer.parseInt(arguments[0]));
+                WorkloadClients clients =
+                        new WorkloadClients(Integer.parseInt(arguments[0]), WorkloadRunner.DEFAULT_HOST);
+                runWorkload(Long.parseLong(seed), clients);
+                IO.println(DONE);
+                IO.readln(); // the leak check must also see what idle connections retain
+                checkClients(clients);
+                clients.close();
                 IO.println(DONE);
             }
-        } catch (InterruptedException | ExecutionException | RuntimeException e) {
+        } catch (InterruptedException | ExecutionException | RuntimeException | Error e) {
             e.printStackTrace();
             System.exit(1);
         }
         System.exit(0);
     }
 
-    private static void runWorkload(long seed, int port) throws InterruptedException, ExecutionException {
-        WorkloadClients clients = new WorkloadClients(port, WorkloadRunner.DEFAULT_HOST);
+    private static void runWorkload(long seed, WorkloadClients clients)
+            throws InterruptedException, ExecutionException {
         Future<Void> workload = clients.start(plan(seed) instanceof WorkloadPlan plan
                 ? new RandomNoisyWorkload(plan, WORKLOAD_BYTES, clients)::run
                 : new CrowdWorkload(CrowdPlan.of(seed), clients)::run);
         boolean done;
         do {
             done = hasEnded(workload);
-            if (clients.failure() instanceof Throwable failure) {
-                throw new ExecutionException(failure); // without closing the clients, which may be blocked in a write
-            }
+            checkClients(clients);
             IO.println(clients.idleTime().compareTo(REPORT_INTERVAL.multipliedBy(2)) < 0 ? PROGRESS : IDLE);
         } while (!done);
-        clients.close();
+    }
+
+    /** A failure leaves the clients open, because they may be blocked in a socket write. */
+    private static void checkClients(WorkloadClients clients) throws ExecutionException {
+        if (clients.failure() instanceof Throwable failure) {
+            throw new ExecutionException(failure);
+        }
     }
 
     private static boolean hasEnded(Future<Void> workload) throws InterruptedException, ExecutionException {
