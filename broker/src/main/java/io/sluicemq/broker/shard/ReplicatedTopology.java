@@ -41,6 +41,7 @@ import java.util.Set;
 import java.util.concurrent.TimeUnit;
 import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -90,6 +91,9 @@ final class ReplicatedTopology implements SharedTopology, TopologyListener {
 
     /** Whether this shard has become the owner before its first catch-up, and so needs the definitions of another. */
     private boolean promoted;
+
+    /** The shards that have asked a {@link #promoted} owner for a catch-up, and have no definitions either. */
+    private final Set<String> newPeers = new LinkedHashSet<>();
 
     private Loop.Timer catchUpTimer = () -> {};
     private ShardList list;
@@ -165,8 +169,12 @@ final class ReplicatedTopology implements SharedTopology, TopologyListener {
     /** A follower catches up from the owner, and the owner from any other shard. */
     private boolean canCatchUp() {
         return isOwner()
-                ? network.list().peers().stream().anyMatch(peer -> network.unavailable(peer.name()) == null)
+                ? possibleSources().anyMatch(peer -> network.unavailable(peer) == null)
                 : network.unavailable(network.list().owner()) == null;
+    }
+
+    private Stream<String> possibleSources() {
+        return network.list().peers().stream().map(ShardList.Shard::name).filter(peer -> !newPeers.contains(peer));
     }
 
     boolean isCaughtUp() {
@@ -176,6 +184,8 @@ final class ReplicatedTopology implements SharedTopology, TopologyListener {
     void onCaughtUp() {
         caughtUp.publish(true);
         promoted = false;
+        newPeers.forEach(peer -> queries.ask(peer, DefinitionCommand.of(Type.RESYNC, ""), ResultAggregator.IGNORE));
+        newPeers.clear();
         refusesClients = false;
         answerWaitingClients();
     }
@@ -270,6 +280,9 @@ final class ReplicatedTopology implements SharedTopology, TopologyListener {
     private void onRequestToOwner(String shard, DefinitionCommand command, Callback<Long> result) {
         // Two shards without definitions must not take each other for caught up.
         boolean bothNew = promoted && command.type() == Type.SYNC && command.number() == 0;
+        if (bothNew && newPeers.add(shard) && isOwner() && possibleSources().findAny().isEmpty()) {
+            onCaughtUp();
+        }
         if (!isOwner() || network.unavailable(shard) != null || bothNew) {
             result.onFailure(new BrokerError.Unavailable(
                     "shard '" + network.list().self() + "' is not ready to act as the owner of the definitions"));

@@ -324,8 +324,9 @@ class ShardFailureTest {
         assertThat(host("c").table().hasBinding("amq.direct", "orders", "key")).isEqualTo(reachesAnotherShard);
     }
 
-    @Test
-    void shouldNotLetTwoNewShardsCatchUpFromEachOther() {
+    @ParameterizedTest
+    @ValueSource(booleans = {true, false})
+    void shouldLetNewShardsWaitOnlyForAShardThatMayHaveDefinitions(boolean thirdIsNew) {
         declare("b", ORDERS).result();
         bind("b").result();
         TestShards.NAMES.forEach(shards::disconnect);
@@ -333,19 +334,22 @@ class ShardFailureTest {
         shards.start("a", JournaledTestBroker.fresh(2));
         shards.start("c", JournaledTestBroker.fresh(2));
         shards.changeOwner("c");
+        if (thirdIsNew) {
+            shards.start("b", JournaledTestBroker.fresh(2));
+        }
         shards.connect("a");
         shards.connect("c");
         RecordingCallback<BrokerSession> onOwner = openSession("c");
         RecordingCallback<BrokerSession> onFollower = openSession("a");
-        shards.advanceMillis(8_000);
+        shards.advanceMillis(4_000);
         assertThat(List.of(onOwner.done, onFollower.done)).containsOnly(false);
 
         shards.connect("b");
-        shards.advanceMillis(5_100);
+        shards.advanceMillis(500);
 
         onOwner.result();
         onFollower.result();
-        assertThat(host("a").table().hasBinding("amq.direct", "orders", "key")).isTrue();
+        assertThat(host("a").table().hasBinding("amq.direct", "orders", "key")).isEqualTo(!thirdIsNew);
     }
 
     private RecordingCallback<BrokerSession> openSession(String shard) {
