@@ -182,7 +182,10 @@ final class InteropCluster {
 
     /** Opens an AMQP 0-9-1 connection without automatic recovery. */
     Connection connect(String node) throws IOException, TimeoutException {
-        return connect(new ConnectionFactory(), port(node));
+        ConnectionFactory factory = new ConnectionFactory();
+        // A node holds the connection during an election, and the client waits half of this time for the first frame.
+        factory.setHandshakeTimeout((int) TIMEOUT.multipliedBy(2).toMillis());
+        return connect(factory, port(node));
     }
 
     Connection connect(ConnectionFactory factory, int port) throws IOException, TimeoutException {
