@@ -209,6 +209,7 @@ class HttpAdminActionsIT {
         assertThat(properties.getTimestamp().getTime()).isEqualTo(1_700_000_000_000L);
         assertThat(properties.getHeaders()).containsEntry("n", 5).containsEntry("b", true).containsEntry("f", 1.5);
         channel.basicNack(got.getEnvelope().getDeliveryTag(), false, true);
+        assertThat(channel.messageCount("q")).isOne(); // the nack has no response, so HTTP could overtake it
 
         JsonNode message = http.post("/api/queues/%2F/q/get",
                 "{\"count\":5,\"ackmode\":\"ack_requeue_false\",\"encoding\":\"auto\"}").json().get(0);
