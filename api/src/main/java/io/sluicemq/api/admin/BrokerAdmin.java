@@ -60,8 +60,10 @@ public interface BrokerAdmin extends MessageAdmin {
     /** Returns the number of exchanges, including predeclared ones. */
     int exchangeCount(String virtualHost);
 
-    /** Returns the queues, sorted by name. */
     List<QueueDescriptor> queues(String virtualHost);
+
+    /** Like {@link #queues}, sorted by name. It may sort or wait for another caller, so do not call it on a loop. */
+    List<QueueDescriptor> queuesByName(String virtualHost);
 
     Optional<QueueDescriptor> queue(String virtualHost, String name);
 

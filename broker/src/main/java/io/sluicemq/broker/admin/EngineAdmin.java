@@ -256,9 +256,16 @@ public final class EngineAdmin implements BrokerAdmin {
 
     @Override
     public List<QueueDescriptor> queues(String virtualHost) {
-        return host(virtualHost).table().queuesByName().stream()
-                .map(proxy -> AdminViewMapper.info(virtualHost, proxy))
-                .toList();
+        return descriptors(virtualHost, host(virtualHost).table().queues());
+    }
+
+    @Override
+    public List<QueueDescriptor> queuesByName(String virtualHost) {
+        return descriptors(virtualHost, host(virtualHost).table().queuesByName());
+    }
+
+    private static List<QueueDescriptor> descriptors(String virtualHost, List<QueueProxy> queues) {
+        return queues.stream().map(proxy -> AdminViewMapper.info(virtualHost, proxy)).toList();
     }
 
     @Override

@@ -86,7 +86,7 @@ public final class BrokerSnapshotCache {
 
     private List<QueueDescriptor> all(ApiRequest call) {
         return get(call, hasManyQueues(), definitions, () -> broker.virtualHosts().stream().sorted()
-                .flatMap(each -> broker.queues(each).stream())
+                .flatMap(each -> broker.queuesByName(each).stream())
                 .toList());
     }
 
