@@ -41,6 +41,8 @@ final class OpenWireConsumer {
     /** A range that was acknowledged in an XA branch. The client repeats it until it sees a branch complete. */
     private record XaRange(long first, long last, int count) {}
 
+    private static final long BROWSE_END_DELAY_NANOS = TimeUnit.MILLISECONDS.toNanos(100);
+
     private final OpenWireConnection connection;
     private final SessionMemberId id;
     private final byte[] encodedId;
@@ -60,6 +62,8 @@ final class OpenWireConsumer {
     private boolean started;
     private boolean updateDue;
     private boolean browsed;
+    private long unackedBrowsed;
+    private Loop.@Nullable Timer browseEndTimer;
     private boolean pulling;
 
     /** Whether a non-destructive queue has sent messages, which the client acknowledges without effect. */
@@ -156,13 +160,37 @@ final class OpenWireConsumer {
             }
         }
         if (atEnd) {
-            sendEmpty();
-        } else if (pullExpired && !pullDraining) {
+            endBrowse();
+            return;
+        }
+        cancelBrowseEnd(); // a wildcard may have gained a queue
+        if (pullExpired && !pullDraining) {
             drainPull();
         }
     }
 
+    /**
+     * The ActiveMQ client checks for messages and then for the end of the browse without a common lock, and it omits
+     * the last messages if both arrive in between. The end therefore waits for their acknowledgement, or for a short
+     * delay, because only a session that acknowledges automatically is certain to send one.
+     */
+    private void endBrowse() {
+        if (unackedBrowsed == 0) {
+            sendEmpty();
+        } else if (browseEndTimer == null) {
+            browseEndTimer = connection.loop().schedule(BROWSE_END_DELAY_NANOS, this::sendEmpty);
+        }
+    }
+
+    private void cancelBrowseEnd() {
+        if (browseEndTimer != null) {
+            browseEndTimer.cancel();
+            browseEndTimer = null;
+        }
+    }
+
     private void sendEmpty() {
+        cancelBrowseEnd();
         browsed = browser;
         connection.send(OpenWireFrames.emptyDispatch(encodedId));
     }
@@ -217,7 +245,9 @@ final class OpenWireConsumer {
             ranges.onSent(header.priority());
             unacked.add(deliveryId, new SentDelivery(delivery, fingerprint, header.priority()), source);
         }
-        if (delivery.settled() && !browser) {
+        if (browser) {
+            unackedBrowsed++;
+        } else if (delivery.settled()) {
             receivesCopies = true;
             source.onConsumed(1);
         }
@@ -231,6 +261,7 @@ final class OpenWireConsumer {
     void acknowledge(AcknowledgeMessages ack, @Nullable Completion completion) {
         scheduleUpdate();
         if (browser) {
+            unackedBrowsed = Math.max(0, unackedBrowsed - Math.max(0, ack.count()));
             sources.forEach(source -> source.onConsumed(Math.max(0, ack.count())));
             return;
         }
@@ -433,6 +464,7 @@ final class OpenWireConsumer {
             return;
         }
         closed = true;
+        cancelBrowseEnd();
         endPull();
         if (abandonedTimer != null) {
             abandonedTimer.cancel();

@@ -12,6 +12,7 @@ import jakarta.jms.MessageConsumer;
 import jakarta.jms.Queue;
 import jakarta.jms.Session;
 import jakarta.jms.TextMessage;
+import java.time.Duration;
 import java.util.Collections;
 import java.util.Enumeration;
 import java.util.List;
@@ -47,6 +48,20 @@ class OpenWireConsumerTest extends OpenWireTestBase {
         expect(consumer, "1");
         assertThat(((TextMessage) consumer.receiveNoWait()).getText()).isEqualTo("2");
         assertThat(lab.drain(name)).containsExactly("3");
+    }
+
+    /** The client can omit a message that arrives together with the end of the browse. */
+    @Test
+    void shouldDelayTheEndOfABrowseWhileAMessageIsUnacknowledged() throws Exception {
+        Connection connection = connect("jms.prefetchPolicy.all=10");
+        send(session(connection), queue, "1");
+        Session session = connection.createSession(false, Session.CLIENT_ACKNOWLEDGE);
+
+        long startNanos = System.nanoTime();
+        Enumeration<?> browsed = session.createBrowser(queue).getEnumeration();
+
+        assertThat(Collections.list(browsed)).hasSize(1);
+        assertThat(Duration.ofNanos(System.nanoTime() - startNanos)).isGreaterThanOrEqualTo(Duration.ofMillis(100));
     }
 
     @ParameterizedTest
