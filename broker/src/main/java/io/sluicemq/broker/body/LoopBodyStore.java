@@ -48,7 +48,7 @@ public final class LoopBodyStore implements BodyStore {
     /** Each resumed writer brings another piece, so resuming all at once would overflow the journal's buffers. */
     private static final int WRITERS_PER_ROUND = 32;
 
-    private static final int QUANTA_PER_BACKLOG = 8;
+    private static final int QUANTA_PER_BACKLOG = 4;
 
     final Loop loop;
     final LoopCounters counters;

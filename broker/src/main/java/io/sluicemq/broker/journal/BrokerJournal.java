@@ -45,6 +45,7 @@ public final class BrokerJournal implements JournalListener {
     private static final int MAX_BUFFERED_REMOVALS = 32 << 10;
     private static final int MAX_CHUNK_BYTES = 128 << 10;
     private static final int NAME_SLOTS = 64;
+    private static final int PAGE_OUT_QUANTA_PER_BACKLOG = 4;
 
     /** Receives journal events on the owning loop. */
     public interface Listener {
@@ -85,6 +86,10 @@ public final class BrokerJournal implements JournalListener {
     private ReleaseBatch alreadyRemoved = new ReleaseBatch();
     private @Nullable ReleaseBatch spareRemoved;
     private final long[] pagedFor = new long[1];
+    /** The bytes that queues have paged out since all of their records were last durable, and the last position. */
+    private long pagedBytes;
+    private long lastPaged;
+    private boolean pageOutWaiting;
     private int lastLength;
     private int lastQueues = 1;
     private boolean flushScheduled;
@@ -127,10 +132,43 @@ public final class BrokerJournal implements JournalListener {
      */
     public long pageOut(Message message, long queueId) {
         pagedFor[0] = queueId;
-        return pageOut(message, pagedFor);
+        return pageOutInTurn(message, pagedFor);
     }
 
-    /** Pages out a message for several queues, each of which releases its own {@link #lastShare}. */
+    /**
+     * From half of the maximum backlog on, this loop's queues page out one quantum per round of syncs. They would
+     * otherwise fill all buffers, and every other client's confirm or large body would wait for that much data.
+     */
+    private long pageOutInTurn(Message message, long[] queueIds) {
+        if (lastPaged < journal.durable()) {
+            pagedBytes = 0;
+        }
+        if (pagedBytes > maxBacklogBytes() / PAGE_OUT_QUANTA_PER_BACKLOG && backlogBytes() > maxBacklogBytes() / 2) {
+            awaitPageOutTurn();
+            return NONE;
+        }
+        long position = pageOut(message, queueIds);
+        if (position >= 0) {
+            lastPaged = position;
+            pagedBytes += lastLength;
+        }
+        return position;
+    }
+
+    private void awaitPageOutTurn() {
+        if (!pageOutWaiting) {
+            pageOutWaiting = true;
+            // A later task, because the caller may still await a record that it has appended earlier.
+            loop.execute(() -> awaitPosition(journal.end() - 1, () -> loop.execute(this::onPageOutTurn)));
+        }
+    }
+
+    private void onPageOutTurn() {
+        pageOutWaiting = false;
+        onCapacity();
+    }
+
+    /** Pages out a message without waiting for a turn. Each of the queues releases its own {@link #lastShare}. */
     public long pageOut(Message message, long[] queueIds) {
         byte[] encodedNames = names(message);
         int length = MessageRecord.length(message, encodedNames, queueIds.length);
@@ -144,7 +182,7 @@ public final class BrokerJournal implements JournalListener {
 
     /** Pages out a message for one of these queues. The others may join with {@link #tryRetainPaged}. */
     public long pageOutShared(Message message, long[] queueIds) {
-        long position = pageOut(message, queueIds);
+        long position = pageOutInTurn(message, queueIds);
         if (position >= 0) {
             long others = queueIds.length - 1L;
             journal.release(position, lastShare() * others, others);
@@ -233,7 +271,11 @@ public final class BrokerJournal implements JournalListener {
 
     /** Whether the records that are not yet durable exceed a quarter of the append buffers. */
     public boolean isBacklogged() {
-        return journal.end() - journal.durable() > maxBacklogBytes();
+        return backlogBytes() > maxBacklogBytes();
+    }
+
+    private long backlogBytes() {
+        return journal.end() - journal.durable();
     }
 
     public long maxBacklogBytes() {

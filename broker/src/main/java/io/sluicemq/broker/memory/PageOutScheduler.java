@@ -7,7 +7,7 @@ import io.sluicemq.broker.queue.paging.PageOutBudget;
 import java.util.Collection;
 import java.util.Comparator;
 import java.util.LinkedHashSet;
-import java.util.Set;
+import java.util.SequencedSet;
 
 /**
  * Pages out one loop's queues that exceed their memory share, a bounded amount per iteration. Owned by that loop.
@@ -18,7 +18,7 @@ import java.util.Set;
 public final class PageOutScheduler implements Runnable {
 
     private final Loop loop;
-    private final Set<Queue> pending = new LinkedHashSet<>();
+    private final SequencedSet<Queue> pending = new LinkedHashSet<>();
     private boolean scheduled;
     private boolean journalFull;
 
@@ -60,9 +60,11 @@ public final class PageOutScheduler implements Runnable {
         scheduled = false;
         PageOutBudget slice = new PageOutBudget();
         while (!pending.isEmpty() && !slice.isExhausted()) {
-            Queue queue = pending.iterator().next();
+            Queue queue = pending.getFirst();
             if (queue.pageOut(slice)) {
                 pending.remove(queue);
+            } else if (slice.isJournalFull()) {
+                pending.addLast(queue); // a queue that grows faster than the disk must not keep the others waiting
             }
         }
         journalFull = slice.isJournalFull();

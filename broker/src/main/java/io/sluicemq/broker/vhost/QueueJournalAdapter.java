@@ -116,6 +116,15 @@ final class QueueJournalAdapter implements QueueJournal {
         long position = message.holders() instanceof SharedMessageState shared
                 ? shared.pageOut(message, queue.id(), context.requireJournal())
                 : context.requireJournal().pageOut(message, queue.id());
+        return toResult(position);
+    }
+
+    @Override
+    public long writeTransientNow(Message message) {
+        return toResult(context.requireJournal().pageOut(message, new long[] {queue.id()}));
+    }
+
+    private static long toResult(long position) {
         return position >= 0 ? position : position == BrokerJournal.TOO_LARGE ? TOO_LARGE : JOURNAL_FULL;
     }
 

@@ -221,6 +221,23 @@ class PagingTest {
         assertThat(producer.depth("q")).isZero();
     }
 
+    @Test
+    void shouldLeaveJournalBuffersToOthersWhilePagingOut() {
+        producer.declaresDurable("q", Map.of());
+        List<String> texts = IntStream.range(0, 700).mapToObj(i -> i + "x".repeat(1000)).toList();
+        broker.pauseDisk();
+
+        texts.forEach(text -> producer.does(() -> producer.client.producers().publish(message("", "q", text), null)));
+
+        long bufferedBytes = (long) JournaledTestBroker.SMALL.buffers() * JournaledTestBroker.SMALL.bufferBytes();
+        assertThat(broker.log().end() - broker.log().durable()).isBetween(bufferedBytes / 8, bufferedBytes / 4);
+        long waitingBytes = broker.messageBytes();
+        broker.resumeDisk();
+        assertThat(broker.messageBytes()).isLessThan(waitingBytes);
+        assertThat(drains(taker, "q", 0).texts()).isEqualTo(texts);
+        assertNothingIsLeft();
+    }
+
     // ---- limits
 
     @ParameterizedTest

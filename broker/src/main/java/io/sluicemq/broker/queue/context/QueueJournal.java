@@ -39,6 +39,9 @@ public interface QueueJournal {
     /** Writes a transient message for paging; returns its position, {@link #JOURNAL_FULL} or {@link #TOO_LARGE}. */
     long writeTransient(Message message);
 
+    /** Like {@link #writeTransient}, but may use all of the journal's buffers, for a caller that does not retry. */
+    long writeTransientNow(Message message);
+
     /** Appends the copy of a message whose home is another shard; returns its position or {@link #JOURNAL_FULL}. */
     long appendCopy(Message message, StreamSequence sequence);
 

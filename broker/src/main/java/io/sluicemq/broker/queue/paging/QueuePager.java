@@ -170,7 +170,16 @@ public final class QueuePager {
     }
 
     public boolean needsPageOut() {
-        return queue.canPage() && exceeds(0, 0) && (pinned > 0 || ready.resident() > minResident());
+        return queue.canPage() && (hasExcessPinned() || exceeds(0, 0) && ready.resident() > minResident());
+    }
+
+    /** Messages that found no journal capacity on arrival must not stay in memory until they cause an alarm. */
+    private boolean hasExcessPinned() {
+        return pinned > 0 && (exceeds(0, 0) || queue.memory.isTight() && exceedsShare());
+    }
+
+    private boolean exceedsShare() {
+        return resident() > MAX_RESIDENT || residentBytes() > queue.memory.maxResidentBytes();
     }
 
     /** Requests an asynchronous page-out if too much is resident. */
@@ -237,8 +246,7 @@ public final class QueuePager {
         // The topic already counts the new message. If the queue then exceeds its own limit, it is trimmed.
         boolean counted = topics.isLimited() && Charges.find(message.charge(), ResidentUsage.Charge.class) != null;
         return (counted ? exceeds(0, 0) : exceeds(1, message.memoryBytes()))
-                || (durable || queue.memory.isTight())
-                        && (resident() > MAX_RESIDENT || residentBytes() > queue.memory.maxResidentBytes());
+                || (durable || queue.memory.isTight()) && exceedsShare();
     }
 
     /** Appends a scheduled message that is in the journal and now due. */
@@ -267,7 +275,7 @@ public final class QueuePager {
     /** Pages out excess messages, newest of the lowest level first; returns whether it finished. */
     public boolean pageOut(PageOutBudget budget) {
         if (queue.consumers.allowTransientPaging()) {
-            for (int level = 0; level < ready.levels() && pinned > 0 && exceeds(0, 0); level++) {
+            for (int level = 0; level < ready.levels() && hasExcessPinned(); level++) {
                 if (ready.hasPaged(level)) {
                     ready.paged(level).pageOutPinned(new PinnedMessageWriter(level, budget));
                     updateMemoryUsage();
@@ -342,7 +350,7 @@ public final class QueuePager {
 
         @Override
         public long page(long sequence, Message message) {
-            if (budget.isExhausted() || !exceeds(0, 0)) {
+            if (budget.isExhausted() || !hasExcessPinned()) {
                 return STOP;
             }
             long position = queue.journal.writeTransient(message);

@@ -98,7 +98,7 @@ public final class DeadLetterBacklog {
         long stored = location;
         int storedShare = share;
         if (!resident && location == PagedIndex.IN_MEMORY) {
-            long position = queue.journal.writeTransient(message);
+            long position = queue.journal.writeTransientNow(message);
             resident = position < 0;
             if (!resident) {
                 stored = position + PagedIndex.TRANSIENT;
