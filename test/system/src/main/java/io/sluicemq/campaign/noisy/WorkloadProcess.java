@@ -27,6 +27,11 @@ final class WorkloadProcess implements AutoCloseable {
     /** The clients hold many copies of large bodies. */
     private static final String HEAP_OPTION = "-Xmx6g";
 
+    /** A nice value applies to each thread, so a thousand clients still outweigh the broker's event loops. */
+    private static final List<String> LOW_PRIORITY = System.getProperty("os.name").equals("Linux")
+            ? List.of("chrt", "--idle", "0")
+            : List.of("nice", "-n", "10");
+
     private static final String PROGRESS = "progress";
     private static final String IDLE = "idle";
     private static final String DONE = "done";
@@ -34,7 +39,7 @@ final class WorkloadProcess implements AutoCloseable {
     private final ChildJvm jvm;
 
     WorkloadProcess(int port) throws IOException {
-        List<String> command = new ArrayList<>(List.of("nice", "-n", "10"));
+        List<String> command = new ArrayList<>(LOW_PRIORITY);
         command.addAll(ChildJvm.command(
                 List.of(HEAP_OPTION, "--enable-native-access=ALL-UNNAMED", "--sun-misc-unsafe-memory-access=allow",
                         "-Dlogback.configurationFile=" + System.getProperty("logback.configurationFile", "")),
