@@ -365,6 +365,7 @@ final class LocalMember implements RaftEvents, ReplicaListener {
                 .filter(id -> monitor.latest(MemberIdentity.nodeOf(id)).state() == NodeState.NO_QUORUM)
                 .count();
         long now = System.nanoTime();
+        backOff.onApplied(server.appliedTerm());
         backOff.onElectionState(electing > members.size() / 2, options.get().electionTimeout(), now);
         return backOff.update(server.term(), server.leader() != null, isLeader(), now);
     }

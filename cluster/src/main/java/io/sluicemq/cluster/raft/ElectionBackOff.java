@@ -22,6 +22,7 @@ public final class ElectionBackOff {
 
     private int factor = 1;
     private long lastTerm = -1;
+    private long appliedTerm;
     private int termsWithoutLeader;
     private long resetAtNanos;
     private boolean wasElecting;
@@ -29,6 +30,14 @@ public final class ElectionBackOff {
 
     public int factor() {
         return factor;
+    }
+
+    /** An applied entry of a new term proves that an election has succeeded, even if no {@link #update} saw its leader. */
+    public void onApplied(long term) {
+        if (term > appliedTerm) {
+            appliedTerm = term;
+            termsWithoutLeader = 0;
+        }
     }
 
     /**

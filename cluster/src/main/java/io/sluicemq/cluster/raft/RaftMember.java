@@ -413,6 +413,11 @@ public final class RaftMember implements Closeable {
         return division.getInfo().getCurrentTerm();
     }
 
+    /** Returns the term of the last applied entry. */
+    public long appliedTerm() {
+        return stateMachine.getLastAppliedTermIndex().getTerm();
+    }
+
     public long commitIndex() {
         return division.getRaftLog().getLastCommittedIndex();
     }

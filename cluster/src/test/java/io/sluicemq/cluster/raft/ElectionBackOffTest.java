@@ -19,6 +19,15 @@ class ElectionBackOffTest {
     }
 
     @Test
+    void shouldNotCountTermsWhoseLeaderWasReplacedBetweenTwoUpdates() {
+        for (long term = 1; term < 10; term++) {
+            backOff.onApplied(term - 1);
+
+            assertThat(backOff.update(term, false, false, 0)).isFalse();
+        }
+    }
+
+    @Test
     void shouldCountAJumpOfTheTermOnce() {
         backOff.update(1, false, false, 0);
 
