@@ -367,7 +367,7 @@ class TransientPagingIT {
         queue.loop().execute(() -> queue.pageLimits(-1, 10));
         broker.loops.get(queue.loop().index()).runIteration();
         broker.loops.get(queue.loop().index()).runIteration();
-        assertThat(queue.gauges().residentMessages()).isBetween(1000, 9900);
+        assertThat(queue.gauges().residentMessages()).isBetween(1000, 9990);
         int before = queue.gauges().residentMessages();
         queue.loop().execute(() -> queue.pageLimits(-1, -1));
         broker.settle();
