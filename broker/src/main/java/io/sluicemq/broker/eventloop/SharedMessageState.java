@@ -22,8 +22,8 @@ public final class SharedMessageState extends RefCount {
         this.targets = targets;
     }
 
-    /** Like {@link BrokerJournal#pageOut(Message, long)}, but reuses the record that another queue has written. */
-    public long pageOut(Message message, long queueId, BrokerJournal journal) {
+    /** Like {@link BrokerJournal#pageOut(Message, long, boolean)}, but reuses the record of another queue. */
+    public long pageOut(Message message, long queueId, boolean retries, BrokerJournal journal) {
         PagedRecord known = paged;
         if (known != null && journal.tryRetainPaged(known.position, known.payloadBytes, targets.length)) {
             return known.position;
@@ -31,10 +31,10 @@ public final class SharedMessageState extends RefCount {
         // A shared record lists all queues for compaction, which would inflate a small message that only one pages out.
         if (count() == 1 || message.chunks() instanceof JournalBody
                 || targets.length > Math.min(MessageRecord.MAX_QUEUES, message.sizeBytes() / Long.BYTES)) {
-            return journal.pageOut(message, queueId);
+            return journal.pageOut(message, queueId, retries);
         }
         long[] queueIds = Arrays.stream(targets).mapToLong(target -> target.queue().id()).toArray();
-        long position = journal.pageOutShared(message, queueIds);
+        long position = journal.pageOutShared(message, queueIds, retries);
         if (position >= 0) {
             paged = new PagedRecord(position, journal.lastLength());
         }

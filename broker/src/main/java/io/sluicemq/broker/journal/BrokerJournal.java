@@ -128,11 +128,12 @@ public final class BrokerJournal implements JournalListener {
     /**
      * Pages out a message in a record that recovery ignores. Call {@link #releasePaged} once it is paged in or removed.
      *
+     * @param retries whether the caller tries again after a failure, so that it can wait for its turn
      * @return the position, {@link #TOO_LARGE}, or {@link #NONE}, in which case {@link Listener#onCapacity} follows
      */
-    public long pageOut(Message message, long queueId) {
+    public long pageOut(Message message, long queueId, boolean retries) {
         pagedFor[0] = queueId;
-        return pageOutInTurn(message, pagedFor);
+        return retries ? pageOutInTurn(message, pagedFor) : pageOut(message, pagedFor);
     }
 
     /**
@@ -181,8 +182,8 @@ public final class BrokerJournal implements JournalListener {
     }
 
     /** Pages out a message for one of these queues. The others may join with {@link #tryRetainPaged}. */
-    public long pageOutShared(Message message, long[] queueIds) {
-        long position = pageOutInTurn(message, queueIds);
+    public long pageOutShared(Message message, long[] queueIds, boolean retries) {
+        long position = retries ? pageOutInTurn(message, queueIds) : pageOut(message, queueIds);
         if (position >= 0) {
             long others = queueIds.length - 1L;
             journal.release(position, lastShare() * others, others);

@@ -12,13 +12,16 @@ import java.util.SequencedSet;
 /**
  * Pages out one loop's queues that exceed their memory share, a bounded amount per iteration. Owned by that loop.
  *
- * <p>Invariant: while a queue is pending, a run is scheduled or the scheduler is waiting for journal capacity.
+ * <p>A queue that finds no journal capacity waits apart from the others, whose messages may need no write.
+ *
+ * <p>Invariant: while a queue is pending or waiting, a run is scheduled or a capacity event will follow.
  */
 @LoopOwned
 public final class PageOutScheduler implements Runnable {
 
     private final Loop loop;
     private final SequencedSet<Queue> pending = new LinkedHashSet<>();
+    private final SequencedSet<Queue> awaitingJournal = new LinkedHashSet<>();
     private boolean scheduled;
     private boolean journalFull;
 
@@ -27,29 +30,30 @@ public final class PageOutScheduler implements Runnable {
     }
 
     public void add(Queue queue) {
-        pending.add(queue);
-        schedule();
+        if (!awaitingJournal.contains(queue)) {
+            pending.add(queue);
+            schedule();
+        }
     }
 
     /** Largest first, so that small queues can stay in memory if that frees enough. */
     void addLargestFirst(Collection<Queue> queues) {
         queues.stream().filter(Queue::needsPageOut)
                 .sorted(Comparator.comparingLong((Queue each) -> each.gauges().residentBytes()).reversed())
-                .forEach(pending::add);
-        if (!pending.isEmpty()) {
-            schedule();
-        }
+                .forEach(this::add);
     }
 
     public void onJournalCapacity() {
-        if (journalFull) {
-            journalFull = false;
-            schedule();
-        }
+        journalFull = false;
+        schedule();
+    }
+
+    private boolean hasWork() {
+        return !pending.isEmpty() || (!journalFull && !awaitingJournal.isEmpty());
     }
 
     private void schedule() {
-        if (!scheduled && !journalFull) {
+        if (!scheduled && hasWork()) {
             scheduled = true;
             loop.execute(this);
         }
@@ -59,17 +63,17 @@ public final class PageOutScheduler implements Runnable {
     public void run() {
         scheduled = false;
         PageOutBudget slice = new PageOutBudget();
-        while (!pending.isEmpty() && !slice.isExhausted()) {
-            Queue queue = pending.getFirst();
+        while (hasWork() && !slice.isExhausted()) {
+            SequencedSet<Queue> queues = pending.isEmpty() ? awaitingJournal : pending;
+            Queue queue = queues.getFirst();
             if (queue.pageOut(slice)) {
-                pending.remove(queue);
+                queues.remove(queue);
             } else if (slice.isJournalFull()) {
-                pending.addLast(queue); // a queue that grows faster than the disk must not keep the others waiting
+                pending.remove(queue);
+                awaitingJournal.add(queue);
+                journalFull = true;
             }
         }
-        journalFull = slice.isJournalFull();
-        if (!pending.isEmpty()) {
-            schedule();
-        }
+        schedule();
     }
 }

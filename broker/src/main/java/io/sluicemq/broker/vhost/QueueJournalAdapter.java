@@ -113,18 +113,18 @@ final class QueueJournalAdapter implements QueueJournal {
 
     @Override
     public long writeTransient(Message message) {
-        long position = message.holders() instanceof SharedMessageState shared
-                ? shared.pageOut(message, queue.id(), context.requireJournal())
-                : context.requireJournal().pageOut(message, queue.id());
-        return toResult(position);
+        return pageOut(message, true);
     }
 
     @Override
     public long writeTransientNow(Message message) {
-        return toResult(context.requireJournal().pageOut(message, new long[] {queue.id()}));
+        return pageOut(message, false);
     }
 
-    private static long toResult(long position) {
+    private long pageOut(Message message, boolean retries) {
+        long position = message.holders() instanceof SharedMessageState shared
+                ? shared.pageOut(message, queue.id(), retries, context.requireJournal())
+                : context.requireJournal().pageOut(message, queue.id(), retries);
         return position >= 0 ? position : position == BrokerJournal.TOO_LARGE ? TOO_LARGE : JOURNAL_FULL;
     }
 

@@ -238,6 +238,28 @@ class PagingTest {
         assertNothingIsLeft();
     }
 
+    @Test
+    void shouldPageOutJournaledMessagesWhileAnotherQueueWaitsForTheJournal() {
+        broker = JournaledTestBroker.fresh(1);
+        producer = broker.connect(0);
+        producer.declaresDurable("journaled", Map.of());
+        producer.declaresDurable("transient", Map.of());
+        publish("journaled", 0, 100);
+        for (int i = 0; i < 300; i++) {
+            producer.does(() -> producer.client.producers().publish(message("", "transient", "x".repeat(1000)), null));
+        }
+        broker.pauseDisk();
+
+        for (String name : List.of("transient", "journaled")) {
+            producer.does(() -> broker.queue(name).pageLimits(-1, 10));
+        }
+
+        assertThat(resident("transient")).isGreaterThan(10);
+        assertThat(resident("journaled")).isEqualTo(10);
+        broker.resumeDisk();
+        assertThat(resident("transient")).isEqualTo(10);
+    }
+
     // ---- limits
 
     @ParameterizedTest
