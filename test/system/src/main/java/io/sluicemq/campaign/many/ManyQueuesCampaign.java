@@ -25,8 +25,8 @@ import picocli.CommandLine.Option;
 
 /**
  * Measures the latency of HTTP queue listings on a broker with many queues, and their effect on throughput. Rounds with
- * and without listings alternate to cancel out machine noise. There are many, because one round varies by more than the
- * effect that is allowed.
+ * and without listings alternate to cancel out machine noise. They are many and short, because the machine's speed drifts
+ * within seconds by more than the effect that is allowed.
  */
 @Command(name = "many-queues", mixinStandardHelpOptions = true, sortOptions = false,
         description = "Measures the latency of listing many queues over HTTP and its effect on throughput.",
@@ -36,10 +36,10 @@ public final class ManyQueuesCampaign implements Callable<Integer> {
     @Option(names = "--queues", defaultValue = "10000", description = "Queues (default: ${DEFAULT-VALUE}).")
     private int queues;
 
-    @Option(names = "--rounds", defaultValue = "21", description = "Pairs of rounds (default: ${DEFAULT-VALUE}).")
+    @Option(names = "--rounds", defaultValue = "100", description = "Pairs of rounds (default: ${DEFAULT-VALUE}).")
     private int rounds;
 
-    @Option(names = "--seconds", defaultValue = "4",
+    @Option(names = "--seconds", defaultValue = "1",
             description = "Duration of a round (default: ${DEFAULT-VALUE}).")
     private int seconds;
 
@@ -119,9 +119,14 @@ public final class ManyQueuesCampaign implements Callable<Integer> {
     }
 
     private int evaluate(List<Double> ratios) {
-        double ratio = ratios.stream().sorted().skip(ratios.size() / 2).findFirst().orElse(0.0);
+        // A median would ignore the rounds with the most expensive kind of listing.
+        double mean = ratios.stream().mapToDouble(Math::log).average().orElseThrow();
+        double variance =
+                ratios.stream().mapToDouble(each -> Math.pow(Math.log(each) - mean, 2)).average().orElseThrow();
+        double ratio = Math.exp(mean);
         boolean passed = ratio >= minRatio;
-        out.printf("median throughput ratio: %.3f%n", ratio);
+        out.printf("throughput ratio: %.3f (geometric mean), standard error %.3f%n", ratio,
+                ratio * Math.sqrt(variance / ratios.size()));
         for (Map.Entry<String, List<Long>> each : millis.entrySet()) {
             List<Long> sorted = each.getValue().stream().sorted().toList();
             long median = sorted.get(sorted.size() / 2);
