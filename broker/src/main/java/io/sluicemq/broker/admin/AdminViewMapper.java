@@ -53,16 +53,18 @@ final class AdminViewMapper {
         CapacityAccount account = queue.account();
         List<CapacityRequest> tickets = account.hasWaiters() ? account.gate().tickets() : List.of();
         boolean deferral = DeferralQueue.isName(queue.name());
+        // A listing calls this on the event loop for every queue, and few of them have waiters.
+        long deferred = tickets.isEmpty() ? 0 : BlockedProducerGate.deferredMessages(tickets);
+        int blocked = tickets.isEmpty() ? 0 : (int) tickets.stream().filter(ticket -> !ticket.isDeferred()).count();
         return new QueueView(
                 info, stats.readyMessages(), stats.readyBytes(), stats.unsettledMessages(),
                 stats.unsettledBytes(), stats.delayedMessages(), stats.delayedBytes(),
                 deferral ? 0 : stats.pendingDeadLetters(),
-                deferral ? stats.pendingDeadLetters() : BlockedProducerGate.deferredMessages(tickets),
+                deferral ? stats.pendingDeadLetters() : deferred,
                 stats.residentMessages(), stats.residentBytes(), stats.consumers(),
                 queue.slowConsumerSettings() == null ? 0 : queue.gauges().slowConsumers(), stats.oldestMillis(),
                 stats.paused(), account.usedBytes(), account.usedMessages(), limits(account.limits()),
-                account.droppedMessages(), account.rejectedMessages(),
-                (int) tickets.stream().filter(ticket -> !ticket.isDeferred()).count(), stats.rates(),
+                account.droppedMessages(), account.rejectedMessages(), blocked, stats.rates(),
                 stats.enqueuedMessages(), stats.removedMessages());
     }
 

@@ -134,6 +134,16 @@ class HttpListingIT {
     }
 
     @Test
+    void shouldReturnEachColumnAsInWholeRow() {
+        JsonNode whole = http.get("/api/queues?name=many.00").json().get(0);
+
+        assertThat(whole.propertyNames()).contains("name", "operator_policy", "limits").allSatisfy(column -> {
+            JsonNode row = http.get("/api/queues?name=many.00&columns=" + column).json().get(0);
+            assertThat(row.properties()).containsExactly(Map.entry(column, whole.get(column)));
+        });
+    }
+
+    @Test
     void shouldRejectInvalidQuery() {
         assertThat(http.get("/api/queues?sort=colour").status()).isEqualTo(400);
         assertThat(http.get("/api/queues?sort=colour").reason()).startsWith("sort is 'colour': expected one of name,");

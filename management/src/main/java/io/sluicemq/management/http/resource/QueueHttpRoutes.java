@@ -18,13 +18,13 @@ import io.sluicemq.management.http.route.CommonJsonFields;
 import io.sluicemq.management.http.route.HttpRoute;
 import io.sluicemq.management.http.route.ListPaginator;
 import io.sluicemq.management.http.route.RecordJson;
+import io.sluicemq.management.http.route.RowMapper;
 import io.sluicemq.management.http.snapshot.BrokerSnapshotCache;
 import io.sluicemq.management.http.snapshot.BrokerSnapshotCache.SortEntry;
 import io.sluicemq.management.http.snapshot.QueueHealth;
 import io.sluicemq.management.http.snapshot.Subscription;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.function.Function;
 import tools.jackson.databind.node.ArrayNode;
 import tools.jackson.databind.node.ObjectNode;
 
@@ -110,10 +110,8 @@ public final class QueueHttpRoutes {
 
     /** Keeps only the sort key of each queue, then fetches full statistics for the requested page. */
     private ApiResponse list(ApiRequest call, List<String> hosts) {
-        QueueHealth health = QueueHealth.of(call, server);
         // The shard that merges a list needs whole rows.
-        ColumnSelection columns = call.part() == null ? ColumnSelection.of(call) : ColumnSelection.ALL;
-        Function<QueueView, ObjectNode> row = queue -> json(call, queue, health, columns);
+        RowMapper<QueueView> row = rows(call, call.part() == null ? ColumnSelection.of(call) : ColumnSelection.ALL);
         boolean internal = call.flag("internal");
         String sort = call.query("sort");
         if (sort == null || byDefinition.hasKey(sort)) {
@@ -142,7 +140,7 @@ public final class QueueHttpRoutes {
         if (found.isEmpty()) {
             throw ApiException.notFound("queue '" + info.name() + "' was deleted during the request");
         }
-        ObjectNode json = json(call, found.getFirst(), QueueHealth.of(call, server), ColumnSelection.ALL);
+        ObjectNode json = rows(call, ColumnSelection.ALL).apply(found.getFirst());
         Subscription.topicsOf(broker, info).forEach(json.putArray("topics")::add);
         ArrayNode consumers = json.putArray("consumer_details");
         call.await(broker.consumers(List.of(info)))
@@ -156,60 +154,62 @@ public final class QueueHttpRoutes {
                 .filter(each -> QueueArguments.isShown(call, info, each.name())).toList(), RecordJson::write);
     }
 
-    /** Omits the costly fields that are not selected, because monitoring tools list all queues with a few columns. */
-    private ObjectNode json(ApiRequest call, QueueView queue, QueueHealth health, ColumnSelection columns) {
-        QueueSpec spec = queue.descriptor().spec();
-        ObjectNode json = columns.newRow()
-                .put("name", queue.name())
-                .put("vhost", queue.descriptor().virtualHost())
-                .put("type", spec.type())
-                .put("node", server.nodeName())
-                .put("durable", spec.durable())
-                .put("auto_delete", spec.autoDelete())
-                .put("exclusive", spec.exclusive())
-                .put("owner", queue.descriptor().owner().isEmpty() ? null : queue.descriptor().owner())
-                .put("auto_created", spec.arguments().containsKey(QueueSpec.AUTO_CREATED))
-                .put("subscription", queue.descriptor().describeSubscription());
-        json.set("arguments", QueueArguments.json(call, queue.descriptor()));
-        health.problemsOf(queue).forEach(json.putArray("problems")::add);
+    private RowMapper<QueueView> rows(ApiRequest call, ColumnSelection columns) {
+        QueueHealth health = QueueHealth.of(call, server);
+        return new RowMapper<QueueView>(columns)
+                .column("name", QueueView::name)
+                .column("vhost", queue -> queue.descriptor().virtualHost())
+                .column("type", queue -> queue.descriptor().spec().type())
+                .column("node", _ -> server.nodeName())
+                .column("durable", queue -> queue.descriptor().spec().durable())
+                .column("auto_delete", queue -> queue.descriptor().spec().autoDelete())
+                .column("exclusive", queue -> queue.descriptor().spec().exclusive())
+                .column("owner", queue -> queue.descriptor().owner().isEmpty() ? null : queue.descriptor().owner())
+                .column("auto_created",
+                        queue -> queue.descriptor().spec().arguments().containsKey(QueueSpec.AUTO_CREATED))
+                .column("subscription", queue -> queue.descriptor().describeSubscription())
+                .column("arguments", queue -> QueueArguments.json(call, queue.descriptor()))
+                .column("problems", health::problemsOf)
+                .columns(List.of("policy", "operator_policy", "effective_policy_definition"), this::writePolicies)
+                .column("state", QueueView::state)
+                .column("paused", QueueView::paused)
+                .column("consumers", QueueView::consumers)
+                .column("messages", QueueView::messages)
+                .column("messages_ready", QueueView::readyMessages)
+                .column("messages_unacknowledged", QueueView::unsettledMessages)
+                .column("messages_delayed", QueueView::delayedMessages)
+                .column("messages_deferred", QueueView::deferredMessages)
+                .column("messages_dlx", QueueView::pendingDeadLetters)
+                .column("message_bytes", QueueView::bytes)
+                .column("message_bytes_ready", QueueView::readyBytes)
+                .column("message_bytes_unacknowledged", QueueView::unsettledBytes)
+                .column("messages_ram", QueueView::residentMessages)
+                .column("memory", QueueView::residentBytes)
+                .column("messages_paged_out", queue -> queue.readyMessages() - queue.residentMessages())
+                .column("oldest_message_age_ms", queue -> queue.oldestMillis() < 0 ? null : (Long) queue.oldestMillis())
+                .column("used_bytes", QueueView::usedBytes)
+                .column("used_messages", QueueView::usedMessages)
+                .column("dropped_messages", QueueView::droppedMessages)
+                .column("refused_messages", QueueView::rejectedMessages)
+                .column("waiting_producers", QueueView::blockedProducers)
+                .column("enqueued_messages", QueueView::enqueuedMessages)
+                .column("removed_messages", QueueHttpRoutes::removedMessages)
+                .column("limits", queue -> RecordJson.write(queue.limits()))
+                .column("message_stats", queue -> CommonJsonFields.stats(queue.rates()));
+    }
+
+    private void writePolicies(QueueView queue, ObjectNode row) {
         ProvisioningAdmin.AppliedPolicies policies =
-                server.provisioning().policiesOf(queue.descriptor().virtualHost(), spec);
-        json.put("policy", policies.policy())
+                server.provisioning().policiesOf(queue.descriptor().virtualHost(), queue.descriptor().spec());
+        row.put("policy", policies.policy())
                 .put("operator_policy", policies.operatorPolicy())
                 .set("effective_policy_definition", ApiJson.map(policies.definition()));
-        json.put("state", queue.state())
-                .put("paused", queue.paused())
-                .put("consumers", queue.consumers())
-                .put("messages", queue.messages())
-                .put("messages_ready", queue.readyMessages())
-                .put("messages_unacknowledged", queue.unsettledMessages())
-                .put("messages_delayed", queue.delayedMessages())
-                .put("messages_deferred", queue.deferredMessages())
-                .put("messages_dlx", queue.pendingDeadLetters())
-                .put("message_bytes", queue.bytes())
-                .put("message_bytes_ready", queue.readyBytes())
-                .put("message_bytes_unacknowledged", queue.unsettledBytes())
-                .put("messages_ram", queue.residentMessages())
-                .put("memory", queue.residentBytes())
-                .put("messages_paged_out", queue.readyMessages() - queue.residentMessages())
-                .put("oldest_message_age_ms", queue.oldestMillis() < 0 ? null : (Long) queue.oldestMillis())
-                .put("used_bytes", queue.usedBytes())
-                .put("used_messages", queue.usedMessages())
-                .put("dropped_messages", queue.droppedMessages())
-                .put("refused_messages", queue.rejectedMessages())
-                .put("waiting_producers", queue.blockedProducers());
-        json.put("enqueued_messages", queue.enqueuedMessages());
-        if (columns.includes("removed_messages")) {
-            ObjectNode removed = json.putObject("removed_messages");
-            queue.removedMessages().forEach((reason, count) -> removed.put(reason.label(), count));
-        }
-        if (columns.includes("limits")) {
-            json.set("limits", RecordJson.write(queue.limits()));
-        }
-        if (columns.includes("message_stats")) {
-            json.set("message_stats", CommonJsonFields.stats(queue.rates()));
-        }
-        return json;
+    }
+
+    private static ObjectNode removedMessages(QueueView queue) {
+        ObjectNode removed = ApiJson.object();
+        queue.removedMessages().forEach((reason, count) -> removed.put(reason.label(), count));
+        return removed;
     }
 
     private ApiResponse bindings(ApiRequest call) {

@@ -23,6 +23,7 @@ import tools.jackson.core.json.JsonFactory;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.ObjectWriter;
 import tools.jackson.databind.SequenceWriter;
+import tools.jackson.databind.SerializationFeature;
 import tools.jackson.databind.json.JsonMapper;
 import tools.jackson.databind.node.ArrayNode;
 import tools.jackson.databind.node.ObjectNode;
@@ -66,7 +67,8 @@ public final class ApiJson {
     public static <T> void writeArray(OutputStream out, List<T> items, Function<T, @Nullable JsonNode> toJson)
             throws IOException {
         ObjectWriter writer = MAPPER.writer()
-                .withoutFeatures(StreamWriteFeature.AUTO_CLOSE_TARGET, StreamWriteFeature.FLUSH_PASSED_TO_STREAM);
+                .withoutFeatures(StreamWriteFeature.AUTO_CLOSE_TARGET, StreamWriteFeature.FLUSH_PASSED_TO_STREAM)
+                .without(SerializationFeature.FLUSH_AFTER_WRITE_VALUE);
         try (SequenceWriter array = writer.writeValuesAsArray(out)) {
             items.stream().map(toJson).filter(Objects::nonNull).forEach(array::write);
         } catch (JacksonIOException e) {
@@ -130,6 +132,7 @@ public final class ApiJson {
     public static JsonNode value(@Nullable Object value) {
         return switch (value) {
             case null -> MAPPER.nullNode();
+            case JsonNode node -> node;
             case String text -> MAPPER.getNodeFactory().stringNode(text);
             case Boolean bool -> MAPPER.getNodeFactory().booleanNode(bool);
             case Byte _,Short _,Integer _,Long _ -> MAPPER.getNodeFactory().numberNode(((Number) value).longValue());

@@ -1,11 +1,8 @@
 package io.sluicemq.management.http.route;
 
 import java.util.ArrayList;
-import java.util.LinkedHashMap;
 import java.util.List;
-import org.jspecify.annotations.Nullable;
 import tools.jackson.databind.JsonNode;
-import tools.jackson.databind.node.JsonNodeFactory;
 import tools.jackson.databind.node.ObjectNode;
 
 /**
@@ -36,23 +33,13 @@ public record ColumnSelection(List<String[]> paths) {
     }
 
     /** Returns whether the selection includes any part of a top-level field. */
-    public boolean includes(String field) {
+    boolean includes(String field) {
         for (String[] names : paths) {
             if (names[0].equals(field)) {
                 return true;
             }
         }
         return paths.isEmpty();
-    }
-
-    /** Returns an empty row that discards the fields which are not selected, so that they cost no memory. */
-    public ObjectNode newRow() {
-        return paths.isEmpty() ? ApiJson.object() : new ObjectNode(JsonNodeFactory.instance, new LinkedHashMap<>() {
-            @Override
-            public @Nullable JsonNode put(String field, JsonNode value) {
-                return includes(field) ? super.put(field, value) : null;
-            }
-        });
     }
 
     /** Ignores columns that the row does not have. */
