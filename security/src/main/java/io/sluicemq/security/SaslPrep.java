@@ -19,7 +19,8 @@ final class SaslPrep {
         try {
             String prepared = PROFILE.prepareQuery(text);
             return prepared.isEmpty() ? null : prepared;
-        } catch (IllegalArgumentException e) {
+        } catch (IllegalArgumentException | ArrayIndexOutOfBoundsException e) {
+            // The library throws the second exception if it removes every character, for example from a soft hyphen.
             return null;
         }
     }

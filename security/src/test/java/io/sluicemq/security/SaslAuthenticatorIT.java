@@ -135,6 +135,11 @@ class SaslAuthenticatorIT {
         assertThat(login(own, "PLAIN", plain("", name, password + "x"), REMOTE).refusal).isNotNull();
     }
 
+    @Test
+    void shouldAcceptNameAndPasswordThatSaslPrepRemovesEntirely() {
+        shouldAcceptEveryNameAndPasswordThatPlainCanCarry("\u00ad", "\u200b");
+    }
+
     /** RFC 4422 §5. AMQP 0-9-1 represents a missing initial response as an empty one. */
     @Test
     void shouldChallengeWhenInitialResponseIsMissing() {

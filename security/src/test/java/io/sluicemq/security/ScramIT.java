@@ -113,6 +113,16 @@ class ScramIT {
                 .hasMessageContaining("SASLprep");
     }
 
+    /** RFC 3454 table B.1. */
+    @ParameterizedTest
+    @ValueSource(strings = {"\u00ad", "\u200b\u200d", "\ufeff"})
+    void shouldRefuseTextThatIsEmptyAfterPreparation(String text) {
+        assertRefused(login(text, "pencil"), "user name contains prohibited characters");
+        assertThatThrownBy(() -> HashedPassword.of(text))
+                .isInstanceOf(IllegalArgumentException.class)
+                .hasMessageContaining("SASLprep");
+    }
+
     @Test
     void shouldRefuseWrongPasswordAndUnknownUserIdentically() {
         LoginResult wrong = login("user", "pen");
