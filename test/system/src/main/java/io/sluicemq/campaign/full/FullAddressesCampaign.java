@@ -22,11 +22,11 @@ public final class FullAddressesCampaign implements Callable<Integer> {
             description = "Random fill-and-drain rounds (default: ${DEFAULT-VALUE}).")
     private int rounds;
 
-    @Option(names = "--pairs", defaultValue = "7",
+    @Option(names = "--pairs", defaultValue = "20",
             description = "Pairs of rate measurements, with and without a full queue (default: ${DEFAULT-VALUE}).")
     private int pairs;
 
-    @Option(names = "--seconds", defaultValue = "5",
+    @Option(names = "--seconds", defaultValue = "1",
             description = "Duration of each rate measurement (default: ${DEFAULT-VALUE}).")
     private int seconds;
 

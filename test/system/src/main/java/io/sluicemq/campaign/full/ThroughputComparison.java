@@ -29,7 +29,7 @@ final class ThroughputComparison {
         this.out = out;
     }
 
-    /** Prints the measurements and returns whether the median ratio is acceptable. */
+    /** Prints the measurements and returns whether the geometric mean of the ratios is acceptable. */
     boolean passes(String prefix, Enum<?> mode, MeasuredLoad flow) throws Exception {
         flow.perSecond(false); // JIT warm-up
         double alone = 0;
@@ -47,9 +47,10 @@ final class ThroughputComparison {
             ratios.add(other / one);
         }
         ratios.sort(null);
-        double ratio = (ratios.get((pairs - 1) / 2) + ratios.get(pairs / 2)) / 2;
+        // The ratios often form one group below 1 and one above, and a median would fall into either group.
+        double ratio = Math.exp(ratios.stream().mapToDouble(Math::log).average().orElseThrow());
         out.printf(
-                "%s%s: %,.0f msg/s alone, %,.0f with a full queue on the same connection: ratio %.2f, median of %s%n",
+                "%s%s: %,.0f msg/s alone, %,.0f with a full queue on the same connection: ratio %.2f, mean of %s%n",
                 prefix, mode.name().toLowerCase(Locale.ROOT).replace('_', ' '), alone / pairs, beside / pairs, ratio,
                 ratios.stream().map("%.2f"::formatted).collect(Collectors.joining(", ")));
         return ratio >= MIN_RATIO;
