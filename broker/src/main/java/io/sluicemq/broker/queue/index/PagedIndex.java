@@ -616,6 +616,12 @@ public final class PagedIndex {
     /** A point-in-time view of an index. Owned by the queue's loop. */
     public static final class IndexSnapshot {
 
+        /**
+         * Limits the time that one block takes on the event loop. The size of a block does not limit it, because a few
+         * bytes encode any number of equal entries, and transient entries are skipped.
+         */
+        static final int MAX_EXAMINED_PER_BLOCK = 1024;
+
         private final @Nullable ChunkColumns[] parts;
         private final IndexBlockCodec block = new IndexBlockCodec();
         private List<ResidentEntry> merged = List.of();
@@ -635,7 +641,7 @@ public final class PagedIndex {
         }
 
         /**
-         * Encodes as many of the remaining durable entries as fit into one block; returns whether more remain.
+         * Encodes the next durable entries as one block, which may be empty; returns whether more remain.
          *
          * @throws IllegalArgumentException if {@code out} has less than {@link IndexBlockCodec#MIN_BYTES} remaining
          */
@@ -647,9 +653,13 @@ public final class PagedIndex {
         }
 
         private boolean addParts() {
+            int examined = 0;
             while (part < parts.length) {
                 ChunkColumns columns = requireNonNull(parts[part]);
                 for (; next < columns.to; next++) {
+                    if (examined++ == MAX_EXAMINED_PER_BLOCK) {
+                        return true;
+                    }
                     long position = columns.positions[next];
                     if (position >= 0
                             && !isTransient(position)

@@ -1,5 +1,6 @@
 package io.sluicemq.broker.queue.index;
 
+import static io.sluicemq.broker.queue.index.PagedIndex.IndexSnapshot.MAX_EXAMINED_PER_BLOCK;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -56,18 +57,40 @@ class PagedIndexTest {
     }
 
     @Test
-    void shouldEncodeMessagesOfOneSizeInAFewBytes() throws MalformedRecordException {
+    void shouldEncodeMessagesOfOneSizeInSmallBlocksOfLimitedLength() throws MalformedRecordException {
         append(0, 3_000_000);
         PagedIndex.IndexSnapshot snapshot = backlog.snapshot();
         ByteBuffer block = ByteBuffer.allocate(100);
-        assertThat(snapshot.encodeNext(block)).isFalse();
-        assertThat(block.flip().remaining()).isLessThan(40);
-        long[] sum = new long[2];
-        IndexBlockCodec.decode(block, true, (position, share, header, bodyBytes, expiresAt, message) -> {
-            assertThat(position == 1_000 + 128 * sum[0] && share == 128 && bodyBytes == 100).isTrue();
-            sum[0]++;
-        });
+        long[] sum = new long[1];
+        for (boolean remain = true; remain;) {
+            remain = snapshot.encodeNext(block.clear());
+            assertThat(block.flip().remaining()).isLessThan(40);
+            long before = sum[0];
+            IndexBlockCodec.decode(block, true, (position, share, header, bodyBytes, expiresAt, message) -> {
+                assertThat(position == 1_000 + 128 * sum[0] && share == 128 && bodyBytes == 100).isTrue();
+                sum[0]++;
+            });
+            assertThat(sum[0] - before).isEqualTo(Math.min(MAX_EXAMINED_PER_BLOCK, 3_000_000 - before));
+        }
         assertThat(sum[0]).isEqualTo(3_000_000);
+    }
+
+    @Test
+    void shouldCountSkippedEntriesTowardsTheLengthOfABlock() throws MalformedRecordException {
+        for (int i = 0; i < MAX_EXAMINED_PER_BLOCK; i++) {
+            backlog.append(-1, 0, 0, 1, NEVER, SampleQueueMessages.message("kept", 1));
+        }
+        backlog.append(80, 1, 0, 1, NEVER, null);
+        PagedIndex.IndexSnapshot snapshot = backlog.snapshot();
+        ByteBuffer blocks = ByteBuffer.allocate(100);
+        assertThat(snapshot.encodeNext(blocks)).isTrue();
+        assertThat(snapshot.encodeNext(blocks)).isFalse();
+        List<Long> positions = new ArrayList<>();
+        for (blocks.flip(); blocks.hasRemaining();) {
+            IndexBlockCodec.decode(blocks, true,
+                    (position, share, header, bodyBytes, expiresAt, message) -> positions.add(position));
+        }
+        assertThat(positions).containsExactly(80L);
     }
 
     @Test
