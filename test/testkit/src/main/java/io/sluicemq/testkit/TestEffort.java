@@ -9,7 +9,8 @@ import net.jqwik.api.lifecycle.PropertyLifecycleContext;
 /**
  * Multiplies the tries of every property that declares a number by the build property {@code test.effort}, which is 1
  * by default. At that default, the seed is fixed, so that the result of a build depends only on the code. A higher
- * effort explores new inputs with random seeds. jqwik loads this hook as a service in every module that depends on the test kit.
+ * effort explores new inputs with random seeds. jqwik loads this hook as a service in every module that depends on
+ * the test kit.
  */
 public final class TestEffort implements AroundPropertyHook {
 

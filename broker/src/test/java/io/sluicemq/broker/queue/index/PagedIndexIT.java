@@ -321,6 +321,7 @@ class PagedIndexIT {
             int before = entries.size();
             IndexBlockCodec.decode(block, true, collector(entries));
             assertThat(block.hasRemaining()).isFalse();
+            // A block before the last is empty only after more skipped entries than these tests generate.
             assertThat(entries.size() > before || !remain).isTrue();
         }
         return entries;
