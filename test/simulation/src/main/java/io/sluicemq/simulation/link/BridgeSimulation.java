@@ -62,8 +62,9 @@ public final class BridgeSimulation extends SimulatedBrokers {
             simulation.finish();
             return new Totals(simulation.ledger.forwarded(), simulation.crashes, simulation.cuts);
         } catch (RuntimeException | AssertionError e) {
-            throw simulation.failure("repeat with: test/run simulate-links --seed " + seed + " --steps " + steps
-                    + (shards ? " --shards" : "") + "\n" + simulation.layout, e);
+            throw simulation
+                    .failure("repeat with: test/run simulate-links --seeds 1 --seed " + seed + " --steps " + steps
+                            + (shards ? " --shards" : "") + "\n" + simulation.layout, e);
         }
     }
 

@@ -73,8 +73,8 @@ public final class HomeSimulation extends SimulatedBrokers {
             simulation.finish();
             return new BridgeSimulation.Totals(simulation.remote, simulation.crashes, simulation.cuts);
         } catch (RuntimeException | AssertionError e) {
-            throw simulation.failure("repeat with: test/run simulate-links --homes --seed " + seed + " --steps " + steps
-                    + "\nthe home is broker " + simulation.home, e);
+            throw simulation.failure("repeat with: test/run simulate-links --homes --seeds 1 --seed " + seed
+                    + " --steps " + steps + "\nthe home is broker " + simulation.home, e);
         }
     }
 
@@ -86,6 +86,12 @@ public final class HomeSimulation extends SimulatedBrokers {
     @Override
     void onStarted(SimulatedNode node) {
         clients.put(node.index, new HomeWorkload(this, node));
+    }
+
+    /** Idle credit rotates for as long as a producer is blocked, and selectors can keep a queue full. */
+    @Override
+    boolean mayRotateCredit() {
+        return nodes.stream().anyMatch(SimulatedNode::blocksProducers);
     }
 
     void onPublished(long id, String queue, int producer, String group) {

@@ -31,6 +31,7 @@ abstract class SimulatedBrokers {
     private final List<CompletableFuture<?>> operations = new ArrayList<>();
     private long elapsedNanos;
     private long activeNanos;
+    private long quietSinceNanos;
 
     SimulatedBrokers(long seed) {
         this.seed = seed;
@@ -63,9 +64,23 @@ abstract class SimulatedBrokers {
         return elapsedNanos;
     }
 
-    /** Records a delivery, or a frame other than a heartbeat. */
+    /** Records frames other than a heartbeat. */
+    void onFrames() {
+        activeNanos = elapsedNanos;
+        if (!mayRotateCredit()) {
+            onActivity();
+        }
+    }
+
+    /** Returns whether links may send frames indefinitely without being in a loop. */
+    boolean mayRotateCredit() {
+        return false;
+    }
+
+    /** Records a delivery, or other work that postpones the end of {@link #runUntilQuiet}. */
     void onActivity() {
         activeNanos = elapsedNanos;
+        quietSinceNanos = elapsedNanos;
     }
 
     /** The operation must not fail, but a crash may keep it from completing. */
@@ -102,7 +117,7 @@ abstract class SimulatedBrokers {
     /** Runs until nothing has happened for the given time. */
     void runUntilQuiet(long quietNanos) {
         onActivity();
-        for (int round = 0; elapsedNanos - activeNanos < quietNanos; round++) {
+        for (int round = 0; elapsedNanos - quietSinceNanos < quietNanos; round++) {
             InvariantViolationError.unless(round < MAX_SETTLING_ROUNDS, "loop: the links never become idle");
             nodes.forEach(this::connectShard);
             boolean worked = stepAll(0.6) || stepAll(1);

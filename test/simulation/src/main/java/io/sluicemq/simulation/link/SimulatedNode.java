@@ -194,6 +194,10 @@ final class SimulatedNode {
         return journal.state().isFinal();
     }
 
+    boolean blocksProducers() {
+        return new EngineInspector(engine).queues().stream().anyMatch(queue -> queue.account().hasWaiters());
+    }
+
     void checkEmpty() {
         BrokerCounters counters = new EngineInspector(engine).counters();
         long records = journal.segmentUsage().stream()

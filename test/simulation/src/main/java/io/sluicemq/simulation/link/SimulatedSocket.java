@@ -116,7 +116,7 @@ final class SimulatedSocket implements TransportConnection {
         }
         if (!closed) {
             if (output.readableBytes() > HEARTBEAT_BYTES) {
-                simulation.onActivity();
+                simulation.onFrames();
                 simulation.sentBytes += output.readableBytes();
             }
             remote.inTransit.writeBytes(output);
