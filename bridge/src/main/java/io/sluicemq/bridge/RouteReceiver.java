@@ -295,6 +295,9 @@ final class RouteReceiver extends RouteLink implements PeerReceiver.Handler {
             reporter.update();
         } else if (peer.isForeign() && storing == 0) {
             quiet.start(QUIET_NANOS, () -> link().close(null));
+        } else if (peer.entry().isShard() && route.linkQueue() == null && error() == null) {
+            // The sender keeps these messages charged, and this partition may be waiting for that very capacity.
+            stream().overdrawRemaining();
         }
     }
 

@@ -317,6 +317,11 @@ public final class AdmissionController {
         return all.stream().map(BlockedRequest::request).toList();
     }
 
+    /** Repeats the admission of the requests with this key, which may now overdraw an account. */
+    public void retryBlocked(Object key) {
+        List.copyOf(blockedRequests(key)).forEach(BlockedRequest::retryNow);
+    }
+
     public void cancel(Object key) {
         for (BlockedRequest blocked : List.copyOf(blockedRequests(key))) {
             ArrayDeque<BlockedRequest> ready = new ArrayDeque<>();

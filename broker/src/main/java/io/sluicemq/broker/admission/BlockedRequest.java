@@ -169,6 +169,13 @@ public final class BlockedRequest implements CapacityRequest.Requester {
         }
     }
 
+    void retryNow() {
+        if (ticket != null) {
+            leaveGate();
+            admission.retry(this, null);
+        }
+    }
+
     @Override
     public boolean alwaysBlocks() {
         return request.alwaysBlocks();

@@ -81,6 +81,7 @@ final class StreamReceiver implements InboundStream, StreamMarkRegistry.Receiver
     /** The error with which all further messages fail, or null. */
     private @Nullable BrokerError stopped;
 
+    private boolean overdraws;
     private boolean closed;
 
     /** Stores messages in {@code queue} or, if that is null, publishes them to their topics. */
@@ -157,6 +158,16 @@ final class StreamReceiver implements InboundStream, StreamMarkRegistry.Receiver
     @Override
     public String describeHeldTopics() {
         return full == null ? "" : full.describe();
+    }
+
+    @Override
+    public void overdrawRemaining() {
+        if (!overdraws) {
+            overdraws = true;
+            if (admitting != null) {
+                session.producers().admission().retryBlocked(admitting.producer);
+            }
+        }
     }
 
     private static boolean mayReject(Queue target) {
@@ -455,12 +466,16 @@ final class StreamReceiver implements InboundStream, StreamMarkRegistry.Receiver
 
         @Override
         public boolean mayOverdraw(CapacityAccount account) {
-            return full != null && full.mayOverdraw(account, message);
+            return full == null
+                    ? overdraws && account.canEverFit(message.sizeBytes(), 1)
+                    : full.mayOverdraw(account, message);
         }
 
         @Override
         public void onOverdrawn(CapacityAccount account) {
-            requireNonNull(full).onOverdrawn(account, message);
+            if (full != null) {
+                full.onOverdrawn(account, message);
+            }
         }
 
         @Override

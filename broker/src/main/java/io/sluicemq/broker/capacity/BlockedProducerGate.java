@@ -61,6 +61,9 @@ public final class BlockedProducerGate {
     private long sinceNanos;
     private boolean logScheduled;
     private boolean awaitingResume;
+    /** The usage before the latest overdraft under the current limits. */
+    private long bytesBeforeOverdraft = Long.MAX_VALUE;
+    private long messagesBeforeOverdraft = Long.MAX_VALUE;
     private BooleanSupplier drained = () -> true;
     private BooleanSupplier starved = () -> false;
     private LongPredicate deadlockBreaker = bytes -> false;
@@ -183,6 +186,8 @@ public final class BlockedProducerGate {
         List<CapacityRequest> all = tickets();
         internal.clear();
         producers.clear();
+        bytesBeforeOverdraft = Long.MAX_VALUE;
+        messagesBeforeOverdraft = Long.MAX_VALUE;
         onEmpty();
         all.forEach(this::retry);
     }
@@ -229,15 +234,19 @@ public final class BlockedProducerGate {
 
     /**
      * Lets one message from another shard exceed the limit. Otherwise two partitions that are full of messages for each
-     * other's consumers would wait forever. Returns whether it granted a request.
+     * other's consumers would wait forever. Usage may already exceed the limit, for example a lowered one, so the next
+     * message waits only until usage has fallen back. Returns whether it granted a request.
      */
     private boolean overdrawForShard() {
-        if (producers.isEmpty() || account.isExceeded() || !starved.getAsBoolean()) {
+        boolean repaid = usage.usedBytes() <= bytesBeforeOverdraft && usage.usedMessages() <= messagesBeforeOverdraft;
+        if (producers.isEmpty() || account.isExceeded() && !repaid || !starved.getAsBoolean()) {
             return false;
         }
         for (CapacityRequest each : producers) {
             if (each.requester().isShard()) {
                 producers.remove(each);
+                bytesBeforeOverdraft = usage.usedBytes();
+                messagesBeforeOverdraft = usage.usedMessages();
                 account.overdraw(each.minBytes(), each.minMessages());
                 grant(each, each.minBytes(), each.minMessages());
                 return true;

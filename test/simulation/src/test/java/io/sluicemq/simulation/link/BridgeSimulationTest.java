@@ -29,6 +29,13 @@ class BridgeSimulationTest {
         assertThat(BridgeSimulation.run(1_798_333_524_499L, 1000, true).forwarded()).isPositive();
     }
 
+    /** In these runs, a home moves while messages are in transit between two full partitions. */
+    @ParameterizedTest
+    @ValueSource(longs = {1_798_407_142_028L, 1_798_407_143_644L, 1_798_420_919_104L})
+    void shouldNotDeadlockWhenAFullHomeMoves(long seed) {
+        assertThat(HomeSimulation.run(seed, 1000).forwarded()).isPositive();
+    }
+
     @ParameterizedTest
     @ValueSource(longs = {1, 2, 3})
     void shouldNeitherLoseDuplicateNorStrandMessagesAmongShards(long seed) {
