@@ -400,9 +400,11 @@ class PeerSemanticsTest {
             }
             return null;
         });
+        // The sends are asynchronous, so a parked publish does not prove that the earlier ones can be fetched.
+        eventually(() -> assertThat(admin.messageCount("q")).isEqualTo(4));
         eventually(() -> assertThat(server.counters().parkedMessages()).isOne());
 
-        admin.basicGet("q", true);
+        assertThat(admin.basicGet("q", true)).isNotNull();
         assertThat(admin.messageCount("q")).isEqualTo(3);
         assertThat(server.counters().parkedMessages()).isOne();
         admin.basicGet("q", true);
