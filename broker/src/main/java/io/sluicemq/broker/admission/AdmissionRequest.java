@@ -251,7 +251,8 @@ public abstract class AdmissionRequest {
     }
 
     private boolean overdraw(CapacityAccount account, CapacityAccount full, long bytes, long messages) {
-        if (!(overdraft() instanceof CapacityOverdraft overdraft) || policy(full) == AddressFullPolicy.DROP
+        if (!(overdraft() instanceof CapacityOverdraft overdraft)
+                || policy(full) == AddressFullPolicy.DROP && !alwaysBlocks()
                 || !overdraft.mayOverdraw(full)) {
             return false;
         }

@@ -24,7 +24,7 @@ import java.util.stream.Stream;
 final class FullSubscriptions {
 
     /** Twice the bytes that a link has in transit. */
-    private static final long MAX_EXCESS_BYTES = 8 << 20;
+    static final long MAX_EXCESS_BYTES = 8 << 20;
 
     /** The patterns of one account after which a further topic makes the sender hold back all. */
     private static final int MAX_TOPICS = 1024;

@@ -52,6 +52,9 @@ import org.jspecify.annotations.Nullable;
 @LoopOwned
 final class StreamReceiver implements InboundStream, StreamMarkRegistry.Receiver, SessionBridgeOperations.Resource {
 
+    /** The messages that one link between shards has in transit. */
+    private static final long MAX_EXCESS_MESSAGES = 1000;
+
     private final SessionBridgeOperations links;
     private final BridgeSession session;
     private final VirtualHost host;
@@ -168,6 +171,11 @@ final class StreamReceiver implements InboundStream, StreamMarkRegistry.Receiver
                 session.producers().admission().retryBlocked(admitting.producer);
             }
         }
+    }
+
+    private static boolean hasMaxExcess(CapacityAccount account) {
+        return account.isExceededBy(FullSubscriptions.MAX_EXCESS_BYTES, MAX_EXCESS_MESSAGES)
+                || account.parent() instanceof CapacityAccount parent && hasMaxExcess(parent);
     }
 
     private static boolean mayReject(Queue target) {
@@ -466,9 +474,12 @@ final class StreamReceiver implements InboundStream, StreamMarkRegistry.Receiver
 
         @Override
         public boolean mayOverdraw(CapacityAccount account) {
-            return full == null
-                    ? overdraws && account.canEverFit(message.sizeBytes(), 1)
-                    : full.mayOverdraw(account, message);
+            if (full != null) {
+                return full.mayOverdraw(account, message);
+            }
+            // Credit that reserves nothing is also granted to the next link, which could add to the excess.
+            return overdraws && account.canEverFit(message.sizeBytes(), 1)
+                    && (CreditReservation.reservesIn(target().queue().account()) || !hasMaxExcess(account));
         }
 
         @Override

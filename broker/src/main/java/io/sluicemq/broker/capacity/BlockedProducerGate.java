@@ -181,13 +181,16 @@ public final class BlockedProducerGate {
         }
     }
 
-    /** Makes all requesters retry, in order, after a change of limits. */
-    void retryAll() {
+    /** Makes all requesters retry, in order, because the policy or the block timeout may have changed too. */
+    void onLimitsChanged() {
+        bytesBeforeOverdraft = Long.MAX_VALUE;
+        messagesBeforeOverdraft = Long.MAX_VALUE;
+        if (isEmpty()) {
+            return;
+        }
         List<CapacityRequest> all = tickets();
         internal.clear();
         producers.clear();
-        bytesBeforeOverdraft = Long.MAX_VALUE;
-        messagesBeforeOverdraft = Long.MAX_VALUE;
         onEmpty();
         all.forEach(this::retry);
     }

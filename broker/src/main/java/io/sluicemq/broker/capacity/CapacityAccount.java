@@ -228,10 +228,7 @@ public final class CapacityAccount {
         if (ring != null) {
             ring.trim();
         }
-        if (!gate.isEmpty()) {
-            // Retry every request: the policy or the block timeout may have changed.
-            gate.retryAll();
-        }
+        gate.onLimitsChanged();
         if (usage.creditHolders() > 0) {
             gate.recall();
         }

@@ -47,8 +47,7 @@ final class CreditAccountSet {
         for (int i = 0; i < targets.length; i++) {
             CapacityAccount account = targets[i].queue().account();
             if (account.isLimited()) {
-                reserved[i] =
-                        blocksProducers(account) && (account.parent() == null || blocksProducers(account.parent()));
+                reserved[i] = CreditReservation.reservesIn(account);
                 all &= reserved[i];
                 if (reserved[i]) {
                     chosen.add(targets[i]);

@@ -123,6 +123,12 @@ public final class CreditReservation implements ProducerCredits {
         registry.opened(this);
     }
 
+    /** Returns whether credit for a queue with this limited account reserves capacity, or is granted regardless. */
+    public static boolean reservesIn(CapacityAccount queue) {
+        return CreditAccountSet.blocksProducers(queue)
+                && (queue.parent() == null || CreditAccountSet.blocksProducers(queue.parent()));
+    }
+
     RoutingView host() {
         return session.host();
     }
