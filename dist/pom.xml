@@ -204,6 +204,19 @@
                       <linkTarget>/usr/share/sluicemq/bin/sluicemq</linkTarget>
                       <symlink>true</symlink>
                     </data>
+                    <!-- The documentation and the examples refer to each other by relative links. -->
+                    <data>
+                      <type>link</type>
+                      <linkName>/usr/share/doc/sluicemq/examples</linkName>
+                      <linkTarget>/usr/share/sluicemq/examples</linkTarget>
+                      <symlink>true</symlink>
+                    </data>
+                    <data>
+                      <type>link</type>
+                      <linkName>/usr/share/sluicemq/docs</linkName>
+                      <linkTarget>/usr/share/doc/sluicemq/docs</linkTarget>
+                      <symlink>true</symlink>
+                    </data>
                     <data>
                       <src>${project.basedir}/src/deb/copyright</src>
                       <type>file</type>
