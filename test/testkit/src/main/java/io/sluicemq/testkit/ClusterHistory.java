@@ -37,6 +37,7 @@ public final class ClusterHistory {
     public final List<String> documents = new ArrayList<>();
     private final Map<String, Copy> copies = new LinkedHashMap<>();
     private long nextId;
+    private long firstIdAfterSingleCrash;
 
     public static void check(boolean condition, String violation, Object subject) {
         if (!condition) {
@@ -55,11 +56,17 @@ public final class ClusterHistory {
         return nextId++;
     }
 
+    /** Unlike a cluster, a single broker delivers before the record of the delivery is durable, and may lose it. */
+    public void onSingleBrokerKilled() {
+        firstIdAfterSingleCrash = nextId;
+    }
+
     public Copy onDelivered(int epoch, String queue, long id, boolean redelivered) {
         Copy copy = copies.get(queue + "/" + id);
         check(copy != null && !copy.operation.rolledBack, "delivered but never published", id);
         check(epoch < copy.removedIn, "delivered after its acknowledgement completed", copy.name);
-        check(redelivered || epoch < copy.firstDeliveredIn, "repeated without the redelivered flag", copy.name);
+        check(redelivered || epoch < copy.firstDeliveredIn || id < firstIdAfterSingleCrash,
+                "repeated without the redelivered flag", copy.name);
         copy.firstDeliveredIn = Math.min(copy.firstDeliveredIn, epoch);
         return copy;
     }

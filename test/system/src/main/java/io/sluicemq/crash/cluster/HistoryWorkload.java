@@ -275,6 +275,10 @@ final class HistoryWorkload implements AutoCloseable {
         return copy;
     }
 
+    synchronized void onSingleBrokerKilled() {
+        history.onSingleBrokerKilled();
+    }
+
     /** Waits until a new connection to the node gets a confirm for a message of about this size. */
     void awaitConfirm(String node, int bytes) throws InterruptedException {
         cluster.await("node " + node + " confirms a publish", () -> onRetainedQueue(node, client -> {

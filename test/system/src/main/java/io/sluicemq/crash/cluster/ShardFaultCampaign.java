@@ -80,6 +80,7 @@ public final class ShardFaultCampaign implements Callable<Integer> {
     private Random random;
     private ClusterProcesses cluster;
     private ShardProcesses shards;
+    private Runnable onSingleBrokerKilled;
 
     ShardFaultCampaign(PrintStream out) {
         this.out = out;
@@ -129,6 +130,7 @@ public final class ShardFaultCampaign implements Callable<Integer> {
         try (var processes = new ClusterProcesses(directory, ClusterLayout.THREE, Duration.ofMillis(electionMillis));
                 var workload = new HistoryWorkload(processes, profile)) {
             cluster = processes;
+            onSingleBrokerKilled = workload::onSingleBrokerKilled;
             shards = new ShardProcesses(cluster, 1);
             start(workload, aotCache == null ? directory.resolve("node.aot") : aotCache);
             runRounds(workload);
@@ -260,6 +262,9 @@ public final class ShardFaultCampaign implements Callable<Integer> {
     private void kill(String process) {
         out.print(", killing " + process);
         cluster.kill(process);
+        if (cluster.singleBrokers.containsKey(process)) {
+            onSingleBrokerKilled.run();
+        }
     }
 
     private void pause(int maxMillis) throws InterruptedException {
