@@ -100,8 +100,12 @@ class ShardDrainCommandTest {
 
     @Test
     void shouldScheduleMessagesAgainAfterACancelledDrain(@TempDir Path directory) throws Exception {
-        start(directory, "{match: later, max-size-messages: 10, address-full-policy: drop}");
-        a.fill("later", 10);
+        start(directory, "");
+        // The partition on a has its largest excess, so it does not store the messages in transit when the link stops.
+        a.fill("later", 1_010);
+        shards.yaml = ShardOperator.YAML
+                + "address-settings: [{match: later, max-size-messages: 10, address-full-policy: drop}]\n";
+        shards.reload("a");
         try (Connection client = new JmsConnectionFactory(shards.url("b")).createConnection("guest", "guest")) {
             Session session = client.createSession(Session.SESSION_TRANSACTED);
             MessageProducer producer = session.createProducer(session.createQueue("later"));
