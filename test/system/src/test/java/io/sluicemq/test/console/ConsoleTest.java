@@ -180,7 +180,7 @@ class ConsoleTest {
         if (is("document.querySelector('[name=password]') !== null")) {
             logIn("guest", "guest");
         }
-        awaitText("Overview");
+        awaitPage();
     }
 
     /** No test may cause a browser error, warning or CSP violation. */
@@ -232,7 +232,12 @@ class ConsoleTest {
         // hashchange is asynchronous; without waiting for it, the previous page would satisfy the condition below.
         browser.eval("new Promise(done => { const before = location.hash; location.hash = " + quoted("#/" + page)
                 + "; location.hash === before ? done() : addEventListener('hashchange', () => done()); })");
-        until("document.querySelector('main h1') && !document.querySelector('main').innerText.includes('Loading…')");
+        awaitPage();
+    }
+
+    /** Waits for the data of the current page. The menu and the heading appear earlier. */
+    private static void awaitPage() {
+        until("document.querySelector('#main h1') && !document.querySelector('#main').innerText.includes('Loading…')");
     }
 
     private static void click(String text) {
@@ -844,6 +849,7 @@ class ConsoleTest {
 
     @Test
     void shouldSupportKeyboardNavigation() {
+        awaitText("queue orders");
         // Unlike blur(), this also moves the starting point of the tab order to the top of the page.
         browser.execute("document.body.tabIndex = -1; document.body.focus()");
         browser.type(Keys.TAB);
