@@ -329,7 +329,8 @@ class JmsFullAddressTest {
             for (int i = 0; i < 20; i++) {
                 assertThatThrownBy(() -> producer.send(large)).isInstanceOf(ResourceAllocationException.class);
             }
-            assertThat(lab.counters().messageBytes()).isEqualTo(before);
+            // A large body returns its memory in a later task than the one that sends the rejection.
+            InteropFixture.until("the rejected bodies are released", () -> lab.counters().messageBytes() == before);
             assertThat(lab.address("orders").usedBytes()).isLessThan(100_000);
         }
         try (EmbeddedBroker broker = EmbeddedBroker.start(builder -> builder.data(data.resolve("data")))) {

@@ -173,7 +173,7 @@ class JmsTopicsTest {
         shouldBeEmpty(consumer);
         consumer.close();
         session.unsubscribe(SUBSCRIPTION);
-        assertThat(lab.counters().messageBytes()).isZero();
+        InteropFixture.until("nothing is left", () -> lab.counters().messageBytes() == 0);
     }
 
     @Test
