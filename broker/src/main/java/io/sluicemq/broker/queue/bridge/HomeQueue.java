@@ -242,19 +242,16 @@ public final class HomeQueue implements CopyListener {
     private void await(Barrier barrier) {
         barrier.consumer.withheld++;
         barriers.add(barrier);
-        barrier.awaited().forEach(LoanStream::probe);
         checkBarriers();
         if (barrier.response != null) {
             barrier.timer = queue.loop().schedule(RESPONSE_NANOS, () -> barrier.respond(false));
         }
     }
 
-    boolean hasBarriers() {
-        return !barriers.isEmpty();
-    }
-
     void checkBarriers() {
         for (Barrier each : List.copyOf(barriers)) {
+            // A shard can begin to delay a barrier later, with its first consumer or a new session.
+            each.awaited().forEach(LoanStream::probe);
             boolean passed = each.consumer.browses() || queue.isRemoved() || each.awaited().findAny().isEmpty();
             if (passed || each.awaited().anyMatch(LoanStream::hasInDoubt)) {
                 each.respond(passed);

@@ -41,7 +41,8 @@ import org.jspecify.annotations.Nullable;
  * session it is in doubt.
  *
  * <p>Invariants, as for {@link OutboundStream}: a number is durable before its copy is sent, copies are sent in order,
- * and the release of a number is journaled before the message is dispatched again.
+ * and the release of a number is journaled before the message is dispatched again. The release is also durable before
+ * any higher number is sent. Otherwise recovery could find the loan below the shard's mark and take it for consumed.
  */
 @LoopOwned
 final class LoanStream {
@@ -58,6 +59,7 @@ final class LoanStream {
     private final OneShotTimer solicitation;
     private List<NumberedPosition> unrecorded = new ArrayList<>(0);
     private @Nullable HomeSession session;
+    private long sentProbe;
     private long probed;
     private long sinceMillis;
 
@@ -131,9 +133,6 @@ final class LoanStream {
         Arrays.stream(markAndCopies).skip(1).forEach(consumed::remove);
         consumed.forEach(this::onConsumed);
         releaseUnknown(mark);
-        if (home.hasBarriers()) {
-            probe(); // a consumer may have left since the shard began the session
-        }
     }
 
     private void subscribe(HomeSession current, HomeCommand command) {
@@ -174,6 +173,7 @@ final class LoanStream {
             entries.add(requireNonNull(loans.remove(number)));
             if (entries.getLast().isJournaled()) {
                 unrecorded.add(new NumberedPosition(number, NumberedPosition.RELEASED));
+                output.afterCommit(() -> {}); // holds back the copies of non-persistent messages too
             }
         }
         record();
@@ -200,9 +200,11 @@ final class LoanStream {
         return hasInDoubt() || probed < probe && !(loans.isEmpty() && proxies.isEmpty());
     }
 
+    /** Sends the latest probe, unless this session has already carried it. */
     void probe() {
-        if (session != null) {
-            session.send(HomeCommand.of(Kind.PROBE, home.probes));
+        if (session != null && sentProbe < home.probes) {
+            sentProbe = home.probes;
+            session.send(HomeCommand.of(Kind.PROBE, sentProbe));
         }
     }
 
@@ -224,6 +226,7 @@ final class LoanStream {
         if (session != null) {
             session.close();
             session = null;
+            sentProbe = 0;
             sinceMillis = queue.loop().currentTimeMillis();
             if (hasInDoubt()) {
                 home.withholdStandby();

@@ -47,6 +47,7 @@ public final class HomeSimulation extends SimulatedBrokers {
 
     private final int shards;
     private final boolean movesHomes;
+    private final boolean rejects;
     private final Map<Integer, HomeWorkload> clients = new TreeMap<>();
     private final Map<Long, Sequence> unprocessed = new HashMap<>();
     private final Map<Sequence, Long> lastProcessed = new HashMap<>();
@@ -62,6 +63,7 @@ public final class HomeSimulation extends SimulatedBrokers {
         shards = layout.brokers();
         ledger = new TransferLedger(layout);
         movesHomes = Math.floorMod(seed, 4) == 0;
+        rejects = Math.floorMod(seed, 5) == 2;
     }
 
     /** @throws AssertionError with a replay command and the brokers' states; its root cause is the violation */
@@ -88,10 +90,10 @@ public final class HomeSimulation extends SimulatedBrokers {
         clients.put(node.index, new HomeWorkload(this, node));
     }
 
-    /** Idle credit rotates for as long as a producer is blocked, and selectors can keep a queue full. */
+    /** Selectors can keep a queue full. Meanwhile, idle credit rotates, and a link retries a rejected message. */
     @Override
     boolean mayRotateCredit() {
-        return nodes.stream().anyMatch(SimulatedNode::blocksProducers);
+        return rejects || nodes.stream().anyMatch(SimulatedNode::blocksProducers);
     }
 
     void onPublished(long id, String queue, int producer, String group) {
@@ -126,8 +128,14 @@ public final class HomeSimulation extends SimulatedBrokers {
         settings = new AddressSettings(List.of(AddressRule.of("home.#")
                 .with(AddressConfigKeys.HOME_SHARD, hasHome ? shardName(home) : null)
                 .with(AddressConfigKeys.MAX_SIZE_BYTES, random.nextBoolean() ? null : Long.valueOf(10_000))
-                .with(AddressConfigKeys.ADDRESS_FULL_POLICY,
-                        random.nextBoolean() ? AddressFullPolicy.BLOCK : AddressFullPolicy.PAGE)));
+                .with(AddressConfigKeys.ADDRESS_FULL_POLICY, choosePolicy())));
+    }
+
+    private AddressFullPolicy choosePolicy() {
+        if (rejects) {
+            return AddressFullPolicy.FAIL;
+        }
+        return random.nextBoolean() ? AddressFullPolicy.BLOCK : AddressFullPolicy.PAGE;
     }
 
     private void runWorkload(int steps) {
