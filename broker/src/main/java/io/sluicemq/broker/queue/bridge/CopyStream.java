@@ -129,10 +129,11 @@ final class CopyStream {
         startSession(false);
         List<Long> removed = consumed;
         consumed = new ArrayList<>();
-        if (!removed.isEmpty()) {
-            queue.journal.whenDurable(() -> send(HomeCommand.of(Kind.CONSUMED, removed)));
-        }
         if (session instanceof HomeSession current) {
+            if (!removed.isEmpty()) {
+                // A later session starts with the complete state, but none follows the queue's deletion.
+                queue.journal.whenDurable(() -> current.send(HomeCommand.of(Kind.CONSUMED, removed)));
+            }
             List.copyOf(relays.values()).forEach(ConsumerRelay::report);
             current.flush();
         }
@@ -386,9 +387,12 @@ final class CopyStream {
     void onRemoved() {
         closeRelays();
         if (session instanceof HomeSession last) {
-            last.send(HomeCommand.of(Kind.CONSUMED, consumed));
+            HomeCommand removed = HomeCommand.of(Kind.CONSUMED, consumed);
             session = null;
-            queue.journal.whenDurable(() -> queue.loop().execute(() -> last.send(HomeCommand.of(Kind.CLOSE))));
+            queue.journal.whenDurable(() -> queue.loop().execute(() -> {
+                last.send(removed);
+                last.send(HomeCommand.of(Kind.CLOSE));
+            }));
         }
         endSession();
         List.copyOf(returned.keySet()).forEach(this::drop);
