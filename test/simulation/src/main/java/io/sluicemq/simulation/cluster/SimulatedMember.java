@@ -1,5 +1,6 @@
 package io.sluicemq.simulation.cluster;
 
+import io.sluicemq.store.CorruptJournalException;
 import io.sluicemq.store.disk.Disk;
 import io.sluicemq.store.replica.Epoch;
 import io.sluicemq.store.replica.LogPosition;
@@ -108,10 +109,22 @@ final class SimulatedMember {
                 epoch = replica.beginEpoch(log.logOf(id));
             }
         } else if (engine == null && hasBegun()) {
-            engine = new SimulatedLeader(simulation, epoch.join());
-            engine.start();
+            startEngine(epoch.join());
         } else if (isDeposed() && random.nextInt(10) == 0) {
             demote();
+        }
+    }
+
+    /** Like the server, tolerates that a catch-up has ended the epoch and written a part of its files. */
+    private void startEngine(Epoch begun) throws IOException {
+        engine = new SimulatedLeader(simulation, begun);
+        try {
+            engine.start();
+        } catch (CorruptJournalException e) {
+            if (!begun.ended().isDone()) {
+                throw e;
+            }
+            replica.verify(e.file());
         }
     }
 

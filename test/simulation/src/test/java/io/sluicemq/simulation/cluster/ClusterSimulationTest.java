@@ -22,6 +22,12 @@ class ClusterSimulationTest {
         assertThat(totals.confirmed()).isGreaterThan(2000);
     }
 
+    /** In this run, a deposed member starts its engine after an interrupted catch-up. */
+    @Test
+    void shouldTolerateAFailedRecoveryInAnEpochThatHasEnded() {
+        assertThat(ClusterSimulation.run(1_798_450_131_924L, STEPS, PlantedFault.NONE).confirmed()).isPositive();
+    }
+
     @Test
     void shouldRepeatARunFromItsSeed() {
         assertThat(ClusterSimulation.run(7, STEPS, PlantedFault.NONE))
