@@ -204,6 +204,13 @@
                       <linkTarget>/usr/share/sluicemq/bin/sluicemq</linkTarget>
                       <symlink>true</symlink>
                     </data>
+                    <!-- The configuration names its schema by a relative path, for editors. -->
+                    <data>
+                      <type>link</type>
+                      <linkName>/etc/sluicemq/sluicemq.schema.json</linkName>
+                      <linkTarget>/usr/share/sluicemq/conf/sluicemq.schema.json</linkTarget>
+                      <symlink>true</symlink>
+                    </data>
                     <!-- The documentation and the examples refer to each other by relative links. -->
                     <data>
                       <type>link</type>
