@@ -33,6 +33,9 @@ public final class HomeSimulation extends SimulatedBrokers {
 
     private static final long QUIET_NANOS = TimeUnit.SECONDS.toNanos(40);
 
+    /** The largest body of the workload, with room for its header and the path of its links. */
+    private static final long MAX_MESSAGE_BYTES = 2500;
+
     private record Sequence(String queue, int producer, String group) {}
 
     final TransferLedger ledger;
@@ -93,7 +96,8 @@ public final class HomeSimulation extends SimulatedBrokers {
     /** Selectors can keep a queue full. Meanwhile, idle credit rotates, and a link retries a rejected message. */
     @Override
     boolean mayRotateCredit() {
-        return rejects || nodes.stream().anyMatch(SimulatedNode::blocksProducers);
+        return nodes.stream()
+                .anyMatch(node -> node.blocksProducers() || rejects && node.hasQueueWithLessFree(MAX_MESSAGE_BYTES));
     }
 
     void onPublished(long id, String queue, int producer, String group) {
