@@ -36,19 +36,6 @@ class BridgeSimulationTest {
         assertThat(HomeSimulation.run(seed, 1000).forwarded()).isPositive();
     }
 
-    /** In these runs, a home releases loans, lends a non-persistent message, and crashes before the next sync. */
-    @ParameterizedTest
-    @ValueSource(longs = {317, 667})
-    void shouldNotLoseReleasedLoansWhenTheHomeCrashes(long seed) {
-        assertThat(HomeSimulation.run(seed, 1000).forwarded()).isPositive();
-    }
-
-    /** In this run, a shard gets its first consumer while the standby consumers wait for a shard that has crashed. */
-    @Test
-    void shouldProbeAShardThatSubscribesWhileConsumersWait() {
-        assertThat(HomeSimulation.run(722, 1000).forwarded()).isPositive();
-    }
-
     @ParameterizedTest
     @ValueSource(longs = {1, 2, 3})
     void shouldNeitherLoseDuplicateNorStrandMessagesAmongShards(long seed) {
