@@ -23,7 +23,7 @@ public final class FullAddressesCampaign implements Callable<Integer> {
     private int rounds;
 
     @Option(names = "--pairs", defaultValue = "20",
-            description = "Pairs of rate measurements, with and without a full queue (default: ${DEFAULT-VALUE}).")
+            description = "Minimum pairs of rate measurements, with and without a full queue (default: ${DEFAULT-VALUE}).")
     private int pairs;
 
     @Option(names = "--seconds", defaultValue = "1",

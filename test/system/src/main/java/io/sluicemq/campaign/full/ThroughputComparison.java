@@ -1,11 +1,9 @@
 package io.sluicemq.campaign.full;
 
+import io.sluicemq.campaign.PairedRatio;
 import java.io.PrintStream;
-import java.util.ArrayList;
-import java.util.List;
 import java.util.Locale;
 import java.util.concurrent.atomic.AtomicLong;
-import java.util.stream.Collectors;
 
 /** Compares throughput with and without a full queue, in alternating pairs to cancel out machine noise. */
 final class ThroughputComparison {
@@ -34,26 +32,22 @@ final class ThroughputComparison {
         flow.perSecond(false); // JIT warm-up
         double alone = 0;
         double beside = 0;
-        List<Double> ratios = new ArrayList<>();
-        for (int i = 0; i < pairs; i++) {
+        PairedRatio ratio = new PairedRatio(MIN_RATIO, pairs);
+        while (ratio.needsMorePairs()) {
             // Alternate the order so that drift in JVM or machine speed affects both equally.
-            boolean aloneFirst = i % 2 == 0;
+            boolean aloneFirst = ratio.pairs() % 2 == 0;
             double first = flow.perSecond(!aloneFirst);
             double second = flow.perSecond(aloneFirst);
             double one = aloneFirst ? first : second;
             double other = aloneFirst ? second : first;
             alone += one;
             beside += other;
-            ratios.add(other / one);
+            ratio.add(other / one);
         }
-        ratios.sort(null);
-        // The ratios often form one group below 1 and one above, and a median would fall into either group.
-        double ratio = Math.exp(ratios.stream().mapToDouble(Math::log).average().orElseThrow());
-        out.printf(
-                "%s%s: %,.0f msg/s alone, %,.0f with a full queue on the same connection: ratio %.2f, mean of %s%n",
-                prefix, mode.name().toLowerCase(Locale.ROOT).replace('_', ' '), alone / pairs, beside / pairs, ratio,
-                ratios.stream().map("%.2f"::formatted).collect(Collectors.joining(", ")));
-        return ratio >= MIN_RATIO;
+        out.printf("%s%s: %,.0f msg/s alone, %,.0f with a full queue on the same connection: ratio %s%n",
+                prefix, mode.name().toLowerCase(Locale.ROOT).replace('_', ' '), alone / ratio.pairs(),
+                beside / ratio.pairs(), ratio);
+        return ratio.passes();
     }
 
     /** Returns the counter's rate per second, after warm-up. */

@@ -3,6 +3,7 @@ package io.sluicemq.campaign.many;
 import com.rabbitmq.client.Channel;
 import com.rabbitmq.client.Connection;
 import com.rabbitmq.client.ConnectionFactory;
+import io.sluicemq.campaign.PairedRatio;
 import io.sluicemq.process.BrokerProcess;
 import java.io.IOException;
 import java.io.PrintStream;
@@ -36,7 +37,8 @@ public final class ManyQueuesCampaign implements Callable<Integer> {
     @Option(names = "--queues", defaultValue = "10000", description = "Queues (default: ${DEFAULT-VALUE}).")
     private int queues;
 
-    @Option(names = "--rounds", defaultValue = "100", description = "Pairs of rounds (default: ${DEFAULT-VALUE}).")
+    @Option(names = "--rounds", defaultValue = "100",
+            description = "Minimum pairs of rounds (default: ${DEFAULT-VALUE}).")
     private int rounds;
 
     @Option(names = "--seconds", defaultValue = "1",
@@ -99,34 +101,28 @@ public final class ManyQueuesCampaign implements Callable<Integer> {
             declare(factory);
             out.printf("%,d queues; %,d bytes per message%n", queues, bytes);
             URI base = broker.httpUri();
-            List<Double> ratios = new ArrayList<>();
+            PairedRatio ratio = new PairedRatio(minRatio, rounds);
             try (BackgroundTraffic flow = new BackgroundTraffic(factory, bytes, inFlight)) {
                 for (int i = 0; i < WARM_UP_REQUESTS; i++) {
                     list(base, LISTS.get(i % LISTS.size()));
                 }
                 round(flow, base, false);
                 millis.clear();
-                for (int i = 0; i < rounds; i++) {
+                while (ratio.needsMorePairs()) {
                     double alone = round(flow, base, false);
                     double listed = round(flow, base, true);
-                    ratios.add(listed / alone);
-                    out.printf("round %d: %,.0f messages per second, with lists %,.0f: %.3f%n", i + 1, alone, listed,
-                            listed / alone);
+                    ratio.add(listed / alone);
+                    out.printf("round %d: %,.0f messages per second, with lists %,.0f: %.3f%n", ratio.pairs(), alone,
+                            listed, listed / alone);
                 }
             }
-            return evaluate(ratios);
+            return evaluate(ratio);
         }
     }
 
-    private int evaluate(List<Double> ratios) {
-        // A median would ignore the rounds with the most expensive kind of listing.
-        double mean = ratios.stream().mapToDouble(Math::log).average().orElseThrow();
-        double variance =
-                ratios.stream().mapToDouble(each -> Math.pow(Math.log(each) - mean, 2)).average().orElseThrow();
-        double ratio = Math.exp(mean);
-        boolean passed = ratio >= minRatio;
-        out.printf("throughput ratio: %.3f (geometric mean), standard error %.3f%n", ratio,
-                ratio * Math.sqrt(variance / ratios.size()));
+    private int evaluate(PairedRatio ratio) {
+        boolean passed = ratio.passes();
+        out.println("throughput ratio: " + ratio);
         for (Map.Entry<String, List<Long>> each : millis.entrySet()) {
             List<Long> sorted = each.getValue().stream().sorted().toList();
             long median = sorted.get(sorted.size() / 2);
