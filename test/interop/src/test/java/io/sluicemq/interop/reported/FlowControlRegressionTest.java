@@ -8,6 +8,7 @@ import static org.junit.jupiter.api.Assumptions.assumeTrue;
 import com.rabbitmq.client.AMQP.BasicProperties;
 import com.rabbitmq.client.Channel;
 import com.rabbitmq.client.Connection;
+import com.rabbitmq.client.Delivery;
 import com.rabbitmq.client.MessageProperties;
 import io.sluicemq.api.admin.Counter;
 import io.sluicemq.broker.settings.AddressFullPolicy;
@@ -298,18 +299,16 @@ class FlowControlRegressionTest {
             assertThat(reason).contains(memory ? "memory" : "full").isNotEqualTo("unblocked");
             assertThat(notifications).isEmpty();
 
-            if (memory) {
-                consuming.basicAck(0, true);
-            } else {
-                taken = InteropFixture.consume(consuming, "full", true);
+            if (!memory) {
+                taken = InteropFixture.consume(consuming, "full", false);
             }
-            List<Integer> numbers =
-                    taken.next(messages).stream().map(each -> BackgroundPublisher.number(each.getBody())).toList();
-            BackgroundPublisher.shouldBeNumbers(numbers, 0, messages);
+            // Each delivery is acknowledged, because those that follow a single acknowledgement can sustain the alarm.
+            for (int number = 0; number < messages; number++) {
+                Delivery delivery = taken.next();
+                assertThat(BackgroundPublisher.number(delivery.getBody())).isEqualTo(number);
+                consuming.basicAck(delivery.getEnvelope().getDeliveryTag(), false);
+            }
             sender.shouldFinish();
-            if (memory) {
-                consuming.basicAck(0, true); // the first acknowledgement covered only the messages delivered by then
-            }
             assertThat(notifications.poll(5, TimeUnit.SECONDS)).isEqualTo("unblocked");
             lab.cleanUp();
         }
