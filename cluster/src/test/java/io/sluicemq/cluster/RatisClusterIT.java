@@ -46,6 +46,7 @@ import org.apache.ratis.util.ProtoUtils;
 import org.awaitility.Awaitility;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -146,6 +147,7 @@ class RatisClusterIT {
     }
 
     @Test
+    @Tag("full")
     void shouldNotLetAnOlderCopyOfADirectoryElectAStaleNode() throws IOException {
         formCluster();
         Path older = b.backUp();
@@ -176,6 +178,7 @@ class RatisClusterIT {
     }
 
     @Test
+    @Tag("full")
     void shouldNotLetADiskSnapshotOfADirectoryElectAStaleNode() throws IOException {
         formCluster();
         Path snapshot = b.backUp();
@@ -205,6 +208,7 @@ class RatisClusterIT {
     }
 
     @Test
+    @Tag("full")
     void shouldNotLetANodeWithATruncatedLogVoteUntilItIsRebuilt() throws IOException {
         formCluster();
         c.crash();
@@ -233,6 +237,7 @@ class RatisClusterIT {
     }
 
     @Test
+    @Tag("full")
     void shouldRebuildANodeThatLostAnyOfItsClusterFiles() throws IOException {
         formCluster();
         for (String file : List.of("member", "marker", "membership", "high-water")) {
@@ -303,6 +308,7 @@ class RatisClusterIT {
     }
 
     @Test
+    @Tag("full")
     void shouldCompleteAnInterruptedJoinAndRebuildALeaderThatFindsCorruption() throws IOException {
         formCluster();
         try (DiskFile file = a.epoch.disk().create(FILE)) {
@@ -328,6 +334,7 @@ class RatisClusterIT {
     }
 
     @Test
+    @Tag("full")
     void shouldRecoverByForceAndKeepTheOldMembersOut() throws IOException {
         formCluster();
         c.crash();
@@ -363,6 +370,7 @@ class RatisClusterIT {
     }
 
     @Test
+    @Tag("full")
     void shouldRegainAMajorityWhenTheNewLeaderHasOnlyASnapshot() throws IOException {
         formCluster();
         c.crash();
@@ -383,6 +391,7 @@ class RatisClusterIT {
     }
 
     @Test
+    @Tag("full")
     void shouldStopANodeWithTheDirectoryOfAnUnrelatedCluster() throws IOException {
         d.start();
         d.cluster.init();

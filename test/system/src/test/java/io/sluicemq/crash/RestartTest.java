@@ -83,6 +83,7 @@ class RestartTest {
     /** LavinMQ #1910: starting with a fully acknowledged segment crashed on first use. */
     @ParameterizedTest
     @ValueSource(booleans = {true, false})
+    @Tag("full")
     void shouldStartWithAFullyAcknowledgedJournal(boolean graceful) throws Exception {
         try (BrokerProcess broker = start()) {
             CrashTestMessages.publish(broker, QUEUE, 0, 1_000, 100);
@@ -252,6 +253,7 @@ class RestartTest {
     }
 
     @Test
+    @Tag("full")
     void shouldNotModifyAJournalDirectoryWithUnknownFiles() throws Exception {
         try (BrokerProcess broker = start()) {
             CrashTestMessages.publish(broker, QUEUE, 0, 10, 100);
