@@ -13,8 +13,8 @@ permissions:
 jobs:
   verify:
     runs-on: ubuntu-latest
-    timeout-minutes: 360
-    container:
+    timeout-minutes: 90
+    container: &container
       image: buildpack-deps:bookworm-scm
       # The full-disk tests mount a small tmpfs. The init process reaps the brokers that crash tests kill.
       options: --init --cap-add SYS_ADMIN --security-opt apparmor=unconfined --shm-size 1g
@@ -27,9 +27,6 @@ jobs:
       - name: Build and test
         if: github.event_name != 'schedule'
         run: .ci/run
-      - name: Run all tests and campaigns
-        if: github.event_name == 'schedule'
-        run: .ci/run release
       - name: Measure the coverage
         if: github.event_name == 'schedule'
         run: .ci/run -Pcoverage,sbom -Dtest.jit=
@@ -39,6 +36,38 @@ jobs:
           name: reports
           path: |
             **/target/*-reports
-            target/release
+            target/seeds
             test/report/target/site
             dist/target/bom.json
+
+  stages:
+    if: github.event_name == 'schedule'
+    runs-on: ubuntu-latest
+    outputs:
+      names: ${{ steps.list.outputs.names }}
+    steps:
+      - uses: actions/checkout@v5
+      - id: list
+        run: echo "names=$(test/run release --list | jq -Rnc '[inputs]')" >> "$GITHUB_OUTPUT"
+
+  nightly:
+    needs: stages
+    strategy:
+      fail-fast: false
+      matrix:
+        stage: ${{ fromJSON(needs.stages.outputs.names) }}
+    runs-on: ubuntu-latest
+    timeout-minutes: 180
+    container: *container
+    steps:
+      - uses: actions/checkout@v5
+      - uses: actions/setup-java@v5
+        with:
+          distribution: temurin
+          java-version: "25"
+      - run: .ci/run release --scale 4 --only ${{ matrix.stage }}
+      - uses: actions/upload-artifact@v4
+        if: always()
+        with:
+          name: nightly-${{ matrix.stage }}
+          path: target/release

@@ -41,8 +41,26 @@ jobs:
           name: ${{ matrix.runner }}
           path: target/artifacts
 
+  test:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 180
+    container:
+      image: buildpack-deps:bookworm-scm
+      options: --init --cap-add SYS_ADMIN --security-opt apparmor=unconfined --shm-size 1g
+    steps:
+      - uses: actions/checkout@v5
+      - uses: actions/setup-java@v5
+        with:
+          distribution: temurin
+          java-version: "25"
+      - run: git config --global --add safe.directory "$PWD" && .ci/run && .ci/run release
+      - uses: actions/upload-artifact@v4
+        with:
+          name: test-results
+          path: target/release/summary.md
+
   draft:
-    needs: build
+    needs: [build, test]
     runs-on: ubuntu-24.04
     permissions:
       contents: write
@@ -54,6 +72,7 @@ jobs:
           GH_REPO: ${{ github.repository }}
         run: |
           mv ubuntu-24.04-arm/*arm64* ubuntu-24.04
+          mv test-results/summary.md "ubuntu-24.04/sluicemq-${GITHUB_REF_NAME#v}-test-results.md"
           cd ubuntu-24.04
           sha256sum sluicemq* > SHA256SUMS
           gh release create "$GITHUB_REF_NAME" --draft --verify-tag --notes "See CHANGELOG.md." ./*

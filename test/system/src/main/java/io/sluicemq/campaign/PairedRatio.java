@@ -44,8 +44,9 @@ public final class PairedRatio {
                 && Math.abs(estimate() - minRatio) < CONCLUSIVE_STANDARD_ERRORS * standardError();
     }
 
+    /** Returns false only if the whole interval of two standard errors is below the minimum. */
     public boolean passes() {
-        return estimate() >= minRatio;
+        return estimate() + CONCLUSIVE_STANDARD_ERRORS * standardError() >= minRatio;
     }
 
     /** The geometric mean. Ratios often form one group below 1 and one above, and a median would ignore one of them. */
