@@ -57,7 +57,7 @@ public interface ProducerOperations {
     boolean congested(Runnable resume);
 
     /**
-     * Adjusts the bytes that the protocol buffers for this client, such as parked frames and partial messages. They
+     * Adjusts the bytes that the protocol buffers for this client, such as queued frames and partial messages. They
      * count as message memory; closing the session releases any remainder.
      */
     void addBufferedBytes(long deltaBytes);

@@ -8,7 +8,7 @@ import java.util.Locale;
  */
 public enum WaitReason {
     HANDSHAKE("the broker to complete the handshake"),
-    PARKED("its pending requests to complete"),
+    PENDING_REQUESTS("its pending requests to complete"),
     CONGESTION("congested event loops to catch up"),
     JOURNAL_CAPACITY("the journal to accept more data"),
     JOURNAL_SYNC("the journal to sync"),

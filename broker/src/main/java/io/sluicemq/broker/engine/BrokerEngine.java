@@ -323,7 +323,7 @@ public final class BrokerEngine implements BridgeBroker {
     }
 
     /**
-     * Waits for parked journal writes, then writes a checkpoint to shorten the next recovery. All sessions must be
+     * Waits for waiting journal writes, then writes a checkpoint to shorten the next recovery. All sessions must be
      * closed first. The loops may stop once the future completes.
      */
     public CompletableFuture<Void> finalCheckpoint() {
@@ -332,7 +332,8 @@ public final class BrokerEngine implements BridgeBroker {
         if (coordinator == null) {
             done.complete(null);
         } else {
-            contexts[0].loop.execute(() -> afterParked(0, () -> coordinator.checkpointNow(() -> done.complete(null))));
+            contexts[0].loop
+                    .execute(() -> afterWaitingWrites(0, () -> coordinator.checkpointNow(() -> done.complete(null))));
         }
         return done;
     }
@@ -532,16 +533,16 @@ public final class BrokerEngine implements BridgeBroker {
                 new AddressStateCollector.AddressFilter(virtualHost, name, blockedOnly));
     }
 
-    /** Runs {@code task} on the first loop once every loop has drained its parked journal writes. */
-    private void afterParked(int next, Runnable task) {
+    /** Runs {@code task} on the first loop once every loop has drained its waiting journal writes. */
+    private void afterWaitingWrites(int next, Runnable task) {
         if (next == contexts.length) {
             task.run();
             return;
         }
         LoopContext context = contexts[next];
         Loop home = contexts[0].loop;
-        home.send(context.loop, () -> context.journalBackpressure.afterParked(
-                () -> context.loop.send(home, () -> afterParked(next + 1, task))));
+        home.send(context.loop, () -> context.journalBackpressure.afterWaitingWrites(
+                () -> context.loop.send(home, () -> afterWaitingWrites(next + 1, task))));
     }
 
     LoopContext context(int index) {

@@ -10,28 +10,28 @@ import java.util.List;
 import java.util.Map;
 
 /**
- * Tracks one loop's publishes that are parked, in order, until the journal has capacity. Owned by that loop.
+ * Tracks one loop's publishes that are waiting, in order, until the journal has capacity. Owned by that loop.
  */
 @LoopOwned
 public final class JournalBackpressure {
 
-    private record ParkedWrite(Runnable write, List<Queue> targets) {}
+    private record WaitingWrite(Runnable write, List<Queue> targets) {}
 
     private final ResourceAlarmMonitor alarms;
-    private final ArrayDeque<ParkedWrite> parked = new ArrayDeque<>();
+    private final ArrayDeque<WaitingWrite> waiting = new ArrayDeque<>();
 
-    /** The number of parked writes for each queue. */
-    private final Map<Queue, Integer> parkedFor = new HashMap<>();
+    /** The number of waiting writes for each queue. */
+    private final Map<Queue, Integer> waitingFor = new HashMap<>();
 
     private final List<Runnable> capacityListeners = new ArrayList<>();
-    private final List<Runnable> afterParked = new ArrayList<>();
+    private final List<Runnable> afterWaitingWrites = new ArrayList<>();
     private boolean stillFull;
 
     JournalBackpressure(ResourceAlarmMonitor alarms) {
         this.alarms = alarms;
     }
 
-    /** The listener runs, ahead of parked writes, whenever the journal may have capacity again. */
+    /** The listener runs, ahead of waiting writes, whenever the journal may have capacity again. */
     public void addCapacityListener(Runnable listener) {
         capacityListeners.add(listener);
     }
@@ -40,24 +40,24 @@ public final class JournalBackpressure {
         capacityListeners.remove(listener);
     }
 
-    public boolean isParking() {
-        return !parked.isEmpty();
+    public boolean hasWaitingWrites() {
+        return !waiting.isEmpty();
     }
 
-    boolean isParkingFor(Queue queue) {
-        return parkedFor.containsKey(queue);
+    boolean hasWaitingWriteFor(Queue queue) {
+        return waitingFor.containsKey(queue);
     }
 
     /** Whether the disk is merely slow. If it is full or has failed, the alarm blocks producers instead. */
     boolean isBehind() {
-        return isParking() && !alarms.hasDiskAlarm();
+        return hasWaitingWrites() && !alarms.hasDiskAlarm();
     }
 
     /** Runs {@code write} when the journal may have capacity; it must call {@link #stillFull} if there is none. */
-    public void park(Runnable write, List<Queue> targets) {
-        parked.addLast(new ParkedWrite(write, targets));
+    public void awaitCapacity(Runnable write, List<Queue> targets) {
+        waiting.addLast(new WaitingWrite(write, targets));
         for (Queue target : targets) {
-            parkedFor.merge(target, 1, Integer::sum);
+            waitingFor.merge(target, 1, Integer::sum);
         }
     }
 
@@ -69,38 +69,38 @@ public final class JournalBackpressure {
     void retry() {
         capacityListeners.forEach(Runnable::run);
         stillFull = false;
-        while (!parked.isEmpty() && !stillFull) {
-            ParkedWrite next = parked.pollFirst();
+        while (!waiting.isEmpty() && !stillFull) {
+            WaitingWrite next = waiting.pollFirst();
             next.write.run();
             if (stillFull) {
-                parked.addFirst(next);
+                waiting.addFirst(next);
             } else {
-                onUnparked(next);
+                onRemoved(next);
             }
         }
-        if (parked.isEmpty()) {
-            runAndClear(afterParked);
+        if (waiting.isEmpty()) {
+            runAndClear(afterWaitingWrites);
         }
     }
 
-    /** Removes a parked write. {@link LoopContext#onJournalCapacity} must follow, for the writes behind it. */
+    /** Removes a waiting write. {@link LoopContext#onJournalCapacity} must follow, for the writes behind it. */
     public void cancel(Runnable write) {
-        parked.stream().filter(each -> each.write == write).forEach(this::onUnparked);
-        parked.removeIf(each -> each.write == write);
+        waiting.stream().filter(each -> each.write == write).forEach(this::onRemoved);
+        waiting.removeIf(each -> each.write == write);
     }
 
-    private void onUnparked(ParkedWrite write) {
+    private void onRemoved(WaitingWrite write) {
         for (Queue target : write.targets) {
-            parkedFor.computeIfPresent(target, (queue, count) -> count == 1 ? null : count - 1);
+            waitingFor.computeIfPresent(target, (queue, count) -> count == 1 ? null : count - 1);
         }
     }
 
-    /** Runs {@code task} once no write is parked, or immediately if a disk alarm could keep them parked forever. */
-    public void afterParked(Runnable task) {
+    /** Runs {@code task} once no write is waiting, or immediately if a disk alarm could keep them waiting forever. */
+    public void afterWaitingWrites(Runnable task) {
         if (!isBehind()) {
             task.run();
         } else {
-            afterParked.add(task);
+            afterWaitingWrites.add(task);
         }
     }
 

@@ -243,14 +243,14 @@ public record RoutingResult(QueueProxy[] targets, long[] journaledIds, boolean i
                         == UncooperativeProducerAction.PAUSE);
     }
 
-    /** Whether a publish must wait behind parked ones, for its turn at the journal or to preserve a queue's order. */
-    public boolean mustPark(JournalBackpressure backpressure, boolean persistent) {
-        if (backpressure.isParking()) {
+    /** Whether a publish must follow waiting writes, for its turn at the journal or to preserve a queue's order. */
+    public boolean mustWaitForJournal(JournalBackpressure backpressure, boolean persistent) {
+        if (backpressure.hasWaitingWrites()) {
             if (persistent && isJournaled()) {
                 return true;
             }
             for (QueueProxy target : targets) {
-                if (backpressure.isParkingFor(target.queue())) {
+                if (backpressure.hasWaitingWriteFor(target.queue())) {
                     return true;
                 }
             }

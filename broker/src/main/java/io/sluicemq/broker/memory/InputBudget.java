@@ -14,7 +14,7 @@ import java.util.concurrent.TimeUnit;
 
 /**
  * One loop's part of the budget for input that is not yet in a queue: unread socket buffers, incomplete frames and
- * bodies, parked commands, blocked publishes and uncommitted sends. Owned by that loop.
+ * bodies, queued commands, blocked publishes and uncommitted sends. Owned by that loop.
  *
  * <p>While the budget is exceeded, it restricts the virtual hosts that hold more than an equal part of it. Their
  * connections read in small steps. One that exceeds its equal share moves what it can to the journal, and then needs a

@@ -240,7 +240,7 @@ final class PublishHandler {
     private void write(
             Message message, RoutingResult route, boolean @Nullable [] reserved, @Nullable Completion completion,
             @Nullable Producer producer) {
-        if (route.mustPark(context.journalBackpressure, message.durable())) {
+        if (route.mustWaitForJournal(context.journalBackpressure, message.durable())) {
             park(message, route, reserved, completion, producer);
             return;
         }
@@ -273,7 +273,7 @@ final class PublishHandler {
         }
         context.memory.charge(message.memoryBytes());
         input.adjust(message.memoryBytes());
-        context.journalBackpressure.park(() -> {
+        context.journalBackpressure.awaitCapacity(() -> {
             boolean journaled = message.durable() && route.isJournaled();
             long position = journaled ? append(message, route, completion) : BrokerJournal.NONE;
             if (journaled && position == BrokerJournal.NONE) {

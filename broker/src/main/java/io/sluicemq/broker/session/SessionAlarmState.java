@@ -198,7 +198,8 @@ final class SessionAlarmState {
     private boolean waitsForJournal(RoutingResult target, boolean persistent) {
         // Persistence is unknown until a message is in memory, where it would then stay for the whole disk alarm.
         boolean mayBePersistent = persistent || context.memory.holders().isReserveLow();
-        return (mayBePersistent && target.isJournaled()) || target.mustPark(context.journalBackpressure, false);
+        return (mayBePersistent && target.isJournaled())
+                || target.mustWaitForJournal(context.journalBackpressure, false);
     }
 
     void close() {

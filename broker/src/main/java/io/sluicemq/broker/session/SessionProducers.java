@@ -502,7 +502,7 @@ public final class SessionProducers
     }
 
     @Override
-    public void onCommitParked(RoutingResult route) {
+    public void onCommitAwaitsJournal(RoutingResult route) {
         alarm.onPublish(route, false);
     }
 

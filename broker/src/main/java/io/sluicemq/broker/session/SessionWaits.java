@@ -27,9 +27,9 @@ final class SessionWaits {
         Map<WaitReason, String> waits = new EnumMap<>(WaitReason.class);
         waits.putAll(reported);
         RoutingResult route = session.producers().alarm().route();
-        if ((context.journalBackpressure.isParking() || session.producers().awaitsJournal())
+        if ((context.journalBackpressure.hasWaitingWrites() || session.producers().awaitsJournal())
                 && (waits.remove(WaitReason.CONGESTION) != null
-                        || route.mustPark(context.journalBackpressure, false))) {
+                        || route.mustWaitForJournal(context.journalBackpressure, false))) {
             waits.put(WaitReason.JOURNAL_CAPACITY, "");
         }
         if (context.journal() instanceof BrokerJournal journal
@@ -46,7 +46,7 @@ final class SessionWaits {
         LoopContext context = session.context();
         return switch (reason) {
             case HANDSHAKE -> "the login";
-            case PARKED -> "an earlier request of the same connection";
+            case PENDING_REQUESTS -> "an earlier request of the same connection";
             case OUTPUT -> "the client, which does not read its socket";
             case CONGESTION -> "the publishes in flight from event loop " + context.loop.index();
             case CONVERSION -> "the conversions of its virtual host, which use "

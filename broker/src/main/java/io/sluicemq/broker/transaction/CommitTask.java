@@ -75,11 +75,11 @@ final class CommitTask implements Runnable {
     void start() {
         recordMillis = here.loop.currentTimeMillis();
         SlicedTask task = session.transactions().commits().forEach(all, this::claim);
-        task.repeat(() -> !rejected && !here.journalBackpressure.isParking() && appendNext());
+        task.repeat(() -> !rejected && !here.journalBackpressure.hasWaitingWrites() && appendNext());
         if (onAdmitted == null) {
             acks.forEach(each -> task.forEach(each.deliveries(), delivery -> addToRecord(delivery, each.outcome())));
         }
-        task.then(this::commitOrPark).start();
+        task.then(this::commitOrWait).start();
     }
 
     private void claim(PendingPublish publish) {
@@ -89,17 +89,18 @@ final class CommitTask implements Runnable {
         }
     }
 
-    private void commitOrPark() {
+    private void commitOrWait() {
         if (rejected) {
             return;
         }
-        if (here.journalBackpressure.isParking()
-                && all.stream().anyMatch(each -> each.route.mustPark(here.journalBackpressure, each.durable))) {
-            park();
+        if (here.journalBackpressure.hasWaitingWrites()
+                && all.stream()
+                        .anyMatch(each -> each.route.mustWaitForJournal(here.journalBackpressure, each.durable))) {
+            awaitJournal();
         } else if (append()) {
             finish();
         } else if (!rejected) {
-            park();
+            awaitJournal();
         }
     }
 
@@ -119,11 +120,11 @@ final class CommitTask implements Runnable {
         }
     }
 
-    private void park() {
-        here.journalBackpressure.park(this, request.batches.keySet().stream().map(QueueProxy::queue).toList());
+    private void awaitJournal() {
+        here.journalBackpressure.awaitCapacity(this, request.batches.keySet().stream().map(QueueProxy::queue).toList());
         request.buffer.onAbort(this::abort);
         // Records the route for the alarms, whose timeout aborts a commit that waits for its own journal space.
-        session.onCommitParked(RoutingResult.of(request.targets()));
+        session.onCommitAwaitsJournal(RoutingResult.of(request.targets()));
     }
 
     private void abort(BrokerError error) {

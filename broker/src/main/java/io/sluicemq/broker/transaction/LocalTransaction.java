@@ -50,7 +50,7 @@ public final class LocalTransaction implements Transaction {
         HostShares shares();
 
         /** Applies the resource alarms to a commit that waits for the journal. */
-        void onCommitParked(RoutingResult route);
+        void onCommitAwaitsJournal(RoutingResult route);
 
         /** Submits a commit, at once or when a memory alarm allows it. */
         default void submitCommit(PendingCommit commit) {

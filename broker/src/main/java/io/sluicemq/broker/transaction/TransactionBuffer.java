@@ -162,9 +162,9 @@ final class TransactionBuffer {
 
     void pageOutAbove(long residentBytes) {
         if (!awaitingJournal && pageableBytes > residentBytes && !pageOut()) {
-            // A parked write pauses the producer until the journal has caught up.
+            // A waiting write pauses the producer until the journal has caught up.
             awaitingJournal = true;
-            here.journalBackpressure.park(this::retryPageOut, List.of());
+            here.journalBackpressure.awaitCapacity(this::retryPageOut, List.of());
         }
         updateInput();
     }

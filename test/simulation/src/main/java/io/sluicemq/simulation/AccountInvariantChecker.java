@@ -300,7 +300,7 @@ final class AccountInvariantChecker {
         return false;
     }
 
-    /** Compares accounts with queue contents. Requires idle loops and no parked journal writes. */
+    /** Compares accounts with queue contents. Requires idle loops and no waiting journal writes. */
     private void compare() {
         statistics.compared();
         checks++;

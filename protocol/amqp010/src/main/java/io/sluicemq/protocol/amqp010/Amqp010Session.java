@@ -64,7 +64,7 @@ final class Amqp010Session implements ProtocolChannel, CommandQueue.Handler<Sess
     private boolean open = true;
     private boolean detaching;
     private boolean hasCommandPoint;
-    /** Whether tx.select or dtx.select has arrived; it may still be parked. */
+    /** Whether tx.select or dtx.select has arrived; it may still be queued. */
     private boolean transactional;
     /** Whether the last frame of the latest command is outstanding. */
     private boolean receiving;

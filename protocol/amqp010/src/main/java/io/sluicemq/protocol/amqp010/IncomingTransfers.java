@@ -94,7 +94,7 @@ final class IncomingTransfers extends ParkingProducer implements BodyAssembler.L
         }
         if (session.commands().mustWait()) {
             byte[] part = ByteBufUtil.getBytes(frame.in(), frame.index(), frame.length());
-            session.commands().park(new SessionInput.BodyPart(part, last));
+            session.commands().enqueue(new SessionInput.BodyPart(part, last));
         } else if (isOpen()) {
             append(frame.in(), frame.index(), frame.length(), last);
         }

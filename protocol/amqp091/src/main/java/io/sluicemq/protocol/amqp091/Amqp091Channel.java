@@ -31,7 +31,7 @@ import org.jspecify.annotations.Nullable;
  * <p>Invariant: after {@link Phase#OPEN} the only broker requests are for cleanup.
  */
 @LoopOwned
-final class Amqp091Channel implements ProtocolChannel, CommandQueue.Handler<ParkedFrame> {
+final class Amqp091Channel implements ProtocolChannel, CommandQueue.Handler<QueuedFrame> {
 
     private enum Phase {
         OPEN,
@@ -48,7 +48,7 @@ final class Amqp091Channel implements ProtocolChannel, CommandQueue.Handler<Park
     private final ChannelPublishHandler publishHandler;
     private final ChannelConsumeHandler consumeHandler;
     private final ChannelTopologyHandler topology;
-    private final CommandQueue<ParkedFrame> commands;
+    private final CommandQueue<QueuedFrame> commands;
     private Phase phase = Phase.OPEN;
     private @Nullable SessionTransaction<@Nullable ChannelConsumer> transaction;
     private boolean peerClosedToo;
@@ -146,7 +146,7 @@ final class Amqp091Channel implements ProtocolChannel, CommandQueue.Handler<Park
         switch (phase) {
             case OPEN -> {
                 if (commands.mustWait()) {
-                    commands.park(new ParkedFrame.Method(method, connection.payloadBytes()));
+                    commands.enqueue(new QueuedFrame.Method(method, connection.payloadBytes()));
                 } else {
                     process(method);
                 }
@@ -171,7 +171,7 @@ final class Amqp091Channel implements ProtocolChannel, CommandQueue.Handler<Park
             return;
         }
         if (commands.mustWait() || isBlockedByAlarm(exchange, routingKey)) {
-            commands.park(new ParkedFrame.Publish(exchange, routingKey, mandatory, immediate));
+            commands.enqueue(new QueuedFrame.Publish(exchange, routingKey, mandatory, immediate));
         } else {
             processPublish(exchange, routingKey, mandatory, immediate);
         }
@@ -182,7 +182,7 @@ final class Amqp091Channel implements ProtocolChannel, CommandQueue.Handler<Park
             return;
         }
         if (commands.mustWait()) {
-            commands.park(new ParkedFrame.Header(bodySize, properties));
+            commands.enqueue(new QueuedFrame.Header(bodySize, properties));
             connection.inbound().onHeaderParked(bodySize);
         } else {
             publishHandler.onHeader(bodySize, properties);
@@ -196,7 +196,7 @@ final class Amqp091Channel implements ProtocolChannel, CommandQueue.Handler<Park
         if (commands.mustWait()) {
             byte[] bytes = new byte[length];
             in.getBytes(index, bytes);
-            commands.park(new ParkedFrame.Body(bytes));
+            commands.enqueue(new QueuedFrame.Body(bytes));
         } else {
             publishHandler.onBody(in, index, length);
         }
@@ -207,26 +207,26 @@ final class Amqp091Channel implements ProtocolChannel, CommandQueue.Handler<Park
             return;
         }
         if (transaction == null ? !commands.mayAcknowledgeNow() : commands.mustWait()) {
-            commands.park(new ParkedFrame.Settle(method, deliveryTag, multiple, outcome));
+            commands.enqueue(new QueuedFrame.Settle(method, deliveryTag, multiple, outcome));
         } else {
             processSettle(method, deliveryTag, multiple, outcome);
         }
     }
 
-    // ---- parking
+    // ---- queued frames
 
     private boolean isBlockedByAlarm(ShortString exchange, ShortString routingKey) {
         return connection.inbound().isBlockedByAlarm(exchange.value(), routingKey.value(), transaction != null);
     }
 
     @Override
-    public boolean isBlocked(ParkedFrame frame) {
-        return frame instanceof ParkedFrame.Publish publish
+    public boolean isBlocked(QueuedFrame frame) {
+        return frame instanceof QueuedFrame.Publish publish
                 && isBlockedByAlarm(publish.exchange(), publish.routingKey());
     }
 
     @Override
-    public int sizeBytes(ParkedFrame frame) {
+    public int sizeBytes(QueuedFrame frame) {
         return frame.sizeBytes();
     }
 
@@ -236,14 +236,14 @@ final class Amqp091Channel implements ProtocolChannel, CommandQueue.Handler<Park
     }
 
     @Override
-    public void process(ParkedFrame frame) {
+    public void process(QueuedFrame frame) {
         switch (frame) {
-            case ParkedFrame.Method f -> process(f.method());
-            case ParkedFrame.Publish f ->
+            case QueuedFrame.Method f -> process(f.method());
+            case QueuedFrame.Publish f ->
                 processPublish(f.exchange(), f.routingKey(), f.mandatory(), f.immediate());
-            case ParkedFrame.Header f -> publishHandler.onHeader(f.bodySize(), f.properties());
-            case ParkedFrame.Body f -> publishHandler.onBody(Unpooled.wrappedBuffer(f.bytes()), 0, f.bytes().length);
-            case ParkedFrame.Settle f ->
+            case QueuedFrame.Header f -> publishHandler.onHeader(f.bodySize(), f.properties());
+            case QueuedFrame.Body f -> publishHandler.onBody(Unpooled.wrappedBuffer(f.bytes()), 0, f.bytes().length);
+            case QueuedFrame.Settle f ->
                 processSettle(f.method(), f.deliveryTag(), f.multiple(), f.outcome());
         }
     }
@@ -377,7 +377,7 @@ final class Amqp091Channel implements ProtocolChannel, CommandQueue.Handler<Park
         return new Request<>(this, method, done);
     }
 
-    /** The callback of a broker request. Later frames on the channel are parked until it completes. */
+    /** The callback of a broker request. Later frames on the channel are queued until it completes. */
     static final class Request<T extends @Nullable Object> implements Callback<T> {
 
         private final Amqp091Channel channel;
@@ -429,7 +429,7 @@ final class Amqp091Channel implements ProtocolChannel, CommandQueue.Handler<Park
         }
     }
 
-    CommandQueue<ParkedFrame> commands() {
+    CommandQueue<QueuedFrame> commands() {
         return commands;
     }
 

@@ -16,7 +16,7 @@ import org.jspecify.annotations.Nullable;
  * @param closeTimeout the maximum time to wait for close-ok
  * @param maxMessageBytes the maximum body size; a larger body closes the channel with 406
  * @param maxConsumersPerChannel the consumer limit; exceeding it closes the connection with 530
- * @param maxParkedBytes the bytes of parked frames per connection above which reading pauses; also the limit on blocked
+ * @param maxParkedBytes the bytes of queued frames per connection above which reading pauses; also the limit on blocked
  *     publishes of a client that does not support channel.flow
  * @param handshakeFrameMax the maximum frame size before tuning, in bytes; at least 4096, which a token or the client
  *     properties can exceed

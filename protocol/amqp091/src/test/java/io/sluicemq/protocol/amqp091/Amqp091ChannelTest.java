@@ -165,7 +165,7 @@ class Amqp091ChannelTest {
     }
 
     @Test
-    void shouldProcessParkedFramesBeforeClosing() {
+    void shouldProcessQueuedFramesBeforeClosing() {
         peer.send(
                 RawFrames.queueDeclare(1, "q", out -> {}, false, false, false, false, true),
                 Amqp091TestPeer.message(1, "", "q", "one"),
@@ -180,7 +180,7 @@ class Amqp091ChannelTest {
     }
 
     @Test
-    void shouldDropParkedFramesWhenAChannelFails() {
+    void shouldDropQueuedFramesWhenAChannelFails() {
         peer.send(
                 RawFrames.queueDeclare(1, "q", out -> {}, true, false, false, false, true),
                 Amqp091TestPeer.message(1, "", "q", "x".repeat(100_000)),

@@ -334,7 +334,7 @@ final class Amqp10Connection extends ProtocolConnection {
             }
             // The peer's end freed the channel (§2.5.5), but the broker must send its own end first.
             postponed = new PostponedBegin(channel, begin);
-            pauses().add(WaitReason.PARKED);
+            pauses().add(WaitReason.PENDING_REQUESTS);
             return;
         }
         if (begin.hasRemoteChannel() && (initiator == null || !initiator.awaits(begin))) {
@@ -372,7 +372,7 @@ final class Amqp10Connection extends ProtocolConnection {
                     fail(e);
                 }
             }
-            pauses().remove(WaitReason.PARKED);
+            pauses().remove(WaitReason.PENDING_REQUESTS);
         }
     }
 

@@ -21,22 +21,22 @@ import org.jspecify.annotations.Nullable;
  * a packet: it is a correlation ID, {@link #UNCORRELATED} or {@link #NO_RESPONSE}.
  */
 @LoopOwned
-final class CoreSession implements ProtocolChannel, CommandQueue.Handler<CoreSession.ParkedPacket> {
+final class CoreSession implements ProtocolChannel, CommandQueue.Handler<CoreSession.QueuedPacket> {
     static final long NO_RESPONSE = Long.MIN_VALUE;
     static final long UNCORRELATED = Long.MIN_VALUE + 1;
 
     /** From this version, a commit without a correlation ID is asynchronous. */
     private static final int CORRELATED_COMMIT_VERSION = 132;
 
-    private static final int PARKED_OVERHEAD_BYTES = 64;
+    private static final int QUEUED_OVERHEAD_BYTES = 64;
     private static final String CLIENT_ID_KEY = "jms-client-id";
 
     /** @param bodyPart whether the fields are a part of the body of a {@link LargePacket} */
-    record ParkedPacket(byte type, byte[] fields, boolean bodyPart) {}
+    record QueuedPacket(byte type, byte[] fields, boolean bodyPart) {}
 
     final CoreConnection connection;
     final CoreSessionOptions options;
-    final CommandQueue<ParkedPacket> commands;
+    final CommandQueue<QueuedPacket> commands;
     final PacketConfirmations confirmations;
     final CoreTransaction transaction;
     final CoreSendHandler sends;
@@ -74,7 +74,7 @@ final class CoreSession implements ProtocolChannel, CommandQueue.Handler<CoreSes
             return;
         }
         if (commands.mustWait() || followsSends(type)) {
-            commands.park(new ParkedPacket(type, in.bytes(in.remaining()), false));
+            commands.enqueue(new QueuedPacket(type, in.bytes(in.remaining()), false));
         } else {
             execute(type, in);
         }
@@ -82,14 +82,14 @@ final class CoreSession implements ProtocolChannel, CommandQueue.Handler<CoreSes
 
     void onBodyPart(byte type, PacketReader part) {
         if (open && commands.mustWait()) {
-            commands.park(new ParkedPacket(type, part.bytes(part.remaining()), true));
+            commands.enqueue(new QueuedPacket(type, part.bytes(part.remaining()), true));
         } else if (open) {
             sends.onBodyPart(type, part);
         }
     }
 
     @Override
-    public void process(ParkedPacket packet) {
+    public void process(QueuedPacket packet) {
         try {
             if (packet.bodyPart()) {
                 sends.onBodyPart(packet.type(), new PacketReader(packet.fields()));
@@ -212,13 +212,13 @@ final class CoreSession implements ProtocolChannel, CommandQueue.Handler<CoreSes
     }
 
     @Override
-    public int sizeBytes(ParkedPacket packet) {
-        return PARKED_OVERHEAD_BYTES + packet.fields().length;
+    public int sizeBytes(QueuedPacket packet) {
+        return QUEUED_OVERHEAD_BYTES + packet.fields().length;
     }
 
     /** An alarm withholds credit instead of blocking sends, which would time out. */
     @Override
-    public boolean isBlocked(ParkedPacket packet) {
+    public boolean isBlocked(QueuedPacket packet) {
         return !packet.bodyPart() && followsSends(packet.type());
     }
 

@@ -77,7 +77,7 @@ final class OpenWireDispatcher implements CommandQueue.Handler<CommandEnvelope> 
         commands.submit(request);
     }
 
-    /** Parks later commands, and keeps the broker session open, until the steps have finished and the action has run. */
+    /** Queues later commands, and keeps the broker session open, until the steps have finished and the action has run. */
     CommandSteps await(Consumer<@Nullable OpenWireError> action) {
         commands.beginRequest();
         return new CommandSteps(error -> {

@@ -47,7 +47,7 @@ final class PublishBacklog implements CommandQueue.Handler<PublishBacklog.Entry>
         if (key != null) {
             waiting.merge(key, 1, Integer::sum);
         }
-        queue.park(new Entry(targets, key != null, sizeBytes, () -> {
+        queue.enqueue(new Entry(targets, key != null, sizeBytes, () -> {
             if (key != null && waiting.merge(key, -1, Integer::sum) == 0) {
                 waiting.remove(key);
             }

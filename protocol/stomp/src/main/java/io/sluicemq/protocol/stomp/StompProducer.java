@@ -125,7 +125,7 @@ final class StompProducer extends ParkingProducer implements CommandQueue.Handle
         StoredBody body = frame.stored().share();
         parkedBodies.add(body);
         completion.addPending();
-        backlog.park(new Step(target, transaction != null, frame.sizeBytes(), () -> {
+        backlog.enqueue(new Step(target, transaction != null, frame.sizeBytes(), () -> {
             backlogStoredBytes -= body.length();
             publishOne(body.attachTo(message), transaction, completion);
             parkedBodies.removeFirst().release();

@@ -72,7 +72,7 @@ public final class EngineInspector {
 
     public boolean waitsForJournal() {
         for (int i = 0; i < engine.loops(); i++) {
-            if (engine.context(i).journalBackpressure.isParking()) {
+            if (engine.context(i).journalBackpressure.hasWaitingWrites()) {
                 return true;
             }
         }

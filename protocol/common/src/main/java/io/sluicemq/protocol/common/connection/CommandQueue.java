@@ -10,8 +10,8 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Runs one channel's commands in order. While a broker request is pending or an alarm blocks a publish, later commands
- * are parked, so a pipelining client sees the same results as a synchronous one. Other channels continue until the
- * connection reaches its limit on parked bytes. A publish to a full address does not wait here; see
+ * are queued, so a pipelining client sees the same results as a synchronous one. Other channels continue until the
+ * connection reaches its limit on queued bytes. A publish to a full address does not wait here; see
  * {@link ParkingProducer}.
  *
  * @param <C> a decoded command, which must not refer to the input buffer
@@ -24,7 +24,7 @@ public final class CommandQueue<C> {
 
         boolean isOpen();
 
-        /** Returns the estimated heap usage, which must not change while the command is parked. */
+        /** Returns the estimated heap usage, which must not change while the command is queued. */
         int sizeBytes(C command);
 
         /** Returns {@link InboundFlowControl#isBlockedByAlarm} for a publish, and false for other commands. */
@@ -40,7 +40,7 @@ public final class CommandQueue<C> {
 
     private final ProtocolConnection connection;
     private final Handler<C> handler;
-    private final ArrayDeque<C> parked = new ArrayDeque<>(0);
+    private final ArrayDeque<C> queued = new ArrayDeque<>(0);
     private int pendingRequests;
     private boolean draining;
     private boolean releasing;
@@ -50,10 +50,10 @@ public final class CommandQueue<C> {
         this.handler = handler;
     }
 
-    /** Processes or parks a command. */
+    /** Processes or queues a command. */
     public void submit(C command) {
         if (mustWait() || handler.isBlocked(command)) {
-            park(command);
+            enqueue(command);
         } else {
             handler.process(command);
         }
@@ -61,7 +61,7 @@ public final class CommandQueue<C> {
 
     /** If false, the caller may process a command directly, without allocating it. */
     public boolean mustWait() {
-        return pendingRequests > 0 || !parked.isEmpty();
+        return pendingRequests > 0 || !queued.isEmpty();
     }
 
     public boolean hasPendingRequests() {
@@ -70,22 +70,22 @@ public final class CommandQueue<C> {
 
     /** Acknowledgements outside a transaction overtake blocked publishes: an alarm must never stop consumers. */
     public boolean mayAcknowledgeNow() {
-        return pendingRequests == 0 && (parked.isEmpty() || connection.inbound().hasAlarm());
+        return pendingRequests == 0 && (queued.isEmpty() || connection.inbound().hasAlarm());
     }
 
-    public void park(C command) {
-        parked.add(command);
-        connection.inbound().onCommandParked(handler.sizeBytes(command));
+    public void enqueue(C command) {
+        queued.add(command);
+        connection.inbound().onCommandQueued(handler.sizeBytes(command));
     }
 
-    /** Processes parked commands until the channel has to wait again. */
+    /** Processes queued commands until the channel has to wait again. */
     public void drain() {
         if (draining) {
             return;
         }
         draining = true;
-        while (canProcess() && !parked.isEmpty() && !handler.isBlocked(parked.getFirst())) {
-            handler.process(unpark());
+        while (canProcess() && !queued.isEmpty() && !handler.isBlocked(queued.getFirst())) {
+            handler.process(dequeue());
         }
         draining = false;
         connection.inbound().onBatchProcessed();
@@ -101,13 +101,13 @@ public final class CommandQueue<C> {
                 && !pauses.has(WaitReason.JOURNAL_CAPACITY);
     }
 
-    private C unpark() {
-        C command = parked.removeFirst();
-        connection.inbound().onCommandUnparked(handler.sizeBytes(command));
+    private C dequeue() {
+        C command = queued.removeFirst();
+        connection.inbound().onCommandDequeued(handler.sizeBytes(command));
         return command;
     }
 
-    /** Parks later commands until the returned callback runs. Neither action runs if the channel has closed. */
+    /** Queues later commands until the returned callback runs. Neither action runs if the channel has closed. */
     public <T extends @Nullable Object> Callback<T> request(Consumer<T> done, Consumer<BrokerError> failed) {
         beginRequest();
         return Callback.<T>of(
@@ -121,7 +121,7 @@ public final class CommandQueue<C> {
         endRequest();
     }
 
-    /** Parks later commands, and defers {@link Handler#onReleased}, until {@link #endRequest} is called. */
+    /** Queues later commands, and defers {@link Handler#onReleased}, until {@link #endRequest} is called. */
     public void beginRequest() {
         pendingRequests++;
     }
@@ -136,12 +136,12 @@ public final class CommandQueue<C> {
         }
     }
 
-    /** Discards the parked commands of a closed channel and runs {@code cleanup}, which may begin requests. */
+    /** Discards the queued commands of a closed channel and runs {@code cleanup}, which may begin requests. */
     public void release(Runnable cleanup) {
         releasing = true;
         beginRequest();
-        while (!parked.isEmpty()) {
-            unpark();
+        while (!queued.isEmpty()) {
+            dequeue();
         }
         cleanup.run();
         endRequest();

@@ -9,7 +9,7 @@ import java.time.Duration;
  *
  * @param handshakeTimeout the maximum time from the first byte until a virtual host is open
  * @param closeTimeout the maximum time to wait for the peer's response to a close
- * @param maxParkedBytes the bytes of parked commands above which reading pauses; also the limit on the blocked
+ * @param maxParkedBytes the bytes of queued commands above which reading pauses; also the limit on the blocked
  *     publishes of a client without flow control
  * @param fullAddressLog shared by all connections
  */

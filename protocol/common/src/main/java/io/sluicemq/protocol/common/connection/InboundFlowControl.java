@@ -36,7 +36,7 @@ public final class InboundFlowControl {
     private @Nullable String fullJournal;
     private boolean blocked;
     private long bytesDuringAlarm;
-    private long parkedBytes;
+    private long queuedBytes;
     private long partialBytes;
     private long unreadBytes;
     private int journalWaits;
@@ -95,7 +95,7 @@ public final class InboundFlowControl {
 
     /** Reports the buffered bytes, and pauses reading if the batch has congested other event loops. */
     void onBatchProcessed() {
-        long delta = parkedBytes + partialBytes + unreadBytes - reportedBytes;
+        long delta = queuedBytes + partialBytes + unreadBytes - reportedBytes;
         if (delta != 0 && connection.hasSession()) {
             reportedBytes += delta; // first: the report may clear an alarm, which re-enters this method
             connection.session().producers().addBufferedBytes(delta);
@@ -197,24 +197,24 @@ public final class InboundFlowControl {
 
     // ---- unprocessed input
 
-    void onCommandParked(int bytes) {
-        parkedBytes += bytes;
-        if (parkedBytes > parkedLimit()) {
-            pauses.add(WaitReason.PARKED);
+    void onCommandQueued(int bytes) {
+        queuedBytes += bytes;
+        if (queuedBytes > queuedLimit()) {
+            pauses.add(WaitReason.PENDING_REQUESTS);
         }
     }
 
     /** Pauses before a body that would exceed the limit, or each blocked connection would overshoot by a frame. */
     public void onHeaderParked(long bodyBytes) {
-        if (alarm != null && bodyBytes > parkedLimit() - parkedBytes) {
-            pauses.add(WaitReason.PARKED);
+        if (alarm != null && bodyBytes > queuedLimit() - queuedBytes) {
+            pauses.add(WaitReason.PENDING_REQUESTS);
         }
     }
 
-    void onCommandUnparked(int bytes) {
-        parkedBytes -= bytes;
-        if (parkedBytes <= parkedLimit() / 2) {
-            pauses.remove(WaitReason.PARKED);
+    void onCommandDequeued(int bytes) {
+        queuedBytes -= bytes;
+        if (queuedBytes <= queuedLimit() / 2) {
+            pauses.remove(WaitReason.PENDING_REQUESTS);
         }
     }
 
@@ -243,7 +243,7 @@ public final class InboundFlowControl {
         updateBlocked();
     }
 
-    private long parkedLimit() {
+    private long queuedLimit() {
         return Math.min(connection.limits().maxParkedBytes(), connection.session().producers().fairShareBytes());
     }
 

@@ -6,7 +6,7 @@ import io.sluicemq.protocol.amqp091.codec.ChannelMethod;
 import io.sluicemq.protocol.amqp091.codec.ShortString;
 
 /** A decoded frame that is queued until its channel can process it. */
-sealed interface ParkedFrame {
+sealed interface QueuedFrame {
 
     /** Estimated object overhead per frame. */
     int OVERHEAD_BYTES = 64;
@@ -26,15 +26,15 @@ sealed interface ParkedFrame {
     }
 
     /** Any other method. A decoded table of small fields needs much more memory than {@code wireBytes}. */
-    record Method(ChannelMethod method, int wireBytes) implements ParkedFrame {}
+    record Method(ChannelMethod method, int wireBytes) implements QueuedFrame {}
 
     record Publish(ShortString exchange, ShortString routingKey, boolean mandatory, boolean immediate)
-            implements ParkedFrame {}
+            implements QueuedFrame {}
 
-    record Header(long bodySize, BasicProperties properties) implements ParkedFrame {}
+    record Header(long bodySize, BasicProperties properties) implements QueuedFrame {}
 
-    record Body(byte[] bytes) implements ParkedFrame {}
+    record Body(byte[] bytes) implements QueuedFrame {}
 
     /** basic.ack, basic.nack and basic.reject. */
-    record Settle(int method, long deliveryTag, boolean multiple, Outcome outcome) implements ParkedFrame {}
+    record Settle(int method, long deliveryTag, boolean multiple, Outcome outcome) implements QueuedFrame {}
 }
