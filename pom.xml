@@ -32,6 +32,7 @@
     <module>protocol/mqtt</module>
     <module>protocol/amqp10</module>
     <module>bridge</module>
+    <module>shard</module>
     <module>security</module>
     <module>cluster</module>
     <module>transport</module>
@@ -386,6 +387,11 @@
       <dependency>
         <groupId>io.sluicemq</groupId>
         <artifactId>sluicemq-bridge</artifactId>
+        <version>${project.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>io.sluicemq</groupId>
+        <artifactId>sluicemq-shard</artifactId>
         <version>${project.version}</version>
       </dependency>
       <dependency>

@@ -17,6 +17,10 @@
       <artifactId>sluicemq-api</artifactId>
     </dependency>
     <dependency>
+      <groupId>io.sluicemq</groupId>
+      <artifactId>sluicemq-shard</artifactId>
+    </dependency>
+    <dependency>
       <groupId>com.google.re2j</groupId>
       <artifactId>re2j</artifactId>
     </dependency>

@@ -22,6 +22,10 @@
     </dependency>
     <dependency>
       <groupId>io.sluicemq</groupId>
+      <artifactId>sluicemq-shard</artifactId>
+    </dependency>
+    <dependency>
+      <groupId>io.sluicemq</groupId>
       <artifactId>sluicemq-broker</artifactId>
     </dependency>
     <dependency>

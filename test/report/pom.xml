@@ -108,6 +108,10 @@
     </dependency>
     <dependency>
       <groupId>io.sluicemq</groupId>
+      <artifactId>sluicemq-shard</artifactId>
+    </dependency>
+    <dependency>
+      <groupId>io.sluicemq</groupId>
       <artifactId>sluicemq-bench</artifactId>
     </dependency>
     <dependency>

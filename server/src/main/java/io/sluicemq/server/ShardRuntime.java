@@ -1,7 +1,7 @@
 package io.sluicemq.server;
 
-import io.sluicemq.bridge.shard.ShardMesh;
 import io.sluicemq.server.config.ShardsConfig;
+import io.sluicemq.shard.control.ShardMesh;
 import java.util.List;
 
 /** Connects one engine to the other shards. In a cluster, only the leader has one. Thread-safe. */

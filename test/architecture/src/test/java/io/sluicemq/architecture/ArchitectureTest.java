@@ -1,5 +1,6 @@
 package io.sluicemq.architecture;
 
+import static com.tngtech.archunit.lang.syntax.ArchRuleDefinition.noClasses;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.tngtech.archunit.core.domain.JavaClass;
@@ -12,7 +13,7 @@ import org.junit.jupiter.api.Test;
 class ArchitectureTest {
     /** Packages whose objects are confined to one event loop. */
     private static final String[] OWNED_BY_LOOPS =
-            {"io.sluicemq.broker..", "io.sluicemq.protocol..", "io.sluicemq.bridge.."};
+            {"io.sluicemq.broker..", "io.sluicemq.protocol..", "io.sluicemq.bridge..", "io.sluicemq.shard.control.."};
 
     private static final String LOG_EVENT = "io.sluicemq.base.LogEvent";
 
@@ -54,6 +55,15 @@ class ArchitectureTest {
     @Test
     void shouldKeepProtocolsApart() {
         ArchitectureRules.noDependenciesBetweenPartsOf("io.sluicemq.protocol").check(ProductionCode.CLASSES);
+    }
+
+    /** A virtual host behaves as on a single broker because the code that serves it cannot see the catalog. */
+    @Test
+    void shouldKeepTheBrokerAndTheProtocolsIndependentOfShards() {
+        assertThat(ProductionCode.CLASSES.containPackage("io.sluicemq.shard.catalog")).isTrue();
+        noClasses().that().resideInAnyPackage("io.sluicemq.broker..", "io.sluicemq.protocol..")
+                .should().dependOnClassesThat().resideInAPackage("io.sluicemq.shard..")
+                .check(ProductionCode.CLASSES);
     }
 
     @Test

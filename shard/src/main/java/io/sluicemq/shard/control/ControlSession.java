@@ -1,8 +1,8 @@
-package io.sluicemq.bridge.shard;
+package io.sluicemq.shard.control;
 
 import io.sluicemq.api.shard.ShardRequestException;
 import io.sluicemq.base.LoopOwned;
-import io.sluicemq.bridge.shard.ControlFrame.Type;
+import io.sluicemq.shard.control.ControlFrame.Type;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;

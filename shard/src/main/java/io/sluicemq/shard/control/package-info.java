@@ -1,5 +1,5 @@
 /** The connections between shards. docs/internals/shards.md describes the design. */
 @NullMarked
-package io.sluicemq.bridge.shard;
+package io.sluicemq.shard.control;
 
 import org.jspecify.annotations.NullMarked;

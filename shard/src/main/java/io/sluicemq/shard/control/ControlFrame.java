@@ -1,4 +1,4 @@
-package io.sluicemq.bridge.shard;
+package io.sluicemq.shard.control;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 

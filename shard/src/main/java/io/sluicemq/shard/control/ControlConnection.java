@@ -1,4 +1,4 @@
-package io.sluicemq.bridge.shard;
+package io.sluicemq.shard.control;
 
 import static java.nio.charset.StandardCharsets.US_ASCII;
 import static java.nio.charset.StandardCharsets.UTF_8;
@@ -10,7 +10,7 @@ import io.sluicemq.base.CryptoFunctions;
 import io.sluicemq.base.LogSanitizer;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
-import io.sluicemq.bridge.shard.ControlFrame.Type;
+import io.sluicemq.shard.control.ControlFrame.Type;
 import java.security.MessageDigest;
 import java.security.SecureRandom;
 import java.util.ArrayDeque;

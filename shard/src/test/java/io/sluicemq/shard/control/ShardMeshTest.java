@@ -1,4 +1,4 @@
-package io.sluicemq.bridge.shard;
+package io.sluicemq.shard.control;
 
 import static java.nio.charset.StandardCharsets.US_ASCII;
 import static org.assertj.core.api.Assertions.assertThat;

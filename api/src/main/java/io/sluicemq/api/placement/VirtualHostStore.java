@@ -1,0 +1,58 @@
+package io.sluicemq.api.placement;
+
+import java.util.Map;
+import java.util.concurrent.CompletableFuture;
+
+/**
+ * Freezes, exports, imports, activates and deletes the virtual hosts of a running broker. Thread-safe, but the caller
+ * runs one operation per virtual host at a time, except that {@link #activate} may interrupt {@link #freeze}. A future
+ * completes on any thread, when the change is durable. It fails with {@link IllegalStateException} if the copy is
+ * missing or in another state, or if the journal cannot be written.
+ */
+public interface VirtualHostStore {
+    /** The maximum size of one piece of an export. */
+    int MAX_PIECE_BYTES = 512 << 10;
+
+    /** Returns the copies by the name of their virtual host. Recovery restores each placed one, configured or not. */
+    Map<String, VirtualHostCopy> copies();
+
+    /** Records the epoch of an active or frozen copy, and lets it serve clients. */
+    CompletableFuture<Void> activate(String name, long epoch);
+
+    /** Refuses new clients, stops expiry, and completes when all clients and links are closed. Idempotent. */
+    CompletableFuture<Void> freeze(String name, long move);
+
+    /** Counts the contents. The result for an active copy is not an atomic snapshot. */
+    CompletableFuture<VirtualHostSize> measure(String name);
+
+    /** Starts to read what a restart would keep of a frozen copy. */
+    Export export(String name);
+
+    /** Starts to create a copy, which is frozen once it is complete. The broker must not have one. */
+    Import beginImport(String name, long epoch, long move);
+
+    /** Deletes a copy in any state, if there is one. */
+    CompletableFuture<Void> delete(String name);
+
+    /** A stream of pieces. The caller must close it, because it keeps journal segments from being deleted. */
+    interface Export {
+        /** Completes when the contents are fixed. Call the other methods, except {@link #close}, only afterwards. */
+        CompletableFuture<VirtualHostSize> size();
+
+        /** Returns the next piece, which is empty at the end. One call at a time. */
+        CompletableFuture<byte[]> next();
+
+        void close();
+    }
+
+    /** Receives the pieces of an {@link Export} in order, one call at a time. The caller must close it. */
+    interface Import {
+        CompletableFuture<Void> write(byte[] piece);
+
+        /** Creates the frozen copy. Fails if the stream is incomplete. A failure can leave a partial copy. */
+        CompletableFuture<Void> finish();
+
+        /** Discards what was written, unless {@link #finish} was called. */
+        void close();
+    }
+}

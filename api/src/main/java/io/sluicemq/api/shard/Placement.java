@@ -1,0 +1,64 @@
+package io.sluicemq.api.shard;
+
+import io.sluicemq.api.placement.VirtualHostCopy;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Where a virtual host lives, according to the catalog.
+ *
+ * @param epoch the number of the catalog revision that chose the shards. A shard serves only a copy with this epoch.
+ * @param shards exactly one, unless the virtual host is partitioned
+ * @param pending those of {@code shards} that have not created the virtual host yet. No other shard may create it.
+ * @param declarations the resources of a partitioned virtual host that were declared at run time; otherwise empty
+ * @param move null unless the virtual host is being moved, during which no shard serves it
+ */
+public record Placement(
+        long epoch, List<String> shards, boolean partitioned, List<String> pending, String declarations,
+        @Nullable Move move) {
+
+    /** @param epoch identifies the move, and becomes the epoch of the placement if the move is committed */
+    public record Move(String target, long epoch, boolean discardNonPersistent) {}
+
+    public Placement {
+        shards = List.copyOf(shards);
+        pending = List.copyOf(pending);
+    }
+
+    /** Returns the placement of a virtual host that the shards have yet to create. */
+    public static Placement create(long epoch, List<String> shards, boolean partitioned) {
+        return new Placement(epoch, shards, partitioned, shards, "", null);
+    }
+
+    /** Returns the placement of an ordinary virtual host that a shard already holds. */
+    public static Placement heldBy(String shard, long epoch) {
+        return new Placement(epoch, List.of(shard), false, List.of(), "", null);
+    }
+
+    /** Returns the holder of an ordinary virtual host, or the shard of the first partition. */
+    public String shard() {
+        return shards.getFirst();
+    }
+
+    /** Whether the shard holds the virtual host or is the target of its move. */
+    public boolean involves(String shard) {
+        return shards.contains(shard) || (move != null && move.target.equals(shard));
+    }
+
+    /** Whether a copy on one of {@link #shards} is complete and has this epoch, or was imported for it. */
+    public boolean refersTo(VirtualHostCopy copy) {
+        return copy.state() != VirtualHostCopy.State.PARTIAL && (copy.epoch() == epoch || copy.move() == epoch);
+    }
+
+    public Placement withPending(List<String> next) {
+        return new Placement(epoch, shards, partitioned, next, declarations, move);
+    }
+
+    public Placement withDeclarations(String next) {
+        return new Placement(epoch, shards, partitioned, pending, next, move);
+    }
+
+    public Placement withMove(@Nullable Move next) {
+        return new Placement(epoch, shards, partitioned, pending, declarations, next);
+    }
+}

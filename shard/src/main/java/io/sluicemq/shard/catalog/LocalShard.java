@@ -1,0 +1,155 @@
+package io.sluicemq.shard.catalog;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import io.sluicemq.api.placement.VirtualHostCopy;
+import io.sluicemq.api.shard.Placement;
+import io.sluicemq.api.shard.ShardList;
+import java.util.Collections;
+import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The durable state of this shard. The journal records the copies. The rest is stored in {@value #FILE}, which a
+ * cluster replicates. Immutable.
+ *
+ * @param confirmed false for an empty or restored data directory, until it is known to have the latest catalog
+ * @param catalogLost whether this is the catalog shard and has met one of its own revisions that it did not have
+ * @param copies the virtual hosts in this shard's journal, by name
+ */
+public record LocalShard(
+        String name, boolean confirmed, boolean catalogLost, Map<String, VirtualHostCopy> copies,
+        Catalog catalog) {
+
+    public static final String FILE = "catalog.json";
+
+    private static final int FORMAT = 1;
+
+    private record Stored(int format, String name, boolean confirmed, boolean catalogLost, Catalog catalog) {}
+
+    public LocalShard {
+        copies = Collections.unmodifiableMap(new TreeMap<>(copies));
+    }
+
+    /** Returns the state of a shard that has not joined the others. It is never stored. */
+    public static LocalShard initial(ShardList configured) {
+        return new LocalShard(configured.self(), false, false, Map.of(),
+                new Catalog("", CatalogRevision.NONE, configured.owner(), configured.shards(), Map.of(), Map.of(), "",
+                        ""));
+    }
+
+    /** @throws IllegalArgumentException if the content is corrupt or has another format */
+    public static LocalShard parse(byte[] content) {
+        Stored stored = CatalogJson.decode(content, Stored.class);
+        if (stored.format != FORMAT) {
+            throw new IllegalArgumentException("expected format " + FORMAT + ", found " + stored.format);
+        }
+        return new LocalShard(stored.name, stored.confirmed, stored.catalogLost, Map.of(), stored.catalog);
+    }
+
+    public String text() {
+        return new String(CatalogJson.encode(new Stored(FORMAT, name, confirmed, catalogLost, catalog)), UTF_8) + "\n";
+    }
+
+    public boolean joined() {
+        return !catalog.id().isEmpty();
+    }
+
+    public ShardList list() {
+        return catalog.seenBy(name);
+    }
+
+    public boolean holdsCatalog() {
+        return catalog.shard().equals(name);
+    }
+
+    /** Returns why this shard serves no virtual host at all, or null. */
+    public @Nullable String refusal() {
+        if (confirmed) {
+            return null;
+        }
+        return "shard " + name + " has a new or restored data directory, and serves nothing until it has reached "
+                + (holdsCatalog() ? "all other shards" : "the catalog on shard " + catalog.shard());
+    }
+
+    /** Returns why this shard does not serve a virtual host, or null if it does. */
+    public @Nullable String refusal(String virtualHost) {
+        Placement placement = catalog.placements().get(virtualHost);
+        String subject = "vhost '" + virtualHost + "' ";
+        if (!confirmed) {
+            return refusal();
+        } else if (placement == null) {
+            return subject + "is not in the catalog";
+        } else if (!placement.shards().contains(name)) {
+            return subject + "is on shard " + String.join(", ", placement.shards());
+        } else if (placement.pending().contains(name)) {
+            return subject + "is being created on shard " + name;
+        } else if (!(copies.get(virtualHost) instanceof VirtualHostCopy copy && placement.refersTo(copy))) {
+            return subject + "is missing from the data directory of shard " + name + ", which is empty or out of date:"
+                    + " start the shard on its own directory, or accept the loss with 'sluicemq shard accept " + name
+                    + "'";
+        } else {
+            return placement.move() != null || copy.state() != VirtualHostCopy.State.ACTIVE
+                    ? subject + "is moving to another shard"
+                    : null;
+        }
+    }
+
+    /** Returns the virtual hosts that this shard serves. */
+    public List<String> served() {
+        return copies.keySet().stream().filter(each -> refusal(each) == null).toList();
+    }
+
+    /** Returns the virtual hosts that the catalog places on this shard, but whose data it does not have. */
+    public List<String> missing() {
+        return catalog.placements().entrySet().stream()
+                .filter(each -> each.getValue().shards().contains(name) && !each.getValue().pending().contains(name))
+                .filter(each -> !(copies.get(each.getKey()) instanceof VirtualHostCopy copy
+                        && each.getValue().refersTo(copy)))
+                .map(Map.Entry::getKey)
+                .toList();
+    }
+
+    /** Returns the virtual hosts of which this shard keeps an active copy that the catalog does not place here. */
+    public List<String> stale() {
+        return copies.entrySet().stream()
+                .filter(each -> joined() && each.getValue().state() == VirtualHostCopy.State.ACTIVE
+                        && !catalog.hasDeleted(each.getKey(), each.getValue()))
+                .map(Map.Entry::getKey)
+                .filter(each -> !(catalog.placements().get(each) instanceof Placement placed && placed.involves(name)))
+                .toList();
+    }
+
+    /** Returns the virtual hosts whose copy this shard must delete. */
+    public List<String> deleted() {
+        return copies.entrySet().stream()
+                .filter(each -> confirmed && catalog.hasDeleted(each.getKey(), each.getValue()))
+                .map(Map.Entry::getKey).toList();
+    }
+
+    /** Returns the virtual hosts that this shard must create, with their epochs. */
+    public Map<String, Long> pending() {
+        Map<String, Long> pending = new TreeMap<>();
+        catalog.placements().forEach((virtualHost, placement) -> {
+            if (confirmed && placement.pending().contains(name)
+                    && !(copies.get(virtualHost) instanceof VirtualHostCopy copy && placement.refersTo(copy))) {
+                pending.put(virtualHost, placement.epoch());
+            }
+        });
+        return pending;
+    }
+
+    LocalShard withCopies(Map<String, VirtualHostCopy> next) {
+        return next.equals(copies) ? this : new LocalShard(name, confirmed, catalogLost, next, catalog);
+    }
+
+    public LocalShard withConfirmed(boolean next) {
+        return new LocalShard(name, next, catalogLost, copies, catalog);
+    }
+
+    LocalShard withCatalog(Catalog next, boolean lost) {
+        return new LocalShard(name, confirmed, lost, copies, next);
+    }
+}

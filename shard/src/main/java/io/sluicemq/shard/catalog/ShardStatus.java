@@ -1,0 +1,25 @@
+package io.sluicemq.shard.catalog;
+
+import io.sluicemq.api.placement.VirtualHostCopy;
+import io.sluicemq.api.shard.Placement;
+import java.util.Map;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * What a shard tells all others whenever it changes.
+ *
+ * @param catalogId empty until the shard has joined
+ * @param stored the revision of its copy of the catalog
+ * @param applied the revision that is in effect on it
+ * @param failure why it cannot store or apply a revision, or null
+ * @see LocalShard
+ */
+public record ShardStatus(
+        String catalogId, CatalogRevision stored, CatalogRevision applied, boolean confirmed, boolean catalogLost,
+        Map<String, VirtualHostCopy> copies, @Nullable String failure) {
+
+    /** Whether the shard has the complete copy that the placement refers to. */
+    public boolean holds(String virtualHost, Placement placement) {
+        return copies.get(virtualHost) instanceof VirtualHostCopy copy && placement.refersTo(copy);
+    }
+}

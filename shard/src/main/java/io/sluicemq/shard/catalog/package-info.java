@@ -1,0 +1,5 @@
+/** The catalog that all shards share, and what each shard holds. docs/internals/shards.md describes the design. */
+@NullMarked
+package io.sluicemq.shard.catalog;
+
+import org.jspecify.annotations.NullMarked;
