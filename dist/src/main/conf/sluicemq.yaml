@@ -531,10 +531,6 @@ address-settings:
     # Whether a new queue or subscription keeps its messages when they are consumed. Existing, temporary,
     # auto-delete and dead-letter queues are not affected.
     #default-non-destructive: false
-    # Shard that holds a queue, or the durable and shared subscriptions of a topic. It keeps order, message
-    # groups, exclusive consumers and last values over all shards. If unset, each shard has its own partition.
-    # Requires `shards`.
-    #home-shard: a
     # Slow-consumer thresholds and policy. The section is taken as a whole from one entry, never merged.
     #slow-consumer:
       # Maximum size of a consumer's pending and unacknowledged messages, including headers and overhead.

@@ -28,7 +28,6 @@ public final class BoundedUsage {
     private volatile boolean limited;
     private volatile boolean shared;
     private volatile boolean hasWaiters;
-    private volatile boolean soft;
 
     /** Creates unlimited counters; {@code shared} lets other loops update them from the start. */
     public BoundedUsage(boolean shared) {
@@ -42,11 +41,6 @@ public final class BoundedUsage {
         maxBytes = byteLimit;
         maxMessages = messageLimit;
         limited = any;
-    }
-
-    /** From now on, a request of any size succeeds unless the byte limit is already exceeded. */
-    public void makeSoft() {
-        soft = true;
     }
 
     /** Returns whether a limit is set, in which case capacity must be acquired before a message is added. */
@@ -69,11 +63,11 @@ public final class BoundedUsage {
 
     /** Acquires capacity within the limits, for a request that has already waited here. */
     public AcquireResult tryAcquireIgnoringWaiters(long byteCount, long messageCount) {
-        long usedBytes = tryAdd(bytes, byteCount, maxBytes, soft);
+        long usedBytes = tryAdd(bytes, byteCount, maxBytes);
         if (usedBytes < 0) {
             return AcquireResult.REJECTED;
         }
-        if (tryAdd(messages, messageCount, maxMessages, false) < 0) {
+        if (tryAdd(messages, messageCount, maxMessages) < 0) {
             // Another request may have failed while these bytes were held.
             return release(byteCount, 0) ? AcquireResult.REJECTED_NOTIFY : AcquireResult.REJECTED;
         }
@@ -83,11 +77,11 @@ public final class BoundedUsage {
 
     /** Acquires capacity within the limits for a waiter. Call on the home loop, which needs no wake-up. */
     public boolean tryAcquireForWaiter(long byteCount, long messageCount) {
-        long usedBytes = tryAdd(bytes, byteCount, maxBytes, soft);
+        long usedBytes = tryAdd(bytes, byteCount, maxBytes);
         if (usedBytes < 0) {
             return false;
         }
-        if (tryAdd(messages, messageCount, maxMessages, false) < 0) {
+        if (tryAdd(messages, messageCount, maxMessages) < 0) {
             bytes.addAndGet(-byteCount);
             return false;
         }
@@ -96,11 +90,11 @@ public final class BoundedUsage {
     }
 
     /** Returns the new value, or -1 without adding if it would exceed the limit. */
-    private static long tryAdd(AtomicLong counter, long amount, long limit, boolean soft) {
+    private static long tryAdd(AtomicLong counter, long amount, long limit) {
         while (true) {
             long before = counter.get();
             long after = before + amount;
-            if ((soft ? before : after) > limit) {
+            if (after > limit) {
                 return -1;
             }
             if (counter.compareAndSet(before, after)) {

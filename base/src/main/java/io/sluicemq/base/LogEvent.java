@@ -415,12 +415,6 @@ public enum LogEvent {
             "The `shards` section of this node differs from the stored list of shards, which stays in effect.",
             "Correct the file, or apply it with `sluicemq reload` on the owner."),
     SHARD_LIST_CHANGED(8104, Level.INFO, "The list of shards, its owner or the state of a shard has changed.", "None."),
-    SHARD_DEFINITION_CONFLICT(8120, Level.WARN,
-            "This shard keeps its own queue or exchange, although another shard has a different one or has deleted it.",
-            "Compare the resource on the shards. If it differs, move its messages, delete it and declare it again."),
-    SHARD_DELETION_APPLIED(8121, Level.WARN,
-            "A queue was deleted while this shard was disconnected, and its messages here have now been discarded.",
-            "None."),
 
     // ---- 9: internal errors
 

@@ -110,8 +110,7 @@ record BridgeEntry(
 
     static String nameOf(String key) {
         if (isShardKey(key)) {
-            int suffix = BridgeConsumerSpec.isLoanLink(key) ? BridgeConsumerSpec.LOAN_SUFFIX.length() : 0;
-            return key.substring(BridgeConsumerSpec.SHARD_PREFIX.length(), key.length() - suffix);
+            return key.substring(BridgeConsumerSpec.SHARD_PREFIX.length());
         }
         int separator = key.indexOf(KEY_SEPARATOR);
         return separator < 0 ? key : key.substring(0, separator);

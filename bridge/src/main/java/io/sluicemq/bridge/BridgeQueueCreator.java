@@ -37,7 +37,7 @@ final class BridgeQueueCreator implements SessionListener {
     CompletableFuture<Void> run(BridgeBroker broker, String virtualHost, UserPrincipal user) {
         Broker.SessionSpec spec =
                 new Broker.SessionSpec(virtualHost, user, entry.label(), Amqp10Protocol.NAME, "SluiceMQ", this);
-        broker.connectForDeclarations(spec, loop, Callback.of(session -> create(broker, session), error -> {
+        broker.connect(spec, loop, Callback.of(session -> create(broker, session), error -> {
             log(error);
             done.complete(null);
         }));

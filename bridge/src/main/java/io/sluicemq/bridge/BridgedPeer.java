@@ -104,9 +104,6 @@ final class BridgedPeer implements PeerConnection.Handler, RunningEntry {
     private @Nullable PeerConnection connection;
     /** Null unless the peer is a shard. */
     private @Nullable PartitionRoutes partitions;
-    /** Null unless the peer is a shard. */
-    private @Nullable HomeTransport homeQueues;
-    private @Nullable ContentCache contents;
     private PeerDialect dialect = PeerDialect.GENERIC;
     private String node = "";
     private long maxMessageBytes;
@@ -167,12 +164,6 @@ final class BridgedPeer implements PeerConnection.Handler, RunningEntry {
 
     PeerDialect dialect() {
         return dialect;
-    }
-
-    /** Returns null unless the peer is a shard. */
-    @Nullable
-    ContentCache contents() {
-        return contents;
     }
 
     SharedReceiveWindow window() {
@@ -310,10 +301,8 @@ final class BridgedPeer implements PeerConnection.Handler, RunningEntry {
             emit(BrokerEvent.Kind.LINK_CONNECTED, "");
             topics.start();
             if (entry.isShard()) {
-                contents = new ContentCache(this);
                 partitions = new PartitionRoutes(this);
                 partitions.start();
-                homeQueues = new HomeTransport(this);
             } else {
                 watchQueues();
             }
@@ -467,9 +456,6 @@ final class BridgedPeer implements PeerConnection.Handler, RunningEntry {
         if (isForeign() || source == null || target == null || !isQueueName(source) || !isQueueName(target)) {
             throw Amqp10Exception.link(AmqpError.INVALID_FIELD, "a link between brokers must join two queues");
         }
-        if (homeQueues != null && !outgoing && target.equals(HomeTransport.ADDRESS)) {
-            return homeQueues.newReceiver();
-        }
         if (routes.size() >= MAX_ROUTES && !entry.isShard()) {
             throw Amqp10Exception.link(AmqpError.RESOURCE_LIMIT_EXCEEDED, "the connection has too many links");
         }
@@ -499,13 +485,8 @@ final class BridgedPeer implements PeerConnection.Handler, RunningEntry {
 
     @Override
     public void onProperties(Map<Symbol, Object> properties) {
-        if (running && homeQueues != null) {
-            homeQueues.onProperties(new LinkProperties(properties));
-        }
         if (running && partitions != null) {
             partitions.onProperties(new LinkProperties(properties));
-            topics.onProperties(new LinkProperties(properties));
-            requireNonNull(contents).onProperties(new LinkProperties(properties));
         }
     }
 
@@ -575,12 +556,8 @@ final class BridgedPeer implements PeerConnection.Handler, RunningEntry {
         running = false;
         afterRoutes = then;
         watches.forEach(BridgeOperations.Watch::close);
-        if (homeQueues != null) {
-            homeQueues.stop();
-        }
         if (partitions != null) {
             partitions.stop();
-            requireNonNull(contents).stop();
         }
         List.copyOf(routes.values()).forEach(QueueRoute::update);
         continueIfNoRoutes();

@@ -82,21 +82,6 @@ final class BridgedTopics {
                 false);
     }
 
-    /** Returns the queue for all local queues of another shard. */
-    BridgeQueueSpec ofShard(String peerNode, String connectionId) {
-        String hash = HexFormat.of().toHexDigits(queueName("", connectionId).hashCode());
-        return ofShard(BridgeQueueSpec.SHARD_PREFIX + entry.name() + "." + hash, "#", peerNode);
-    }
-
-    BridgeQueueSpec retained(String peerNode) {
-        return ofShard(BridgeQueueSpec.RETAINED_PREFIX + entry.name(), "retained", peerNode);
-    }
-
-    private BridgeQueueSpec ofShard(String queue, String label, String peerNode) {
-        return new BridgeQueueSpec(
-                queue, entry.key(), peerNode, 1, label, _ -> true, _ -> true, _ -> false, false, false);
-    }
-
     /** Returns whether this broker sends from the topic queue with this name. */
     boolean uses(String queue) {
         return entry.transfers(true) && patterns.stream().anyMatch(pattern -> queueName(pattern, "").equals(queue));

@@ -121,10 +121,7 @@ final class PartitionRoutes {
     }
 
     void announce(String queue) {
-        String home = peer.operations().homeShard(queue);
-        Offer offer = home == null
-                ? shards.offerTo(shard(), peer.session().virtualHost(), queue)
-                : home.equals(shard()) ? Offer.DRAIN : Offer.NONE;
+        Offer offer = shards.offerTo(shard(), peer.session().virtualHost(), queue);
         if (offered.replace(queue, offer) instanceof Offer before && before != offer) {
             send(queue, offer);
         }

@@ -102,13 +102,9 @@ final class QueueRoute {
         return linkQueue != null && linkQueue.isForReplies();
     }
 
-    boolean carriesShardTopics() {
-        return linkQueue != null && BridgeQueueSpec.isForShard(linkQueue.queue());
-    }
-
-    /** The routes that every connection has are shown only once they are used or fail. */
+    /** Every connection has routes for replies, so they are shown only once they are used or fail. */
     boolean isVisible() {
-        return !isResolveOnly() && (!carriesReplies() && !carriesShardTopics() || messages > 0 || failure != null);
+        return !isResolveOnly() && (!carriesReplies() || messages > 0 || failure != null);
     }
 
     @Nullable

@@ -187,7 +187,7 @@ final class RouteReceiver extends RouteLink implements PeerReceiver.Handler {
             lastNumber = stream().highWaterMark();
             boolean toQueue = !resolveOnly && route.linkQueue() == null;
             link().start(newAttach(Role.RECEIVER), toQueue ? route.queue() : null);
-            if (route.linkQueue() != null && !peer.isForeign() && !route.carriesShardTopics()) {
+            if (route.linkQueue() != null && !peer.isForeign()) {
                 interestWatch = peer.operations().watchInterests(route.linkQueue(), this::sendInterests);
                 // A link with one topic has nothing to isolate, so its subscriptions keep their exact limits.
                 if (route.linkQueue().hasSeveralTopics()
@@ -407,16 +407,6 @@ final class RouteReceiver extends RouteLink implements PeerReceiver.Handler {
                 ? decodeForeign(parsed)
                 : peer.engine().codec().decode(parsed, lastPath);
         lastPath = message.path();
-        if (peer.contents() instanceof ContentCache cache
-                && StoredMessageCodec.contentOf(parsed) instanceof StoredMessageCodec.Content content) {
-            if (cache.onReceived(message, content) instanceof Message complete) {
-                return complete;
-            }
-            // The body was sent on a link that had failed. A new connection starts with empty caches.
-            refusing = true;
-            loop.execute(() -> peer.connection().close(
-                    new ErrorCondition(AmqpError.ILLEGAL_STATE, "a transfer refers to a body that did not arrive")));
-        }
         return message;
     }
 

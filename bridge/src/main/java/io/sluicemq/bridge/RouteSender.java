@@ -105,8 +105,7 @@ final class RouteSender extends RouteLink implements PeerSender.Handler, BridgeC
     RouteSender(QueueRoute route, Purpose purpose) {
         super(route);
         this.purpose = purpose;
-        this.numbered = purpose == Purpose.RESOLVE || peer.numbersMessages() && !route.carriesReplies()
-                && !route.carriesShardTopics();
+        this.numbered = purpose == Purpose.RESOLVE || peer.numbersMessages() && !route.carriesReplies();
         this.interestCodec = route.linkQueue() == null ? null : new InterestCodec();
     }
 
@@ -355,8 +354,7 @@ final class RouteSender extends RouteLink implements PeerSender.Handler, BridgeC
         if (peer.isForeign()) {
             ForeignMessageCodec.encode(delivery, path, peer.dialect().acceptsOtherUserIds(), now, encoder);
         } else {
-            var content = peer.contents() instanceof ContentCache cache ? cache.toSend(delivery.message()) : null;
-            StoredMessageCodec.encode(delivery, path, bridged(delivery).topics(), content, now, encoder);
+            StoredMessageCodec.encode(delivery, path, bridged(delivery).topics(), now, encoder);
         }
     }
 

@@ -7,17 +7,11 @@ import io.sluicemq.api.bridge.DemandSource;
 import io.sluicemq.api.bridge.QueueDemand;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.base.WildcardPattern;
-import java.io.ByteArrayOutputStream;
-import java.util.Arrays;
-import java.util.Base64;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.function.Consumer;
 import java.util.function.Predicate;
 import org.apache.qpid.protonj2.types.Symbol;
-import org.apache.qpid.protonj2.types.transport.AmqpError;
-import org.apache.qpid.protonj2.types.transport.ErrorCondition;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -33,18 +27,7 @@ final class TopicRoutes {
     /** The target address of the link for replies. It has an empty word, so it is not a valid pattern. */
     private static final String REPLIES = ".replies";
 
-    // The target addresses of the links for the local queues and the retained messages of a shard.
-    private static final String LOCAL_QUEUES = ".local";
-    private static final String RETAINED = ".retained";
-
-    // A shard's announcement of bindings, in Base64 and in parts that fit any frame.
-    private static final Symbol PART = LinkProperties.key("bindings-part");
-    private static final Symbol LAST_PART = LinkProperties.key("bindings");
-    private static final int PART_BYTES = 1024;
-
     private final BridgedPeer peer;
-    private @Nullable Consumer<byte[]> announcements;
-    private ByteArrayOutputStream received = new ByteArrayOutputStream(0);
 
     /** The incoming topic and reply routes that the peer is allowed to use, by target address. */
     private final Map<String, BridgeQueueSpec> incoming = new HashMap<>();
@@ -61,19 +44,6 @@ final class TopicRoutes {
             incoming.put(REPLIES, replies);
             peer.route(replies, REPLIES, true).setDemand(demand(false));
         }
-        if (entry.isShard()) {
-            BridgeQueueSpec topics = names.ofShard(peer.node(), peer.newLinkName() + peer.session());
-            BridgeQueueSpec retained = names.retained(peer.node());
-            announcements = peer.operations().exchangeBindings(topics, this::announce, () -> {
-                if (peer.isRunning()) {
-                    peer.route(retained, RETAINED, true).setDemand(demand(false));
-                }
-            });
-            incoming.put(RETAINED, retained);
-            incoming.put(LOCAL_QUEUES, topics);
-            peer.route(topics, LOCAL_QUEUES, true).setDemand(demand(false));
-            return;
-        }
         for (BridgeQueueSpec topics : names.topics(peer.node(), peer.isForeign())) {
             String address = peer.dialect().topicAddress(requireNonNull(topics.pattern()));
             if (entry.transfers(true)) {
@@ -88,36 +58,6 @@ final class TopicRoutes {
         }
         if (!entry.configuredHere()) {
             retireQueues(queue -> !names.uses(queue));
-        }
-    }
-
-    private void announce(byte[] block) {
-        int from = 0;
-        do {
-            int to = Math.min(block.length, from + PART_BYTES);
-            String part = Base64.getEncoder().encodeToString(Arrays.copyOfRange(block, from, to));
-            if (peer.isRunning()) {
-                peer.connection().sendProperties(
-                        new LinkProperties().put(to == block.length ? LAST_PART : PART, part).map());
-            }
-            from = to;
-        } while (from < block.length);
-    }
-
-    /** Passes on the announcements of another shard. */
-    void onProperties(LinkProperties properties) {
-        String last = properties.text(LAST_PART);
-        try {
-            if ((last != null ? last : properties.text(PART)) instanceof String part) {
-                received.writeBytes(Base64.getDecoder().decode(part));
-            }
-            if (last != null) {
-                byte[] block = received.toByteArray();
-                received = new ByteArrayOutputStream(0);
-                requireNonNull(announcements).accept(block);
-            }
-        } catch (IllegalArgumentException e) {
-            peer.connection().close(new ErrorCondition(AmqpError.DECODE_ERROR, e.getMessage()));
         }
     }
 

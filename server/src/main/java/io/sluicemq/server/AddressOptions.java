@@ -83,10 +83,6 @@ public final class AddressOptions {
         return with(AddressConfigKeys.AUTO_DELETE_DELAY, delay);
     }
 
-    public AddressOptions homeShard(String shard) {
-        return with(AddressConfigKeys.HOME_SHARD, shard);
-    }
-
     public AddressOptions uncooperativeProducers(UncooperativeProducerAction action) {
         return with(AddressConfigKeys.UNCOOPERATIVE_PRODUCERS, action);
     }

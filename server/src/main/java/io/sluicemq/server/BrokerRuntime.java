@@ -141,7 +141,7 @@ final class BrokerRuntime {
 
     void startEngine(EngineRuntime engine, ServerConfig config, Consumer<String> onJournalFailed) {
         CoreClusterView cluster = node == null ? CoreClusterView.SINGLE_BROKER : node.router();
-        engine.start(config, cluster, started.shards() != null, users().authenticator(), failures, onJournalFailed);
+        engine.start(config, cluster, users().authenticator(), failures, onJournalFailed);
     }
 
     /**

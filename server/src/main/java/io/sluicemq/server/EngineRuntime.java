@@ -98,7 +98,6 @@ final class EngineRuntime {
     void start(
             ServerConfig config,
             CoreClusterView cluster,
-            boolean shard,
             Authenticator authenticator,
             TaskFailureHandler failures,
             Consumer<String> onJournalFailed) {
@@ -112,7 +111,7 @@ final class EngineRuntime {
                 .withAddressSettings(config.addressSettings())
                 .withVirtualHostLimits(config.virtualHostLimits())
                 .withFilters(SelectorFilters::parse);
-        engine = new BrokerEngine(brokerConfig, loops.all(), store, shard, state -> {
+        engine = new BrokerEngine(brokerConfig, loops.all(), store, state -> {
             if (state.kind() == JournalState.Kind.FAILED) {
                 onJournalFailed.accept(state.reason());
             }

@@ -30,7 +30,6 @@ import io.sluicemq.api.users.UserView;
 import io.sluicemq.base.AuditLogger;
 import io.sluicemq.base.LogEvent;
 import io.sluicemq.base.Loop;
-import io.sluicemq.broker.settings.AddressConfigKeys;
 import io.sluicemq.server.config.format.ConfigException;
 import io.sluicemq.server.config.format.ConfigTree;
 import io.sluicemq.transport.NettyLoopGroup;
@@ -119,12 +118,6 @@ final class LocalServerAdmin implements ServerAdmin {
     @Override
     public Optional<ShardMembership> shardMembership() {
         return broker.shards().map(ShardRuntime::membership);
-    }
-
-    @Override
-    public boolean isHomeShard(String shard) {
-        return broker.effectiveConfig().addressSettings().rules().stream()
-                .anyMatch(rule -> rule.find(AddressConfigKeys.HOME_SHARD).equals(Optional.of(shard)));
     }
 
     @Override

@@ -15,7 +15,6 @@ import io.sluicemq.broker.settings.AddressSettings;
 import io.sluicemq.management.http.route.ApiJson;
 import io.sluicemq.server.config.ServerConfig;
 import io.sluicemq.server.config.ServerConfigKeys;
-import io.sluicemq.server.config.ShardsConfig;
 import io.sluicemq.server.config.address.VhostConfigKeys;
 import io.sluicemq.server.config.declaration.DeclaredTopology;
 import io.sluicemq.server.config.declaration.PolicyMapper;
@@ -551,22 +550,8 @@ final class SharedSettings {
         StoredSettings stored = stored().copy();
         change.accept(stored);
         State next = new State(state.base(), state.rules(), stored);
-        checkHomes(next);
         store(next);
         apply(next);
-    }
-
-    private void checkHomes(State next) {
-        List<String> shards = runtime.shards().stream()
-                .flatMap(each -> each.network().list().shards().stream())
-                .map(ShardList.Shard::name)
-                .toList();
-        for (AddressRule rule : next.effective().addressSettings().rules()) {
-            if (!state.effective().addressSettings().rules().contains(rule) && ShardsConfig
-                    .checkHome(rule.find(AddressConfigKeys.HOME_SHARD).orElse(null), shards) instanceof String error) {
-                throw new IllegalArgumentException(error);
-            }
-        }
     }
 
     private void store(State next) {

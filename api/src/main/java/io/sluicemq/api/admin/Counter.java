@@ -52,8 +52,6 @@ public enum Counter {
     DELAYED_MESSAGES,
     PUBLISHED("sluicemq_messages_published_total", "Messages accepted from producers, including unroutable ones."),
     UNROUTED("sluicemq_messages_unrouted_total", "Persistent messages that reached no queue."),
-    CONTENT_REFERENCES("sluicemq_shard_content_references_total",
-            "Messages sent to another shard without their body, which had crossed for another queue."),
     DELIVERED("sluicemq_messages_delivered_total", "Messages delivered to consumers, including redeliveries."),
     REDELIVERED("sluicemq_messages_redelivered_total", "Messages redelivered to consumers."),
     DEAD_LETTERED("sluicemq_messages_dead_lettered_total",

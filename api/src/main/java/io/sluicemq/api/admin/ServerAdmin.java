@@ -61,9 +61,6 @@ public interface ServerAdmin {
     /** Present whenever {@link #shards} is. */
     Optional<ShardMembership> shardMembership();
 
-    /** Returns whether the address settings in effect name a shard as a {@code home-shard}. */
-    boolean isHomeShard(String shard);
-
     /** Returns when this node knew no leader or waited for replication. A single broker has no such episodes. */
     CompletableFuture<BlockingHistory> clusterBlockingHistory();
 

@@ -13,12 +13,6 @@ import java.util.function.Predicate;
 /** A broker that supports bridges and federations. May be called from any event loop. */
 public interface BridgeBroker extends Broker {
 
-    /**
-     * Like {@link #connect}, for a session that publishes nothing. It also opens on a shard that refuses clients for
-     * lack of the shared definitions.
-     */
-    void connectForDeclarations(SessionSpec spec, Loop loop, Callback<BrokerSession> callback);
-
     /** Returns the link operations of one of this broker's sessions. Call on the session's event loop. */
     BridgeOperations links(BrokerSession session);
 

@@ -27,23 +27,12 @@ public record BridgeConsumerSpec(
     /** Followed by the peer's name, it identifies the link to another shard. No other link may use it. */
     public static final String SHARD_PREFIX = "amq.shard.";
 
-    /** Follows the link to a shard in the name under which a home queue lends messages to that shard's consumers. */
-    public static final String LOAN_SUFFIX = "/home";
-
-    /** Followed by a number, it stands for the copies from a home shard in the journal. No link may use it. */
+    /** Recovery takes a link with this prefix for the mark of an unsupported data directory. No link may use it. */
     public static final String COPY_PREFIX = "amq.copies.";
 
     /** Returns whether a bridge or federation with this name would be taken for a part of the shards. */
     public static boolean isReserved(String name) {
         return name.startsWith(SHARD_PREFIX) || name.startsWith(COPY_PREFIX);
-    }
-
-    public static String loanLink(String shard) {
-        return SHARD_PREFIX + shard + LOAN_SUFFIX;
-    }
-
-    public static boolean isLoanLink(String link) {
-        return link.startsWith(SHARD_PREFIX) && link.endsWith(LOAN_SUFFIX);
     }
 
     public boolean isBetweenShards() {

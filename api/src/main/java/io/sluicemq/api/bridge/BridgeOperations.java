@@ -34,13 +34,6 @@ public interface BridgeOperations {
     /** Reports the shared queues that offer messages to other shards, initially and after each change. */
     Watch watchSupply(SupplyListener listener);
 
-    /** Returns the name of a queue's home shard; null if the queue is partitioned or does not exist. */
-    @Nullable
-    String homeShard(String queue);
-
-    /** Serves the consumers of home queues between this shard and another, replacing any earlier channel to it. */
-    HomeChannel openHomeChannel(String shard, HomeChannel.Transport transport);
-
     /** Adds a link consumer. It replaces the queue's previous consumer for the same link, which is cancelled. */
     void subscribe(BridgeConsumerSpec spec, BridgeConsumerTarget target, Callback<BridgeConsumerHandle> callback);
 
@@ -69,18 +62,6 @@ public interface BridgeOperations {
     /** Like {@link #receive}, for the peer's link queue. A message whose destination no longer exists is discarded. */
     void receivePublished(
             @Nullable String stream, BridgeQueueSpec spec, Runnable onReplaced, Callback<InboundStream> callback);
-
-    /**
-     * Starts to exchange the bindings of local queues with another shard. Call once, before the link queue is used.
-     *
-     * @param output sends a block of bytes to the peer, which passes it to its own result of this method
-     * @param onRetained runs once the virtual host has a queue for retained messages, which the peer needs too
-     * @return the receiver of the peer's blocks; it throws {@link IllegalArgumentException} for a malformed one
-     */
-    Consumer<byte[]> exchangeBindings(BridgeQueueSpec spec, Consumer<byte[]> output, Runnable onRetained);
-
-    /** Counts a transfer that has referred to a body that the peer already has. */
-    void onContentReferenced();
 
     /** Receives the events of a watch. It is never called from within a call to the session. */
     interface QueueListener {

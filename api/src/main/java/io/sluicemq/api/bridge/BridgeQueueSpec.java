@@ -38,20 +38,6 @@ public record BridgeQueueSpec(
     /** The queue argument that holds {@link #link}. */
     public static final String ARGUMENT = "x-link";
 
-    /** The prefix of the queues that stand for the local queues of another shard. No other link has a colon. */
-    public static final String SHARD_PREFIX = PREFIX + "shard:";
-
-    /** Followed by a shard's name, the queue that carries retained messages to it. */
-    public static final String RETAINED_PREFIX = SHARD_PREFIX + "retained:";
-
-    /** Marks the name of a queue without capacity that stands for a full account of another shard. */
-    public static final String GATE_INFIX = ".full.";
-
-    /** Returns whether a queue stands for the local queues of another shard. No settings or policies apply to it. */
-    public static boolean isForShard(String queue) {
-        return queue.startsWith(SHARD_PREFIX);
-    }
-
     /** Returns the link that owns a queue, or null for an ordinary queue. */
     public static @Nullable String linkOf(TopologyOperations.QueueSpec queue) {
         return queue.name().startsWith(PREFIX) && queue.arguments().get(ARGUMENT) instanceof CharSequence link
@@ -72,10 +58,6 @@ public record BridgeQueueSpec(
         boolean temporary = key.startsWith(TopologyOperations.QueueSpec.GENERATED_NAME_PREFIX)
                 || key.startsWith(ConsumerOperations.ReplyAddress.PREFIX);
         return temporary ? key : null;
-    }
-
-    public boolean isForRetained() {
-        return queue.startsWith(RETAINED_PREFIX);
     }
 
     public boolean isForReplies() {

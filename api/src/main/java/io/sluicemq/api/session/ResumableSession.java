@@ -61,9 +61,6 @@ public interface ResumableSession {
     /** Returns whether the state is that of an earlier connection. */
     boolean isResumed();
 
-    /** Returns whether an earlier connection may have been to another shard, which still has its messages. */
-    boolean isOnShard();
-
     /** Returns the stored subscriptions. Pass each to {@link #subscribe} again, because it may be forbidden by now. */
     List<Subscription> subscriptions();
 

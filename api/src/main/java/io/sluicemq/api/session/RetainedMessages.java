@@ -24,12 +24,6 @@ public interface RetainedMessages {
     void create(Callback<@Nullable Void> callback);
 
     /**
-     * Creates the queue that carries retained messages to another shard, unless it exists. The shard that owns the
-     * definitions fills a new one with the present messages. For the data connection to that shard.
-     */
-    void shareWith(String shard, Callback<@Nullable Void> callback);
-
-    /**
      * Replaces the message of a topic with a persistent copy, or removes it if the body is empty. The completion gets
      * a pending step, which fails if the user may not publish to the topic or if the topic is one too many.
      */

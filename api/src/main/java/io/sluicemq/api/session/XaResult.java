@@ -20,7 +20,6 @@ public record XaResult(Code code, String description) {
         XAER_NOTA(-4),
         XAER_INVAL(-5),
         XAER_PROTO(-6),
-        XAER_RMFAIL(-7),
         XAER_DUPID(-8);
 
         private final int value;

@@ -1,6 +1,5 @@
 package io.sluicemq.api.session;
 
-import io.sluicemq.api.Callback;
 import io.sluicemq.api.consumer.Delivery;
 import io.sluicemq.api.message.DuplicateId;
 import io.sluicemq.api.message.Message;
@@ -90,11 +89,8 @@ public interface XaSession {
     /** Discards the outcome of a branch that an operator completed. */
     void forget(XaId xid, Consumer<XaResult> callback);
 
-    /**
-     * Lists the prepared and heuristically completed branches that the user may complete, on all shards. It fails if a
-     * shard does not answer, because a transaction manager takes an absent branch as complete.
-     */
-    void recover(Callback<List<XaId>> callback);
+    /** Lists the prepared and heuristically completed branches that the user may complete. */
+    void recover(Consumer<List<XaId>> callback);
 
     /** Replaces the timeout given to {@link #start}. It counts from the start of the branch. */
     void setTimeout(XaId xid, long timeoutMillis, Consumer<XaResult> callback);

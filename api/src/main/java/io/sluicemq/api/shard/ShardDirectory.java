@@ -6,12 +6,9 @@ import java.util.ArrayList;
 import java.util.Collections;
 import java.util.Comparator;
 import java.util.List;
-import java.util.Map;
-import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
 import java.util.UUID;
-import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import org.jspecify.annotations.Nullable;
 
@@ -28,28 +25,12 @@ public final class ShardDirectory implements ShardNetwork.Listener {
     public record Entry(String id, List<BridgeUrl> urls, boolean available, boolean draining) {}
 
     private final Set<Runnable> subscribers = ConcurrentHashMap.newKeySet();
-    private final Map<String, ShardNetwork.Service> services = new ConcurrentHashMap<>();
     private volatile @Nullable ShardNetwork network;
 
     /** Call once, before the network starts. */
     public void join(ShardNetwork shards) {
         network = shards;
         shards.addListener(this);
-        services.forEach(shards::serve);
-    }
-
-    /** Lets a protocol answer the requests of other shards. Call before {@link #join}. */
-    public void serve(String service, ShardNetwork.Service handler) {
-        services.put(service, handler);
-    }
-
-    /** Sends a request to all other shards, and runs {@code done}, on any thread, once each has answered or failed. */
-    public void broadcast(String service, byte[] body, Runnable done) {
-        ShardNetwork shards = Objects.requireNonNull(network);
-        var _ = CompletableFuture.allOf(shards.list().peers().stream()
-                .map(peer -> shards.request(peer.name(), service, body))
-                .toArray(CompletableFuture<?>[]::new))
-                .whenComplete((_, _) -> done.run());
     }
 
     public boolean isEmpty() {

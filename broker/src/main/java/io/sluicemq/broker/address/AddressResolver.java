@@ -133,8 +133,7 @@ final class AddressResolver {
     /** Decides what an unknown name without a routing type means: what has receivers, or else the default. */
     private boolean isAssumedTopic(Destination destination) {
         String name = destination.name();
-        if (isReplyAddress(name) || host.replyRoutes().findByName(name) != null
-                || host.rules().replacesQueue(name) && host.rules().divertsOnly(name, Side.QUEUE)) {
+        if (isReplyAddress(name) || host.rules().replacesQueue(name) && host.rules().divertsOnly(name, Side.QUEUE)) {
             return false;
         }
         return destination.lookup() == Lookup.DEFAULT_MULTICAST
@@ -163,10 +162,7 @@ final class AddressResolver {
         if (queue == null ? host.rules().replacesQueue(name) : host.rules().diverts(name)) {
             return new PublishDestination("", name, UnroutableOutcome.ACCEPTED); // the filters may select no target
         }
-        if (queue == null) {
-            return host.replyRoutes().findByName(name) == null ? null : PublishDestination.queue(name);
-        }
-        return new PublishDestination("", name, outcomeOf(List.of(queue)));
+        return queue == null ? null : new PublishDestination("", name, outcomeOf(List.of(queue)));
     }
 
     private static PublishDestination toExchange(String name) {

@@ -1,8 +1,9 @@
 package io.sluicemq.broker.admission;
 
+import static java.util.Objects.requireNonNull;
+
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.admin.Counter;
-import io.sluicemq.api.bridge.BridgeQueueSpec;
 import io.sluicemq.api.message.ConnectionIdentity;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.base.Histogram;
@@ -22,7 +23,6 @@ import java.util.Collection;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -37,9 +37,6 @@ public final class AdmissionController {
 
     /** The enqueues, beyond one per request, after which the admission of blocked requests yields the loop. */
     private static final int MAX_FAN_OUT = 2048;
-
-    /** The enqueues that a request for another shard counts as, because each attempt routes it again. */
-    private static final int REROUTING_FAN_OUT = 128;
 
     final Loop loop;
     final LoopCounters counters;
@@ -99,10 +96,10 @@ public final class AdmissionController {
         return waitQueues.isEmpty();
     }
 
-    /** Whether an earlier request with the same key is blocked on one of a message's queues. */
-    public boolean mustFollow(Object key, RoutingResult route, Message message) {
+    /** Whether an earlier request with the same key is blocked on one of the targets. */
+    public boolean mustFollow(Object key, QueueProxy[] targets) {
         ProducerWaitQueue queue = waitQueues.get(key);
-        return queue != null && queue.covers(RoutingResult.orderKeys(route.targets(), message));
+        return queue != null && queue.covers(targets);
     }
 
     /** Submits a request. Requests with the same {@code key} stay in order per target queue. */
@@ -113,8 +110,8 @@ public final class AdmissionController {
     /** Submits a request whose block timeout started at {@code sinceNanos}. */
     public void submit(AdmissionRequest request, Object key, long sinceNanos) {
         request.markSubmitted(nextSequence++, sinceNanos);
-        if (!waitQueues.isEmpty() && waitQueues.get(key) instanceof ProducerWaitQueue queue
-                && queue.covers(request.orderKeys())) {
+        if (!waitQueues.isEmpty() && mustFollow(key, request.targets())) {
+            ProducerWaitQueue queue = requireNonNull(waitQueues.get(key));
             BlockedRequest blocked = new BlockedRequest(this, queue, key, request);
             queue.add(blocked);
             blocked.block(queue.first(blocked).account());
@@ -158,19 +155,19 @@ public final class AdmissionController {
             if (!next.mayRetry()) {
                 continue; // its session closed while earlier requests were admitted
             }
+            ProducerWaitQueue waitQueue = next.waitQueue();
             AdmissionRequest request = next.request();
-            request.refreshTargets();
             QueueProxy[] targets = request.targets();
-            fanOut += targets.length - 1 + (crossesShards(targets) ? REROUTING_FAN_OUT : 0);
+            fanOut += targets.length - 1;
             // The request stays at the head until admitted, so re-entrant submissions queue behind it.
             next.admitting(true);
             CapacityAccount full = tryAdmit(request, pool);
             next.admitting(false);
             if (full == null) {
-                unblock(next, ready);
+                unblock(next, targets, ready);
             } else {
                 if (targets != request.targets()) {
-                    dequeueDropped(next, ready);
+                    waitQueue.dequeue(next, removedTargets(targets, request.targets()), ready);
                 }
                 if (next == first && pool != null) {
                     next.onUnusableGrant(full);
@@ -184,14 +181,10 @@ public final class AdmissionController {
         }
     }
 
-    private static boolean crossesShards(QueueProxy[] targets) {
-        return Arrays.stream(targets).anyMatch(target -> BridgeQueueSpec.isForShard(target.queue().name()));
-    }
-
-    private void unblock(BlockedRequest blocked, ArrayDeque<BlockedRequest> ready) {
+    private void unblock(BlockedRequest blocked, QueueProxy[] targets, ArrayDeque<BlockedRequest> ready) {
         ProducerWaitQueue waitQueue = blocked.waitQueue();
         if (waitQueue.requests().contains(blocked)) { // false if the session closed during admission
-            waitQueue.dequeue(blocked, blocked.orderKeys, ready);
+            waitQueue.dequeue(blocked, targets, ready);
             waitQueue.remove(blocked);
             if (waitQueue.isEmpty()) {
                 waitQueues.remove(blocked.key());
@@ -208,18 +201,15 @@ public final class AdmissionController {
         }
     }
 
-    /** Gives up the request's place at the queues that the drop policy has removed from it. */
-    private static void dequeueDropped(BlockedRequest blocked, ArrayDeque<BlockedRequest> ready) {
-        List<QueueProxy> targets = List.of(blocked.request().targets());
-        Predicate<Object> dropped = key -> key instanceof QueueProxy queue && !targets.contains(queue);
-        blocked.waitQueue().dequeue(blocked, Arrays.stream(blocked.orderKeys).filter(dropped).toArray(), ready);
-        blocked.orderKeys = Arrays.stream(blocked.orderKeys).filter(dropped.negate()).toArray();
+    private static QueueProxy[] removedTargets(QueueProxy[] before, QueueProxy[] after) {
+        List<QueueProxy> kept = List.of(after);
+        return Arrays.stream(before).filter(target -> !kept.contains(target)).toArray(QueueProxy[]::new);
     }
 
     void onBlockTimeout(BlockedRequest expired) {
         CapacityAccount account = expired.account();
         ArrayDeque<BlockedRequest> ready = new ArrayDeque<>();
-        unblock(expired, ready);
+        unblock(expired, expired.request().targets(), ready);
         expired.request().onBlockTimeout(account);
         ready.forEach(next -> retry(next, null));
     }
@@ -288,7 +278,7 @@ public final class AdmissionController {
 
     private void reject(BlockedRequest blocked, BrokerError error) {
         ArrayDeque<BlockedRequest> ready = new ArrayDeque<>();
-        unblock(blocked, ready);
+        unblock(blocked, blocked.request().targets(), ready);
         blocked.request().onRejected(error);
         ready.forEach(next -> retry(next, null));
     }
@@ -313,7 +303,7 @@ public final class AdmissionController {
     /** Removes and returns the blocked requests with this key, without completing them. */
     List<AdmissionRequest> withdraw(Object key) {
         List<BlockedRequest> all = List.copyOf(blockedRequests(key));
-        all.forEach(blocked -> unblock(blocked, new ArrayDeque<>()));
+        all.forEach(blocked -> unblock(blocked, blocked.request().targets(), new ArrayDeque<>()));
         return all.stream().map(BlockedRequest::request).toList();
     }
 
@@ -325,7 +315,7 @@ public final class AdmissionController {
     public void cancel(Object key) {
         for (BlockedRequest blocked : List.copyOf(blockedRequests(key))) {
             ArrayDeque<BlockedRequest> ready = new ArrayDeque<>();
-            unblock(blocked, ready);
+            unblock(blocked, blocked.request().targets(), ready);
             blocked.request().onCancelled();
             ready.forEach(next -> retry(next, null));
         }

@@ -40,20 +40,6 @@ public abstract class AdmissionRequest {
         return targets;
     }
 
-    /** Returns the targets, and any that were added while the request waited. */
-    protected QueueProxy[] currentTargets() {
-        return targets;
-    }
-
-    public final void refreshTargets() {
-        targets = currentTargets();
-    }
-
-    /** Requests of one producer that share one of these keys are admitted in order. */
-    protected Object[] orderKeys() {
-        return targets;
-    }
-
     protected abstract long bytes(int target);
 
     protected abstract long messages(int target);

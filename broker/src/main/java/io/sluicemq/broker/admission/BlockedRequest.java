@@ -37,8 +37,6 @@ public final class BlockedRequest implements CapacityRequest.Requester {
     private final ProducerWaitQueue waitQueue;
     private final Object key;
     private final AdmissionRequest request;
-    /** The {@link AdmissionRequest#orderKeys} under which it is in line. */
-    Object[] orderKeys;
     private int predecessors;
     private @Nullable CapacityRequest ticket;
     /** The account that last blocked this request or, initially, its predecessor. */
@@ -55,7 +53,6 @@ public final class BlockedRequest implements CapacityRequest.Requester {
         this.waitQueue = waitQueue;
         this.key = key;
         this.request = request;
-        this.orderKeys = request.orderKeys();
     }
 
     public AdmissionRequest request() {

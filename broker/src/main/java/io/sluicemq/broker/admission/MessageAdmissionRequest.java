@@ -8,7 +8,6 @@ import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.capacity.CapacityAccount;
 import io.sluicemq.broker.capacity.ExchangeUsageCharge;
 import io.sluicemq.broker.eventloop.QueueProxy;
-import io.sluicemq.broker.eventloop.RoutingResult;
 import io.sluicemq.broker.metrics.LoopCounters;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
@@ -37,11 +36,6 @@ public abstract class MessageAdmissionRequest extends AdmissionRequest {
     @Override
     protected List<Message> routedMessages() {
         return List.of(message);
-    }
-
-    @Override
-    protected Object[] orderKeys() {
-        return RoutingResult.orderKeys(targets(), message);
     }
 
     /** Attaches the exchange charge to the message and returns which targets have capacity reserved. */

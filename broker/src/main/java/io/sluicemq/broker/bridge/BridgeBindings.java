@@ -35,8 +35,7 @@ final class BridgeBindings {
     /** Returns the interest that any binding expresses, or null for a binding of a static bridge. */
     static @Nullable BridgeInterest toInterest(RoutingTable<QueueProxy> table, Binding binding) {
         List<String> via = List.of();
-        if (binding.destination().startsWith(BridgeQueueSpec.PREFIX)
-                && !BridgeQueueSpec.isForShard(binding.destination())) {
+        if (binding.destination().startsWith(BridgeQueueSpec.PREFIX)) {
             if (!(binding.arguments().asMap().get(VIA) instanceof CharSequence nodes)) {
                 return null;
             }

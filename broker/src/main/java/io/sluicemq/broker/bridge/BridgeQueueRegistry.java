@@ -3,7 +3,6 @@ package io.sluicemq.broker.bridge;
 import io.sluicemq.api.bridge.BridgeInterest;
 import io.sluicemq.api.bridge.BridgeQueueSpec;
 import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
-import io.sluicemq.base.ConcurrentCounter;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.eventloop.CrossLoopCallback;
 import io.sluicemq.broker.eventloop.QueueProxy;
@@ -19,18 +18,12 @@ import org.jspecify.annotations.Nullable;
 @LoopOwned
 public final class BridgeQueueRegistry {
 
-    final BindingAnnouncer announcer;
-
-    /** Counts the opened channels, on any loop. */
-    final ConcurrentCounter homeChannels = new ConcurrentCounter();
-
     private final VirtualHost host;
     private final Map<String, BridgeQueue> queues = new HashMap<>();
     private final PartitionRegistry partitions;
 
     public BridgeQueueRegistry(VirtualHost host) {
         this.host = host;
-        this.announcer = new BindingAnnouncer(host);
         this.partitions = new PartitionRegistry(host);
     }
 
@@ -63,8 +56,7 @@ public final class BridgeQueueRegistry {
     public void retire(Predicate<QueueSpec> obsolete) {
         for (QueueProxy proxy : host.table().queues()) {
             QueueSpec spec = proxy.queue().spec();
-            if (BridgeQueueSpec.linkOf(spec) != null && !spec.exclusive()
-                    && !BridgeQueueSpec.isForShard(spec.name()) && obsolete.test(spec)) {
+            if (BridgeQueueSpec.linkOf(spec) != null && !spec.exclusive() && obsolete.test(spec)) {
                 Objects.requireNonNullElseGet(queues.remove(spec.name()), () -> new BridgeQueue(host, spec.name()))
                         .retire(proxy);
             }

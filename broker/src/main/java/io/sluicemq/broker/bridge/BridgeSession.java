@@ -48,7 +48,7 @@ public interface BridgeSession extends BrokerSession, QueueOwner {
                 RoutingResult route,
                 @Nullable MulticastAccounts multicast,
                 Completion completion,
-                @Nullable Producer producer,
+                Producer producer,
                 boolean onCredit);
     }
 }

@@ -50,10 +50,7 @@ public final class PartitionRegistry implements TopologyListener {
 
     private void onSupply(QueueProxy proxy, boolean offered) {
         String name = proxy.queue().name();
-        if (offered ? proxy.equals(host.table().queue(name)) : announced.remove(proxy)) {
-            if (offered) {
-                announced.add(proxy);
-            }
+        if (offered ? proxy.equals(host.table().queue(name)) && announced.add(proxy) : announced.remove(proxy)) {
             listeners.forEach(listener -> listener.onSupply(name, offered));
         }
     }

@@ -38,7 +38,7 @@ record ReplyReceiver(BridgeSession session) implements InboundStream {
     private boolean exceedsParkingLimit(Message message, Producer producer) {
         return producer.parkedBytes() > MAX_PARKED_BYTES
                 && session.producers().route(message) instanceof RoutingResult route
-                && session.producers().admission().mustFollow(producer, route, message);
+                && session.producers().admission().mustFollow(producer, route.targets());
     }
 
     private void countDrop() {

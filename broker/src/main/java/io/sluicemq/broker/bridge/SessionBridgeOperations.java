@@ -2,14 +2,12 @@ package io.sluicemq.broker.bridge;
 
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.Callback;
-import io.sluicemq.api.admin.Counter;
 import io.sluicemq.api.bridge.BridgeConsumerHandle;
 import io.sluicemq.api.bridge.BridgeConsumerSpec;
 import io.sluicemq.api.bridge.BridgeConsumerTarget;
 import io.sluicemq.api.bridge.BridgeInterest;
 import io.sluicemq.api.bridge.BridgeOperations;
 import io.sluicemq.api.bridge.BridgeQueueSpec;
-import io.sluicemq.api.bridge.HomeChannel;
 import io.sluicemq.api.bridge.InboundStream;
 import io.sluicemq.api.bridge.QueueWatchSpec;
 import io.sluicemq.api.topology.Ownership;
@@ -51,9 +49,6 @@ public final class SessionBridgeOperations implements BridgeOperations {
 
     private int pruneAt;
 
-    /** Null unless the peer is a shard. */
-    private @Nullable ShardTopicLink shardTopics;
-
     private final BridgeQueueRegistry registry;
 
     /** The link queues that this session has declared. Their bindings are authorized instead of their consumer. */
@@ -82,19 +77,6 @@ public final class SessionBridgeOperations implements BridgeOperations {
     @Override
     public Selection watchSelected(QueueWatchSpec spec, QueueListener listener) {
         return start(new QueueWatch(this, spec, listener, true));
-    }
-
-    @Override
-    public @Nullable String homeShard(String queue) {
-        return session.host().table().queue(queue) instanceof QueueProxy proxy ? proxy.homeShard() : null;
-    }
-
-    @Override
-    public HomeChannel openHomeChannel(String shard, HomeChannel.Transport transport) {
-        SessionHomeChannel channel =
-                new SessionHomeChannel(this, shard, registry.homeChannels.getAndIncrement(), transport);
-        resources.add(channel);
-        return channel;
     }
 
     private QueueWatch start(QueueWatch watch) {
@@ -155,13 +137,6 @@ public final class SessionBridgeOperations implements BridgeOperations {
             @Nullable String stream, BridgeQueueSpec spec, Runnable onReplaced, Callback<InboundStream> callback) {
         if (spec.isForReplies()) {
             callback.onSuccess(new ReplyReceiver(session));
-        } else if (spec.isForRetained() && session.retained().exists()) {
-            callback.onSuccess(new RetainedReceiver(session));
-        } else if (spec.isForRetained()) {
-            session.retained().create(
-                    Callback.then(() -> callback.onSuccess(new RetainedReceiver(session)), callback::onFailure));
-        } else if (shardTopics != null) {
-            callback.onSuccess(shardTopics);
         } else {
             open(stream, new StreamReceiver(this, stream, null, spec, onReplaced), callback);
         }
@@ -179,20 +154,7 @@ public final class SessionBridgeOperations implements BridgeOperations {
             Callback<@Nullable Void> callback) {
         ownQueues.add(spec.queue());
         CrossLoopCallback<@Nullable Void> response = new CrossLoopCallback<>(session.loop(), callback);
-        if (spec.isForRetained()) {
-            session.retained().shareWith(spec.queue().substring(BridgeQueueSpec.RETAINED_PREFIX.length()), callback);
-        } else if (shardTopics != null && !spec.isForReplies()) {
-            shardTopics.declareQueue(response);
-        } else {
-            session.host().change(session.loop(), topology -> registry.update(session, spec, interests, response));
-        }
-    }
-
-    @Override
-    public Consumer<byte[]> exchangeBindings(BridgeQueueSpec spec, Consumer<byte[]> output, Runnable onRetained) {
-        shardTopics = new ShardTopicLink(session, registry.announcer, spec, output, onRetained);
-        resources.add(shardTopics);
-        return shardTopics::onAnnouncement;
+        session.host().change(session.loop(), topology -> registry.update(session, spec, interests, response));
     }
 
     @Override
@@ -201,11 +163,6 @@ public final class SessionBridgeOperations implements BridgeOperations {
         resources.add(watch);
         watch.start();
         return watch;
-    }
-
-    @Override
-    public void onContentReferenced() {
-        session.context().counters.increment(Counter.CONTENT_REFERENCES);
     }
 
     BrokerError.@Nullable AccessRefused checkRead(String queue) {

@@ -466,10 +466,10 @@ final class StreamReceiver implements InboundStream, StreamMarkRegistry.Receiver
             return queue == null;
         }
 
-        /** Another partition has admitted the message already. Only a home applies its policy again. */
+        /** Another partition has admitted the message already. */
         @Override
         public boolean alwaysBlocks() {
-            return session.isShard() && queue != null && target().homeShard() == null;
+            return session.isShard() && queue != null;
         }
 
         @Override

@@ -22,7 +22,7 @@ import org.jspecify.annotations.Nullable;
  * reserved before a message is admitted; releasing it wakes the producers blocked at the {@link BlockedProducerGate}.
  *
  * <p>Any event loop may reserve, release and read. Only the home loop changes limits and uses the gate. Invariant:
- * stored plus reserved usage never exceeds a limit, unless the limit is soft, or was lowered or overdrawn.
+ * stored plus reserved usage never exceeds a limit, unless the limit was lowered or overdrawn.
  */
 public final class CapacityAccount {
 
@@ -203,11 +203,6 @@ public final class CapacityAccount {
         change(next, new BaseLimits(nextBase, slowConsumer));
     }
 
-    /** Lets one request of any size exceed the byte limit. */
-    public void makeLimitSoft() {
-        usage.makeSoft();
-    }
-
     /** The limits without temporary overrides. */
     public AddressLimits baseLimits() {
         return base.get().limits;
@@ -344,7 +339,7 @@ public final class CapacityAccount {
         }
     }
 
-    /** For a queue's account without limits, home loop only. */
+    /** For a queue's account, home loop only. */
     public void addUnreserved(long bytes, long messages) {
         usage.acquire(bytes, messages);
         if (parent != null) {

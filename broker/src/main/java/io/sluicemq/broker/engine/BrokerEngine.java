@@ -53,11 +53,7 @@ import io.sluicemq.broker.session.SessionRegistry;
 import io.sluicemq.broker.session.WillPublisher;
 import io.sluicemq.broker.settings.AddressLimits;
 import io.sluicemq.broker.settings.AddressSettings;
-import io.sluicemq.broker.shard.DefinitionService;
-import io.sluicemq.broker.transaction.RemoteXaBranches;
-import io.sluicemq.broker.vhost.ClientSessionReplicator;
 import io.sluicemq.broker.vhost.MulticastAccountRecovery;
-import io.sluicemq.broker.vhost.SharedTopology;
 import io.sluicemq.broker.vhost.VirtualHost;
 import io.sluicemq.broker.vhost.VirtualHostDeletion;
 import io.sluicemq.store.JournalState;
@@ -92,33 +88,22 @@ public final class BrokerEngine implements BridgeBroker {
     private final Map<VirtualHost, BridgeQueueRegistry> linkQueues = new CopyOnWriteMap<>();
     private final SnapshotRef<@Nullable ShardNetwork> shards = new SnapshotRef<>(null);
     private final ShardDirectory shardDirectory = new ShardDirectory();
-    private final boolean shard;
     private final UUID secret;
     private final String brokerId;
     private @Nullable CheckpointCoordinator checkpoints;
-    private @Nullable DefinitionService definitions;
 
     /** Creates an in-memory broker. Each loop's position in the list must equal its {@link Loop#index}. */
     public BrokerEngine(BrokerConfig config, List<? extends Loop> loops) {
         this(config, loops, null, state -> {});
     }
 
-    /** Creates a broker that is not a shard. */
-    public BrokerEngine(
-            BrokerConfig config, List<? extends Loop> loops, @Nullable RecoveredBrokerState store,
-            Consumer<JournalState> stateListener) {
-        this(config, loops, store, false, stateListener);
-    }
-
     /**
-     * @param shard whether {@link #joinShards} follows. No session expires before, because another shard may have it.
      * @param store the recovered journal, whose virtual hosts must all be configured; null for an in-memory broker
      * @param stateListener called on an event loop when the journal's state changes
      */
     public BrokerEngine(
-            BrokerConfig config, List<? extends Loop> loops, @Nullable RecoveredBrokerState store, boolean shard,
+            BrokerConfig config, List<? extends Loop> loops, @Nullable RecoveredBrokerState store,
             Consumer<JournalState> stateListener) {
-        this.shard = shard;
         MemoryBudget memory = new MemoryBudget(config.memoryBudgetBytes(), store != null, loops.get(0));
         DuplicateIdStore duplicateIds = new DuplicateIdStore();
         this.secret = store == null ? UUID.randomUUID() : store.journal().id();
@@ -170,11 +155,8 @@ public final class BrokerEngine implements BridgeBroker {
 
     /** Makes the broker a shard. Call once, before the network starts and before clients connect. */
     public void joinShards(ShardNetwork network) {
-        definitions = new DefinitionService(network, hosts);
         shards.publish(network);
         shardDirectory.join(network);
-        RemoteXaBranches.serve(network, name -> hosts.get(name) instanceof VirtualHost host ? host.xa() : null);
-        ClientSessionReplicator.serve(network, hosts);
         hosts.values().forEach(host -> join(host, network));
         network.addListener(new ShardNetwork.Listener() {
             @Override
@@ -194,10 +176,7 @@ public final class BrokerEngine implements BridgeBroker {
     }
 
     private void join(VirtualHost host, ShardNetwork network) {
-        host.xa().joinShards(network);
         host.joinShards(network);
-        requireNonNull(definitions).add(host);
-        host.home().loop.execute(() -> host.clientSessions().joinShards(network));
         host.home().loop.execute(requireNonNull(linkQueues.get(host)).partitions()::start);
     }
 
@@ -315,9 +294,7 @@ public final class BrokerEngine implements BridgeBroker {
         // Starting a queue dead-letters its expired messages, which needs a running journal and all other queues.
         queues.forEach(VirtualHost::start);
         queues.forEach((host, restored) -> host.xa().restore(store.recovery(), restored));
-        if (!shard) {
-            hosts.values().forEach(host -> host.home().loop.execute(host.clientSessions()::start));
-        }
+        hosts.values().forEach(host -> host.home().loop.execute(host.clientSessions()::start));
         contexts[0].loop.execute(checkpoints::start);
         store.recovery().clear();
     }
@@ -352,15 +329,6 @@ public final class BrokerEngine implements BridgeBroker {
 
     @Override
     public void connect(SessionSpec spec, Loop loop, Callback<BrokerSession> callback) {
-        connect(spec, loop, true, callback);
-    }
-
-    @Override
-    public void connectForDeclarations(SessionSpec spec, Loop loop, Callback<BrokerSession> callback) {
-        connect(spec, loop, false, callback);
-    }
-
-    private void connect(SessionSpec spec, Loop loop, boolean needsDefinitions, Callback<BrokerSession> callback) {
         loop.assertCurrent();
         VirtualHost host = hosts.get(spec.virtualHost());
         if (host == null || host.isDeleted()) {
@@ -368,12 +336,7 @@ public final class BrokerEngine implements BridgeBroker {
                     new BrokerError.NotFound(BrokerError.Kind.VIRTUAL_HOST, spec.virtualHost(), spec.virtualHost()));
             return;
         }
-        Runnable open = () -> sessions[loop.index()].open(spec, host, callback);
-        if (host.sharedTopology() instanceof SharedTopology shared) {
-            shared.whenCaughtUp(loop, open, needsDefinitions ? callback::onFailure : _ -> open.run());
-        } else {
-            open.run();
-        }
+        sessions[loop.index()].open(spec, host, callback);
     }
 
     /** The estimated bytes of all queue, exchange and binding definitions. Initially unlimited; thread-safe. */

@@ -37,11 +37,6 @@ public record QueueProxy(Queue queue, LoopContext home, @Nullable String declare
         return queue.spec();
     }
 
-    /** Returns the shard that makes the queue's ordering decisions; null if it is partitioned or local. */
-    public @Nullable String homeShard() {
-        return isShared() ? queue.homeSetting() : null;
-    }
-
     /** Returns whether every shard has a partition of the queue. Any other queue is local to one shard. */
     public boolean isShared() {
         return isShared(spec(), queue.options(), ownership);

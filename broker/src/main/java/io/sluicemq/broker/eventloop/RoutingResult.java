@@ -10,11 +10,9 @@ import io.sluicemq.broker.routing.Address;
 import io.sluicemq.broker.routing.BindingFilter;
 import io.sluicemq.broker.routing.TargetQueueSet;
 import java.util.Arrays;
-import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
-import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -53,18 +51,6 @@ public record RoutingResult(QueueProxy[] targets, long[] journaledIds, boolean i
             targets[i] = found.get(i);
         }
         return filtered(targets, found.isDelayed(), found.filters(), anycast);
-    }
-
-    /** Returns the route to the selected queues among those found, without the candidates for anycast. */
-    public static RoutingResult of(TargetQueueSet<QueueProxy> found, Predicate<QueueProxy> selected) {
-        QueueProxy[] targets = new QueueProxy[found.size()];
-        int count = 0;
-        for (int i = 0; i < targets.length; i++) {
-            if (selected.test(found.get(i))) {
-                targets[count++] = found.get(i);
-            }
-        }
-        return filtered(Arrays.copyOf(targets, count), false, found.filters(), null);
     }
 
     public static RoutingResult of(QueueProxy... targets) {
@@ -165,23 +151,6 @@ public record RoutingResult(QueueProxy[] targets, long[] journaledIds, boolean i
         MessageFilter filter = queue.queue().options().filter();
         return filter == null || filter.cost(message) > MessageFilter.MAX_COST / targets.length
                 || filter.matches(message);
-    }
-
-    /**
-     * Returns the keys under which a producer's blocked publishes stay in order. They are the targets, except that the
-     * link queue of a shard is replaced by the queues there, so that a full one does not delay the others.
-     */
-    public static Object[] orderKeys(QueueProxy[] targets, Message message) {
-        Set<Object> keys = null;
-        for (QueueProxy target : targets) {
-            if (target.queue().options().filter() instanceof BridgeQueueFilter link
-                    && link.orderKeys(message) instanceof Set<String> remote && !remote.isEmpty()) {
-                keys = keys == null ? new LinkedHashSet<>(List.of(targets)) : keys;
-                keys.remove(target);
-                keys.addAll(remote);
-            }
-        }
-        return keys == null ? targets : keys.toArray();
     }
 
     /** Returns the number of binding filters that this route retains. */

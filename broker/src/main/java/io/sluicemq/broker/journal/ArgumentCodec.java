@@ -31,7 +31,7 @@ import org.jspecify.annotations.Nullable;
  *                          20 {@link Timestamp} i64  17 UnsignedInteger.OfByte i8
  * </pre>
  */
-public final class ArgumentCodec {
+final class ArgumentCodec {
 
     /** Maximum nesting of lists and maps, including the outermost. */
     static final int MAX_DEPTH = 64;
@@ -59,22 +59,6 @@ public final class ArgumentCodec {
     private static final int TIMESTAMP = 20;
 
     private ArgumentCodec() {}
-
-    /** @throws IllegalArgumentException for an unsupported type */
-    public static byte[] encodeList(List<?> values) {
-        Output out = new Output();
-        writeList(out, values, 1);
-        return out.toByteArray();
-    }
-
-    /** @throws IllegalArgumentException if the bytes are not the result of {@link #encodeList} */
-    public static List<?> decodeList(byte[] bytes) {
-        try {
-            return readList(ByteBuffer.wrap(bytes), 1);
-        } catch (MalformedRecordException e) {
-            throw new IllegalArgumentException(e.getMessage(), e);
-        }
-    }
 
     // ---- writing -------------------------------------------------------------------------------------------------------
 

@@ -3,9 +3,6 @@ package io.sluicemq.broker.journal;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Map;
-import java.util.function.Consumer;
-import java.util.function.ToLongFunction;
 
 /**
  * The state of exactly-once forwarding, in the journal and in checkpoints. Replay is idempotent.
@@ -26,28 +23,11 @@ public sealed interface BridgeRecord {
     /** Assigns a number to the message at a position, or withdraws the number if the position is {@link #RELEASED}. */
     record NumberedPosition(long number, long position) {
         public static final long RELEASED = -1;
-
-        /** Lists the numbered messages whose position is even, because only their records survive a restart. */
-        public static <T> List<NumberedPosition> ofJournaled(Map<Long, T> messages, ToLongFunction<T> position) {
-            return messages.entrySet().stream()
-                    .map(each -> new NumberedPosition(each.getKey(), position.applyAsLong(each.getValue())))
-                    .filter(each -> (each.position & 1) == 0)
-                    .toList();
-        }
     }
 
     /** The sender's changes to one stream. The removal of an accepted message is an ordinary queue update. */
     record Transfers(long queueId, long lastNumber, String link, String peerNode, List<NumberedPosition> changes)
-            implements BridgeRecord {
-
-        /** Reports the changes in records of a permitted size. */
-        public void split(Consumer<Transfers> out) {
-            for (int from = 0; from < changes.size(); from += MAX_TRANSFERS) {
-                int to = Math.min(changes.size(), from + MAX_TRANSFERS);
-                out.accept(new Transfers(queueId, lastNumber, link, peerNode, changes.subList(from, to)));
-            }
-        }
-    }
+            implements BridgeRecord {}
 
     /** Defines a receiver's stream. Message records that carry its ID raise the mark. */
     record Mark(long streamId, long highWaterMark, String host, String stream, String user) implements BridgeRecord {

@@ -119,10 +119,6 @@ public final class JournalRecordFormatter {
                     + address.host() + (address.anycast() || address.multicast() ? "' declared" : "' deleted");
             case TopologyRecord.ExchangeDeleted exchange -> "exchange '" + exchange.name() + "' in vhost '"
                     + exchange.host() + "' deleted";
-            case TopologyRecord.SharedDeletion deletion ->
-                "shared deletion " + deletion.number() + " in vhost '" + deletion.host() + "'";
-            case TopologyRecord.SharedProgress progress ->
-                "shared deletions in vhost '" + progress.host() + "' applied up to " + progress.mark();
             case TopologyRecord.Bound bound -> binding(bound, "bound");
             case TopologyRecord.Unbound unbound -> binding(unbound.binding(), "unbound");
         };

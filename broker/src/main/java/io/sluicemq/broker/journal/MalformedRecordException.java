@@ -10,4 +10,10 @@ public final class MalformedRecordException extends IOException {
     public MalformedRecordException(String reason) {
         super(reason);
     }
+
+    /** For a record that only the unreleased first version of shards wrote. */
+    public static MalformedRecordException ofEarlierShard() {
+        return new MalformedRecordException("this data directory belongs to a shard of an earlier development build;"
+                + " export its definitions and messages with that build, and import them into a new data directory");
+    }
 }

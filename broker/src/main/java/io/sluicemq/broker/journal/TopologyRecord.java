@@ -27,8 +27,7 @@ import org.jspecify.annotations.Nullable;
  *  6 Unbound           the same
  *  7 AddressDeclared   types(u8; 1 anycast, 2 multicast; 0 deletes the declaration) host(text) name(text)
  *  9 QueuePaused       id(i64) paused(u8)
- * 10 SharedDeletion    number(i64) host(text) command(block)
- * 11 SharedProgress    mark(i64) trimmed(i64) servedAlone(u8) host(text)
+ * 10 and 11 are reserved
  *
  *  ownership  0 not recorded, 16 ordinary, 32 internal, 48 queue of an address, 64 subscription of declaredBy
  *  text       bytes(varint) UTF-8
@@ -147,18 +146,6 @@ public sealed interface TopologyRecord {
         }
     }
 
-    /** A deletion that some shard may not have applied. Needs record version 2. */
-    @SuppressWarnings("ArrayRecordComponent")
-    record SharedDeletion(String host, long number, byte[] command) implements TopologyRecord {}
-
-    /**
-     * A shard's position among the shared deletions. Needs record version 2.
-     *
-     * @param mark the number of the last deletion that this shard has applied
-     * @param trimmed the number up to which the {@link SharedDeletion} records are obsolete
-     */
-    record SharedProgress(String host, long mark, long trimmed, boolean servedAlone) implements TopologyRecord {}
-
     /** @throws IllegalArgumentException if an argument has an unsupported type or is nested deeper than 64 */
     default byte[] encode() {
         ArgumentCodec.Output out = new ArgumentCodec.Output();
@@ -181,10 +168,6 @@ public sealed interface TopologyRecord {
                         exchange.arguments);
             }
             case ExchangeDeleted exchange -> out.octet(4).text(exchange.host).text(exchange.name);
-            case SharedDeletion deletion ->
-                out.octet(10).fixed(deletion.number, Long.BYTES).text(deletion.host).block(deletion.command);
-            case SharedProgress progress -> out.octet(11).fixed(progress.mark, Long.BYTES)
-                    .fixed(progress.trimmed, Long.BYTES).octet(progress.servedAlone ? 1 : 0).text(progress.host);
             case Bound bound -> writeBinding(out.octet(5), bound);
             case Unbound unbound -> writeBinding(out.octet(6), unbound.binding);
             case AddressDeclared address ->
@@ -231,16 +214,7 @@ public sealed interface TopologyRecord {
                 yield new AddressDeclared(host, NumberCodec.readText(in), (types & 1) != 0, (types & 2) != 0);
             }
             case 9 -> new QueuePaused(NumberCodec.readLong(in), readFlags(in, 1) != 0);
-            case 10 -> {
-                long number = NumberCodec.readLong(in);
-                yield new SharedDeletion(NumberCodec.readText(in), number, NumberCodec.readBlock(in));
-            }
-            case 11 -> {
-                long mark = NumberCodec.readLong(in);
-                long trimmed = NumberCodec.readLong(in);
-                boolean servedAlone = readFlags(in, 1) != 0;
-                yield new SharedProgress(NumberCodec.readText(in), mark, trimmed, servedAlone);
-            }
+            case 10, 11 -> throw MalformedRecordException.ofEarlierShard();
             default -> throw new MalformedRecordException("unknown topology record kind " + (kind & 0xFF));
         };
         if (in.hasRemaining()) {

@@ -223,9 +223,7 @@ final class MessageLocator {
             case UNSETTLED -> {
                 List<QueueEntry> entries = new ArrayList<>(queue.unacked.size());
                 for (QueueEntry entry = queue.unacked.oldest(); entry != null; entry = entry.next) {
-                    // The consumer's shard shows its copy of a message that a home has lent.
-                    boolean lent = entry.consumer != null && entry.consumer.isProxy && !entry.consumer.hasEnded();
-                    if (!entry.isScheduled() && !lent) {
+                    if (!entry.isScheduled()) {
                         entries.add(entry);
                     }
                 }

@@ -16,10 +16,8 @@ import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
 import io.sluicemq.api.topology.TopologyOperations.QueueStatus;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
-import io.sluicemq.base.SnapshotRef;
 import io.sluicemq.broker.capacity.CapacityAccount;
 import io.sluicemq.broker.capacity.StoredMessageCharges;
-import io.sluicemq.broker.queue.bridge.HomeQueue;
 import io.sluicemq.broker.queue.bridge.QueueBridges;
 import io.sluicemq.broker.queue.bridge.SupplyTracker;
 import io.sluicemq.broker.queue.context.QueueDefinition;
@@ -37,7 +35,6 @@ import io.sluicemq.broker.settings.AddressSettings;
 import io.sluicemq.broker.settings.QueueSettings;
 import io.sluicemq.broker.settings.SlowConsumerSettings;
 import java.util.List;
-import java.util.Objects;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
@@ -56,10 +53,7 @@ public final class Queue {
     private final QueueGauges gauges;
     private final QueuePersistence persistence;
     private final QueueAlarmState alarm = new QueueAlarmState();
-    private final SnapshotRef<@Nullable String> homeSetting = new SnapshotRef<>(null);
     private @Nullable QueueLocks lockHolder;
-    /** The name of this shard; null unless the queue is a partition. */
-    private @Nullable String shard;
 
     public Queue(QueueDefinition definition, QueueHost host) {
         this.definition = definition;
@@ -105,25 +99,6 @@ public final class Queue {
         parts.expiryTimer.setAutoDeleteMillis(resolved.autoDeleteMillis());
         parts.consumerTimeouts.configure(resolved.consumerTimeoutMillis());
         consumers().setWindowBytes(resolved.consumerWindowBytes());
-        homeSetting.publish(resolved.homeShard());
-    }
-
-    /** Returns the value of {@code home-shard}, or null. May be called on any loop. */
-    public @Nullable String homeSetting() {
-        return homeSetting.get();
-    }
-
-    /** Makes a partition the outbox of a home on another shard, or ends that. */
-    private void applyHomeSetting() {
-        if (parts.supply != null) {
-            String home = homeSetting();
-            parts.isOutbox = home != null && !home.equals(shard);
-            if (parts.isOutbox || parts.homeQueue() != null) {
-                parts.groups.setIgnored(parts.isOutbox);
-                bridges().home().setRemoteHome(parts.isOutbox ? home : null);
-            }
-            parts.supply.onHomeChanged();
-        }
     }
 
     /** Like {@link #configure}, for a started queue. Its messages keep their expiry times. */
@@ -131,12 +106,8 @@ public final class Queue {
         parts.loop().assertCurrent();
         long expiresMillis = options().expiresMillis();
         long autoDeleteMillis = parts.expiryTimer.autoDeleteMillis();
-        String home = homeSetting();
         configure(settings);
         if (!parts.isRemoved()) {
-            if (!Objects.equals(home, homeSetting())) {
-                applyHomeSetting();
-            }
             if (options().expiresMillis() != expiresMillis
                     || parts.expiryTimer.autoDeleteMillis() != autoDeleteMillis) {
                 markUsed();
@@ -242,23 +213,6 @@ public final class Queue {
         return parts.slowConsumers.settings();
     }
 
-    /**
-     * Blocks the producers of a queue to which no settings apply while it holds more than {@code maxBytes}. Later
-     * calls keep the first limit.
-     *
-     * @param reason a noun phrase that completes "blocked by"
-     */
-    public void limitBacklog(long maxBytes, String reason) {
-        parts.loop().assertCurrent();
-        parts.overflow.limitBacklog(maxBytes, reason);
-    }
-
-    /** Like {@link #limitBacklog}, and prepares the limit for many blocked publishes that are admitted at once. */
-    public void limitBacklogNow(long maxBytes, String reason) {
-        parts.loop().assertCurrent();
-        parts.overflow.limitBacklog(maxBytes, reason).apply();
-    }
-
     private void limitMemory(AddressLimits limits) {
         boolean pages = limits.policy() == AddressFullPolicy.PAGE;
         pageLimits(pages ? limits.maxBytes() : AddressLimits.NONE, pages ? limits.maxMessages() : AddressLimits.NONE);
@@ -284,11 +238,6 @@ public final class Queue {
         limitMemory(parts.slowConsumers.limits().configured());
     }
 
-    /** Makes a session's queue keep transient messages, because the client is connected to another shard. */
-    public void expectRemoteConsumer(boolean expected) {
-        parts.enqueueHandler.remoteConsumer = expected;
-    }
-
     public boolean isRemoved() {
         return parts.isRemoved();
     }
@@ -306,16 +255,6 @@ public final class Queue {
     /** See {@link RetainedMessages#find}. */
     public void findRetained(String bindingKey, String from, Consumer<RetainedMessages.Batch> callback) {
         requireNonNull(parts.lastValues).findRetained(bindingKey, from, callback);
-    }
-
-    /** Returns whether the queue has been unused for its {@code x-expires} period or auto-delete delay. */
-    public boolean hasExpired() {
-        return parts.expiryTimer.hasElapsed();
-    }
-
-    /** Deletes a queue that {@linkplain #hasExpired has expired}. */
-    public void removeExpired() {
-        parts.expiryTimer.removeQueue();
     }
 
     /** Restarts the {@code x-expires} timer. */
@@ -474,8 +413,7 @@ public final class Queue {
     public QueueBridges bridges() {
         parts.loop().assertCurrent();
         if (parts.bridges == null) {
-            parts.bridges = new QueueBridges(
-                    parts, parts.dispatcher, () -> parts.supply, parts.acks, parts.host.shardChannels());
+            parts.bridges = new QueueBridges(parts, parts.dispatcher, () -> parts.supply);
         }
         return parts.bridges;
     }
@@ -489,11 +427,6 @@ public final class Queue {
                     parts.bridges.onSupplyChanged();
                 }
             });
-            shard = list.self();
-            applyHomeSetting();
-        }
-        if (parts.homeQueue() instanceof HomeQueue home) {
-            home.onListChanged(list);
         }
         parts.supply.setDraining(list.isDraining(list.self()));
     }

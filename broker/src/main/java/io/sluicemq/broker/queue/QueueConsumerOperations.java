@@ -12,7 +12,6 @@ import io.sluicemq.api.topology.RoutingType;
 import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.event.EventSource;
-import io.sluicemq.broker.queue.bridge.HomeQueue;
 import io.sluicemq.broker.queue.dispatch.Dispatcher;
 import io.sluicemq.broker.queue.entry.PrefetchWindow;
 import io.sluicemq.broker.queue.entry.QueueConsumer;
@@ -20,7 +19,6 @@ import io.sluicemq.broker.queue.entry.QueueEntry;
 import io.sluicemq.broker.settings.AddressLimits;
 import java.util.List;
 import java.util.Map;
-import java.util.function.Consumer;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
@@ -33,8 +31,6 @@ public final class QueueConsumerOperations {
     private boolean paused;
     /** Whether deliveries are paused by an operator or because too many redeliveries are delayed. */
     private boolean dispatchPaused;
-
-    /** Whether the queue is an auto-delete queue that has had a consumer. */
     private boolean hadConsumers;
     private long windowBytes = AddressLimits.NONE;
 
@@ -47,15 +43,6 @@ public final class QueueConsumerOperations {
         windowBytes = bytes;
     }
 
-    /** Adds a client's consumer, which may involve other shards. {@code response} receives the error, or null. */
-    public void subscribe(QueueConsumer consumer, Consumer<@Nullable BrokerError> response) {
-        if (queue.homeQueue() instanceof HomeQueue home && !consumer.isAdmin()) {
-            home.subscribe(consumer, response);
-        } else {
-            response.accept(subscribe(consumer));
-        }
-    }
-
     /** Adds a consumer; returns the error, or null on success. */
     public @Nullable BrokerError subscribe(QueueConsumer consumer) {
         queue.loop().assertCurrent();
@@ -66,10 +53,7 @@ public final class QueueConsumerOperations {
         if (consumer.isLocal() && (queue.consumers.hasExclusive() || consumer.spec().exclusive() && shared)) {
             return new BrokerError.ExclusiveUse(queue.name(), queue.account().virtualHost());
         }
-        if (!hadConsumers && consumer.isLocal() && consumer.isClient() && queue.options().autoDelete()) {
-            hadConsumers = true;
-            queue.host.onFirstConsumer(queue.facade);
-        }
+        hadConsumers |= consumer.isLocal();
         if (!consumer.browses()) {
             consumer.queuePaused(dispatchPaused);
         }
@@ -83,15 +67,6 @@ public final class QueueConsumerOperations {
         count(consumer, 1);
         queue.expiryTimer.stop();
         return null;
-    }
-
-    /** Records that another partition of an auto-delete queue has had a consumer. */
-    public void markConsumed() {
-        hadConsumers = queue.options().autoDelete();
-    }
-
-    public boolean hasClients() {
-        return queue.consumers.all().stream().anyMatch(QueueConsumer::isClient);
     }
 
     /** Counts a consumer that was added (1) or removed (-1), and emits its event. */
@@ -146,9 +121,6 @@ public final class QueueConsumerOperations {
         queue.loop().assertCurrent();
         if (!queue.consumers.remove(consumer)) {
             consumer.end();
-            if (queue.homeQueue() instanceof HomeQueue home) {
-                home.onEnded(consumer);
-            }
             return;
         }
         end(consumer);
@@ -157,9 +129,8 @@ public final class QueueConsumerOperations {
         if (!queue.consumers.hasLocal()) {
             queue.throttle.release();
         }
-        boolean unused = hadConsumers && consumer.isClient()
-                && queue.consumers.all().stream().noneMatch(each -> each.isLocal() && each.isClient());
-        if ((delete || unused) && !queue.deferRemoval(false)) {
+        if (delete || !queue.consumers.hasLocal() && consumer.isLocal() && queue.options().autoDelete()
+                && hadConsumers) {
             queue.remove();
             return;
         }
@@ -179,9 +150,6 @@ public final class QueueConsumerOperations {
 
     void end(QueueConsumer consumer) {
         consumer.end();
-        if (queue.homeQueue() instanceof HomeQueue home) {
-            home.onEnded(consumer);
-        }
         queue.undeliverable.onConsumerEnded(consumer, queue.ready);
         queue.groups.onConsumerEnded(consumer);
         queue.dispatcher.onConsumerEnded(consumer);
@@ -208,9 +176,7 @@ public final class QueueConsumerOperations {
         if (consumer.prefetchWindow != null) {
             consumer.prefetchWindow.admitOneMore(); // the client would conclude that the queue is empty
         }
-        if (!(queue.homeQueue() instanceof HomeQueue home && home.drain(consumer, callback))) {
-            queue.dispatcher.drain(consumer, callback);
-        }
+        queue.dispatcher.drain(consumer, callback);
     }
 
     /** Grants shared credit to a consumer. */
@@ -285,13 +251,9 @@ public final class QueueConsumerOperations {
             ifEmpty.run();
             return;
         }
-        if (queue.bridges != null && !receiver.isAdmin() && !queue.isOutbox) {
+        if (queue.bridges != null && !receiver.isAdmin()) {
             queue.bridges.demand().onGet();
         }
-        if (queue.homeQueue() instanceof HomeQueue home && !receiver.isAdmin()) {
-            home.get(receiver, ifEmpty);
-        } else {
-            queue.dispatcher.get(receiver, ifEmpty);
-        }
+        queue.dispatcher.get(receiver, ifEmpty);
     }
 }

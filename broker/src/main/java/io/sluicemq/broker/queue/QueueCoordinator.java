@@ -1,6 +1,5 @@
 package io.sluicemq.broker.queue;
 
-import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.Completion;
 import io.sluicemq.api.admin.BrokerEvent;
 import io.sluicemq.api.admin.BrokerEvent.Field;
@@ -19,7 +18,6 @@ import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.capacity.CapacityAccount;
 import io.sluicemq.broker.event.EventSource;
 import io.sluicemq.broker.history.TrafficSeries;
-import io.sluicemq.broker.queue.bridge.HomeQueue;
 import io.sluicemq.broker.queue.bridge.QueueBridges;
 import io.sluicemq.broker.queue.bridge.SupplyTracker;
 import io.sluicemq.broker.queue.context.QueueCounters;
@@ -168,17 +166,6 @@ final class QueueCoordinator extends QueueState {
         return dispatcher.needsHead();
     }
 
-    /** Returns null until the queue exchanges messages with the consumers or the home of another shard. */
-    @Nullable
-    HomeQueue homeQueue() {
-        return (HomeQueue) copies;
-    }
-
-    @Override
-    public @Nullable BrokerError subscribe(QueueConsumer consumer) {
-        return consumerOperations.subscribe(consumer);
-    }
-
     @Override
     public void cancel(QueueConsumer consumer) {
         consumerOperations.cancel(consumer);
@@ -297,7 +284,7 @@ final class QueueCoordinator extends QueueState {
             lastValues.onLengthChanged();
         }
         if (bridges != null) {
-            bridges.onDemandChanged();
+            bridges.demand().onChanged();
         }
         if (supply != null) {
             supply.onChanged();
@@ -347,11 +334,6 @@ final class QueueCoordinator extends QueueState {
         }
         dispatcher.onPurged();
         return count + resident;
-    }
-
-    @Override
-    public boolean deferRemoval(boolean expired) {
-        return host.deferRemoval(facade, expired);
     }
 
     @Override

@@ -4,9 +4,7 @@ import io.sluicemq.api.admin.AddressView.ConsumerLag;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.history.TrafficSeries;
-import io.sluicemq.broker.queue.bridge.HomeQueue;
 import io.sluicemq.broker.queue.entry.QueueConsumer;
-import io.sluicemq.broker.queue.entry.QueueEntry;
 import io.sluicemq.broker.queue.slowconsumer.OldestMessageAge;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
@@ -103,13 +101,8 @@ public final class QueueGauges {
     public QueueStatistics statistics() {
         queue.loop().assertCurrent();
         long oldest = OldestMessageAge.oldestKnownMillis(queue.ready);
-        // The consumer's shard counts what a home has lent to it, but a drain must see everything that is left.
-        boolean draining = queue.supply != null && queue.supply.isDraining();
-        List<QueueEntry> lent = !draining && queue.homeQueue() instanceof HomeQueue home ? home.lent() : List.of();
-        long lentBytes = lent.stream().mapToLong(QueueEntry::windowBytes).sum();
         return new QueueStatistics(
-                queue.ready.size(), queue.ready.sizeBytes(), unsettled() - lent.size(), unsettledBytes() - lentBytes,
-                delayed(), delayedBytes(),
+                queue.ready.size(), queue.ready.sizeBytes(), unsettled(), unsettledBytes(), delayed(), delayedBytes(),
                 pendingDeadLetters(), residentMessages(), residentBytes(), queue.consumers.sizeWithoutShards(),
                 oldest == Long.MAX_VALUE ? -1 : Math.max(0, queue.loop().currentTimeMillis() - oldest),
                 queue.consumerOperations.isPausedByOperator(),

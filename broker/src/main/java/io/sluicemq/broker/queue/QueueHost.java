@@ -2,21 +2,18 @@ package io.sluicemq.broker.queue;
 
 import io.sluicemq.api.message.Message;
 import io.sluicemq.broker.capacity.CapacityAccount;
-import io.sluicemq.broker.queue.bridge.ShardChannels;
 import io.sluicemq.broker.queue.context.DeadLetterSink;
 import io.sluicemq.broker.queue.context.QueueJournal;
 import io.sluicemq.broker.queue.context.QueueServices;
 import io.sluicemq.broker.queue.slowconsumer.SlowConsumerListener;
 import org.jspecify.annotations.Nullable;
 
-/** A queue's virtual host on the queue's loop. Its accessors may be called on any loop. */
+/** A queue's virtual host on the queue's loop. All methods but {@link #onRemoved} may be called on any loop. */
 public interface QueueHost {
 
     QueueServices services();
 
     SlowConsumerListener slowConsumerListener();
-
-    ShardChannels shardChannels();
 
     /** Called once, while the queue is being constructed. */
     QueueJournal journalFor(Queue queue);
@@ -30,16 +27,6 @@ public interface QueueHost {
 
     /** Counts the stored messages that their topics and exchanges do not count yet. */
     void recount();
-
-    /**
-     * Leaves the deletion of an unused queue to the shards, if they share it, and returns whether it did.
-     *
-     * @param expired whether the reason is its expiry timer
-     */
-    boolean deferRemoval(Queue queue, boolean expired);
-
-    /** An auto-delete queue has its first consumer. */
-    void onFirstConsumer(Queue queue);
 
     /** Removes a deleted queue from the topology. */
     void onRemoved(Queue queue);

@@ -1,5 +1,6 @@
 package io.sluicemq.broker.recovery;
 
+import io.sluicemq.api.bridge.BridgeConsumerSpec;
 import io.sluicemq.api.message.DuplicateId;
 import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
 import io.sluicemq.broker.journal.BridgeRecord;
@@ -170,7 +171,9 @@ public final class JournalReplayer implements JournalReplayVisitor {
         linkChunks(position, payload);
         duplicateIds.restore(MessageRecord.duplicateId(payload));
         StreamSequence sequence = MessageRecord.sequence(payload);
-        if (sequence != null) {
+        if (sequence != null && sequence.streamId() < 0) {
+            throw MalformedRecordException.ofEarlierShard();
+        } else if (sequence != null) {
             marks.computeIfPresent(sequence.streamId(), (id, mark) -> mark.raisedTo(sequence.number()));
             valuesOf(sequence.streamId()).put(SessionRecord.received(sequence.number()), 0L);
         }
@@ -183,11 +186,6 @@ public final class JournalReplayer implements JournalReplayVisitor {
                         position, share, headerBytes, MessageRecord.bodyBytes(payload),
                         MessageRecord.priority(payload), MessageRecord.publishedMillis(payload),
                         MessageRecord.ttlMillis(payload), MessageRecord.notBeforeMillis(payload));
-                if (sequence != null && sequence.streamId() < 0) {
-                    queue.messages().onTransfers(new BridgeRecord.Transfers(
-                            queue.id(), sequence.number(), StreamSequence.copyLink(sequence.streamId()), "",
-                            List.of(new BridgeRecord.NumberedPosition(sequence.number(), position))));
-                }
             }
         }
     }
@@ -245,8 +243,11 @@ public final class JournalReplayer implements JournalReplayVisitor {
         }
     }
 
-    private void link(BridgeRecord record) {
+    private void link(BridgeRecord record) throws MalformedRecordException {
         switch (record) {
+            // A checkpoint named a negative stream ID in this way.
+            case BridgeRecord.Transfers transfers when transfers.link().startsWith(BridgeConsumerSpec.COPY_PREFIX) ->
+                throw MalformedRecordException.ofEarlierShard();
             case BridgeRecord.Transfers transfers -> {
                 if (queues.get(transfers.queueId()) instanceof RecoveredQueue queue) {
                     queue.messages().onTransfers(transfers);
@@ -355,8 +356,6 @@ public final class JournalReplayer implements JournalReplayVisitor {
             case TopologyRecord.ExchangeDeclared declared -> host(declared.host()).declared(declared);
             case TopologyRecord.AddressDeclared declared -> host(declared.host()).declared(declared);
             case TopologyRecord.ExchangeDeleted deleted -> host(deleted.host()).deleted(deleted);
-            case TopologyRecord.SharedDeletion deletion -> host(deletion.host()).add(deletion);
-            case TopologyRecord.SharedProgress progress -> host(progress.host()).update(progress);
             case TopologyRecord.Bound bound -> host(bound.host()).bound(bound);
             case TopologyRecord.Unbound(var binding) -> host(binding.host()).unbound(binding);
         }

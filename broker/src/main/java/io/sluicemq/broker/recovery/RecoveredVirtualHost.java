@@ -3,14 +3,10 @@ package io.sluicemq.broker.recovery;
 import io.sluicemq.broker.journal.TopologyRecord;
 import io.sluicemq.broker.journal.TopologyRecord.Bound;
 import io.sluicemq.broker.journal.TopologyRecord.ExchangeDeclared;
-import io.sluicemq.broker.journal.TopologyRecord.SharedDeletion;
-import io.sluicemq.broker.journal.TopologyRecord.SharedProgress;
 import io.sluicemq.broker.routing.RoutingArguments;
 import java.util.Collection;
 import java.util.LinkedHashMap;
 import java.util.Map;
-import java.util.NavigableMap;
-import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
 /** A virtual host's topology as replayed from the journal. Confined to the recovery thread. */
@@ -27,25 +23,6 @@ public final class RecoveredVirtualHost {
     private final Map<String, RecoveredQueue> queues = new LinkedHashMap<>();
     private final Map<Long, RecoveredQueue> tombstones = new LinkedHashMap<>();
     private final Map<BindingKey, RecoveredBinding> bindings = new LinkedHashMap<>();
-    private final NavigableMap<Long, SharedDeletion> sharedDeletions = new TreeMap<>();
-    private @Nullable SharedProgress sharedProgress;
-
-    void add(SharedDeletion deletion) {
-        sharedDeletions.put(deletion.number(), deletion);
-    }
-
-    void update(SharedProgress progress) {
-        sharedProgress = progress;
-        sharedDeletions.headMap(progress.trimmed(), true).clear();
-    }
-
-    public Collection<SharedDeletion> sharedDeletions() {
-        return sharedDeletions.values();
-    }
-
-    public @Nullable SharedProgress sharedProgress() {
-        return sharedProgress;
-    }
 
     void declared(TopologyRecord.AddressDeclared address) {
         addresses.compute(address.name(), (_, _) -> address.anycast() || address.multicast() ? address : null);

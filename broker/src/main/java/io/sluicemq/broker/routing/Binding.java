@@ -11,9 +11,6 @@ import java.util.Objects;
  */
 public record Binding(String source, Kind kind, String destination, String routingKey, RoutingArguments arguments) {
 
-    /** The argument that names the queue of another shard for which a binding of a consistent hash stands. */
-    public static final String STANDS_FOR = "x-shard-queue";
-
     /** The type of the destination. */
     public enum Kind {
         QUEUE,

@@ -26,10 +26,7 @@ final class CascadingTopologyRemoval<Q> {
     private final List<Exchange<Q>> deletedExchanges = new ArrayList<>();
     private final List<Binding> removedBindings = new ArrayList<>();
 
-    private final boolean autoDelete;
-
-    CascadingTopologyRemoval(RoutingTable<Q> table, boolean autoDelete) {
-        this.autoDelete = autoDelete;
+    CascadingTopologyRemoval(RoutingTable<Q> table) {
         this.exchanges = table.exchanges;
         this.queues = table.queues;
         this.toQueues = table.toQueues;
@@ -107,7 +104,7 @@ final class CascadingTopologyRemoval<Q> {
         exchanges = exchanges.put(rest.name(), rest);
         addresses = addresses.withBinding(binding, queue, false);
         removedBindings.add(binding);
-        if (autoDelete && rest.bindingCount() == 0 && rest.spec().autoDelete()) {
+        if (rest.bindingCount() == 0 && rest.spec().autoDelete()) {
             toDelete.add(rest.name());
         }
     }

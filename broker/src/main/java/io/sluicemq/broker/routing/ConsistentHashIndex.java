@@ -1,6 +1,5 @@
 package io.sluicemq.broker.routing;
 
-import io.sluicemq.api.bridge.BridgeQueueSpec;
 import io.vavr.collection.HashMap;
 import java.util.Arrays;
 import java.util.Map;
@@ -63,10 +62,7 @@ record ConsistentHashIndex<Q>(@Nullable String header, @Nullable String property
 
     @Override
     public ConsistentHashIndex<Q> with(Binding binding, @Nullable Q queue) {
-        String name = BridgeQueueSpec.isForShard(binding.destination())
-                ? String.valueOf(binding.arguments().asMap().get(Binding.STANDS_FOR))
-                : binding.destination();
-        Bucket<Q> bucket = new Bucket<>(hash(name) + binding.kind().name().length(),
+        Bucket<Q> bucket = new Bucket<>(hash(binding.destination()) + binding.kind().name().length(),
                 Integer.parseInt(binding.routingKey()), BindingTargets.<Q>none().with(binding, queue));
         return new ConsistentHashIndex<>(header, property, buckets.put(binding, bucket));
     }
@@ -85,23 +81,15 @@ record ConsistentHashIndex<Q>(@Nullable String header, @Nullable String property
         long key = hash(value instanceof byte[] bytes ? Arrays.toString(bytes) : String.valueOf(value));
         Bucket<Q> best = null;
         double highest = Double.NEGATIVE_INFINITY;
-        boolean tied = false;
         for (Bucket<Q> bucket : (Iterable<Bucket<Q>>) buckets::valuesIterator) {
             double uniform = ((mix(key ^ bucket.seed()) >>> 11) + 1) * 0x1p-53;
             double score = StrictMath.log(uniform) / bucket.weight();
             if (score > highest) {
                 highest = score;
                 best = bucket;
-                tied = false;
-            } else {
-                tied |= score == highest;
             }
         }
-        if (best != null && tied) {
-            // Several queues of this shard can stand for one queue of another.
-            long seed = best.seed();
-            buckets.valuesIterator().filter(each -> each.seed() == seed).forEach(each -> out.addAll(each.target()));
-        } else if (best != null) {
+        if (best != null) {
             out.addAll(best.target());
         }
         return best != null;

@@ -4,7 +4,6 @@ import static java.util.Objects.requireNonNull;
 
 import io.vavr.collection.HashSet;
 import java.util.List;
-import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /** An exchange and its outgoing bindings. Immutable; successive routing tables share unchanged instances. */
@@ -78,10 +77,6 @@ public final class Exchange<Q> {
     /** Returns an unordered copy of the outgoing bindings. */
     public List<Binding> bindings() {
         return bindings.toJavaList();
-    }
-
-    public boolean hasBinding(Predicate<Binding> test) {
-        return bindings.exists(test);
     }
 
     boolean has(Binding binding) {

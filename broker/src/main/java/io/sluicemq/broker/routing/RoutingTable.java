@@ -177,7 +177,6 @@ public final class RoutingTable<Q> {
         return IntStream.range(0, found.size())
                 .mapToObj(found::get)
                 .filter(queue -> AddressIndex.isSubscription(queue)
-                        || AddressIndex.specOf(queue) instanceof QueueSpec own && BridgeQueueSpec.isForShard(own.name())
                         || AddressIndex.specOf(queue) instanceof QueueSpec spec
                                 && BridgeQueueSpec.linkOf(spec) == null
                                 && toQueues.getOrElse(spec.name(), HashSet.empty())
@@ -379,11 +378,6 @@ public final class RoutingTable<Q> {
      * @param ifUnused whether to reject the request if the exchange has outgoing bindings
      */
     public RoutingTableUpdateResult<Q> deleteExchange(String name, boolean ifUnused) {
-        return deleteExchange(name, ifUnused, true);
-    }
-
-    /** @param autoDelete whether the removal cascades to auto-delete exchanges */
-    public RoutingTableUpdateResult<Q> deleteExchange(String name, boolean ifUnused, boolean autoDelete) {
         if (name.equals(DEFAULT)) {
             return new RoutingTableUpdateResult.Rejected<>(new RoutingTableUpdateError.DefaultExchange());
         }
@@ -397,7 +391,7 @@ public final class RoutingTable<Q> {
         if (ifUnused && exchange.bindingCount() > 0) {
             return new RoutingTableUpdateResult.Rejected<>(new RoutingTableUpdateError.InUse(name));
         }
-        return new CascadingTopologyRemoval<>(this, autoDelete).removeExchange(name);
+        return new CascadingTopologyRemoval<>(this).removeExchange(name);
     }
 
     /** Adds a queue. Idempotent; rejected if a different queue has the name. */
@@ -415,14 +409,10 @@ public final class RoutingTable<Q> {
 
     /** Removes a queue in time proportional to its bindings, cascading to auto-delete exchanges. Idempotent. */
     public RoutingTableUpdateResult<Q> removeQueue(String name) {
-        return removeQueue(name, true);
-    }
-
-    public RoutingTableUpdateResult<Q> removeQueue(String name, boolean autoDelete) {
         if (!queues.containsKey(name)) {
             return new RoutingTableUpdateResult.Unchanged<>(this);
         }
-        return new CascadingTopologyRemoval<>(this, autoDelete).removeQueue(name);
+        return new CascadingTopologyRemoval<>(this).removeQueue(name);
     }
 
     /** Adds a binding. Idempotent; rejects a missing endpoint, the default exchange and invalid arguments. */
@@ -477,10 +467,6 @@ public final class RoutingTable<Q> {
 
     /** Removes a binding, cascading to an auto-delete source. Idempotent; rejects the default exchange. */
     public RoutingTableUpdateResult<Q> unbind(Binding binding) {
-        return unbind(binding, true);
-    }
-
-    public RoutingTableUpdateResult<Q> unbind(Binding binding, boolean autoDelete) {
         if (touchesDefault(binding)) {
             return new RoutingTableUpdateResult.Rejected<>(new RoutingTableUpdateError.DefaultExchange());
         }
@@ -488,7 +474,7 @@ public final class RoutingTable<Q> {
         if (source == null || !source.has(binding)) {
             return new RoutingTableUpdateResult.Unchanged<>(this);
         }
-        return new CascadingTopologyRemoval<>(this, autoDelete).removeBinding(binding);
+        return new CascadingTopologyRemoval<>(this).removeBinding(binding);
     }
 
     private static boolean touchesDefault(Binding binding) {

@@ -26,7 +26,6 @@ import io.sluicemq.broker.journal.BrokerJournal;
 import io.sluicemq.broker.journal.StreamCompletion;
 import io.sluicemq.broker.journal.StreamSequence;
 import io.sluicemq.broker.memory.InputBudget;
-import io.sluicemq.broker.vhost.VirtualHost;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.HashSet;
@@ -44,7 +43,6 @@ final class PublishHandler {
     private static final boolean[] ONE_RESERVED = {true};
 
     private final LoopContext context;
-    private final VirtualHost host;
     private final AdmissionController admission;
     private final InputBudget.Account input;
     final DuplicateDetector duplicates;
@@ -57,7 +55,6 @@ final class PublishHandler {
     PublishHandler(SessionProducers session, LoopContext context, SpoolReader reader) {
         this.duplicates = new DuplicateDetector(context, session.host().name());
         this.context = context;
-        this.host = session.host();
         this.admission = session.admission();
         this.input = session.input();
         this.spool = new PublishSpool(session, context, this, reader);
@@ -70,7 +67,7 @@ final class PublishHandler {
     void publish(Message message, RoutingResult route, @Nullable MulticastAccounts exchange,
             @Nullable Completion completion, @Nullable Producer producer, boolean maySpool) {
         if (producer != null && producer.parkedMessages() > 0 && maySpool
-                && rejectExcess(message, route, completion, producer)) {
+                && rejectExcess(route, completion, producer)) {
             return;
         }
         RoutingResult deferred = admission.divert(message, route, exchange);
@@ -85,7 +82,7 @@ final class PublishHandler {
                 && (spool.mustTake(producer, route, message)
                         || (deferred != null && spool.shouldTake(producer, message)))) {
             spool.add(message, route, exchange, completion, producer, context.loop.nanoTime());
-        } else if (deferred != null && !admission.mustFollow(producer == null ? this : producer, route, message)) {
+        } else if (deferred != null && !admission.mustFollow(producer == null ? this : producer, route.targets())) {
             admit(message, deferred, null, completion, producer, null, false);
         } else {
             admit(message, route, exchange, completion, producer, null, maySpool);
@@ -93,10 +90,9 @@ final class PublishHandler {
     }
 
     /** A producer's first blocked publish for a queue always waits, so one that waits for each confirm never fails. */
-    private boolean rejectExcess(
-            Message message, RoutingResult route, @Nullable Completion completion, Producer producer) {
+    private boolean rejectExcess(RoutingResult route, @Nullable Completion completion, Producer producer) {
         if (!producer.exceedsParkingLimit()
-                || !(spool.covers(producer, route, message) || admission.mustFollow(producer, route, message))
+                || !(spool.covers(producer, route) || admission.mustFollow(producer, route.targets()))
                 || route.prefersPause()
                 || !(producer.refuseParking() instanceof BrokerError error)) {
             return false;
@@ -120,7 +116,7 @@ final class PublishHandler {
             spool.add(message, route, exchange, completion, producer, blockedSinceNanos(credit));
             return;
         }
-        if (!admission.isIdle() && admission.mustFollow(producer, route, message)) {
+        if (!admission.isIdle() && admission.mustFollow(producer, route.targets())) {
             credit.spendBlocked();
         } else if (exchange != null && !exchange.copies().isEmpty()) {
             credit.spendUnreserved(); // credit covers one topic
@@ -144,7 +140,7 @@ final class PublishHandler {
             boolean maySpool) {
         Object key = producer == null ? this : producer;
         boolean limited = exchange != null || route.isLimited();
-        if (!limited && (admission.isIdle() || !admission.mustFollow(key, route, message))) {
+        if (!limited && (admission.isIdle() || !admission.mustFollow(key, route.targets()))) {
             proceed(message, route, null, completion, producer);
             return;
         }
@@ -405,11 +401,6 @@ final class PublishHandler {
         }
 
         @Override
-        protected QueueProxy[] currentTargets() {
-            return ShardGates.addTo(targets(), message(), host);
-        }
-
-        @Override
         protected @Nullable CapacityOverdraft overdraft() {
             return completion instanceof CapacityOverdraft overdraft ? overdraft : null;
         }
@@ -460,7 +451,7 @@ final class PublishHandler {
 
         @Override
         public void resubmit() {
-            publish(message(), RoutingResult.of(currentTargets()), exchange, completion, producer, false);
+            publish(message(), route, exchange, completion, producer, false);
             message().releaseBody();
             if (completion != null) {
                 completion.succeed(context.loop);

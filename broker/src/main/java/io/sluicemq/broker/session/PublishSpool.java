@@ -29,7 +29,7 @@ import io.sluicemq.store.disk.RecordVersion;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Arrays;
-import java.util.HashMap;
+import java.util.IdentityHashMap;
 import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
 import java.util.List;
@@ -99,19 +99,15 @@ final class PublishSpool {
 
     /** Whether a publish must follow a spooled one, or wait here for an alarm to clear. */
     boolean mustTake(Producer producer, RoutingResult route, Message message) {
-        return covers(producer, route, message)
-                || (context.alarms.isActive() && route.size() > 0 && producer.waitsForAlarms()
-                        && session.alarm().reason(route, message.durable()) != null
-                        && (hasCapacity(0) || (session.acceptDuringAlarm(false) && producer.sharesConnection())));
+        return covers(producer, route) || (context.alarms.isActive() && route.size() > 0 && producer.waitsForAlarms()
+                && session.alarm().reason(route, message.durable()) != null
+                && (hasCapacity(0) || (session.acceptDuringAlarm(false) && producer.sharesConnection())));
     }
 
     /** Whether the producer has a publish for one of the route's queues here. */
-    boolean covers(Producer producer, RoutingResult route, Message message) {
-        if (lanes.isEmpty() || !(lanes.get(producer) instanceof List<Lane> own)) {
-            return false;
-        }
-        Object[] keys = RoutingResult.orderKeys(route.targets(), message);
-        return own.stream().anyMatch(lane -> lane.covers(keys));
+    boolean covers(Producer producer, RoutingResult route) {
+        return !lanes.isEmpty()
+                && lanes.getOrDefault(producer, List.of()).stream().anyMatch(lane -> lane.covers(route));
     }
 
     /** Whether a publish must be accounted for here if it blocks. */
@@ -128,14 +124,12 @@ final class PublishSpool {
     /** Takes a publish, which is stored at once if nothing blocks it. */
     void add(Message message, RoutingResult route, @Nullable MulticastAccounts exchange,
             @Nullable Completion completion, Producer producer, long sinceNanos) {
-        Object[] keys = RoutingResult.orderKeys(route.targets(), message);
-        Lane lane = laneFor(producer, keys);
+        Lane lane = laneFor(producer, route);
         int overheadBytes = ENTRY_BYTES + (lane.latest == null ? LANE_BYTES : 0);
-        if (lane.latest == null || !lane.latest.matches(message, route, exchange)
-                || !Arrays.equals(lane.latest.orderKeys, keys)) {
+        if (lane.latest == null || !lane.latest.matches(message, route, exchange)) {
             Message address = RouteProbe.of(message.exchange(), message.routingKey()).scope(message.scope());
-            lane.latest = new Destination(route, exchange, address, keys);
-            overheadBytes += DESTINATION_BYTES + address.routingKey().length() + TARGET_BYTES * keys.length;
+            lane.latest = new Destination(route, exchange, address);
+            overheadBytes += DESTINATION_BYTES + address.routingKey().length() + TARGET_BYTES * route.size();
         }
         Entry entry = new Entry(lane.latest, message, completion, sinceNanos, overheadBytes);
         if (completion != null) {
@@ -149,9 +143,9 @@ final class PublishSpool {
         }
     }
 
-    private Lane laneFor(Producer producer, Object[] orderKeys) {
+    private Lane laneFor(Producer producer, RoutingResult route) {
         List<Lane> all = lanes.computeIfAbsent(producer, _ -> new ArrayList<>(1));
-        List<Lane> covering = all.stream().filter(lane -> lane.covers(orderKeys)).toList();
+        List<Lane> covering = all.stream().filter(lane -> lane.covers(route)).toList();
         if (covering.isEmpty()) {
             all.add(new Lane(producer));
             return all.getLast();
@@ -294,8 +288,7 @@ final class PublishSpool {
     }
 
     /** The state that consecutive publishes share. */
-    private record Destination(
-            RoutingResult route, @Nullable MulticastAccounts exchange, Message address, Object[] orderKeys) {
+    private record Destination(RoutingResult route, @Nullable MulticastAccounts exchange, Message address) {
 
         boolean matches(Message message, RoutingResult other, @Nullable MulticastAccounts accounts) {
             return Arrays.equals(route.targets(), other.targets()) && Objects.equals(exchange, accounts)
@@ -336,8 +329,8 @@ final class PublishSpool {
 
     private final class Lane {
         final Producer producer;
-        /** The number of publishes for each of the {@link RoutingResult#orderKeys}. */
-        final Map<Object, Integer> targets = new HashMap<>(2);
+        /** The number of publishes for each queue. */
+        final Map<QueueProxy, Integer> targets = new IdentityHashMap<>(2);
         final ArrayDeque<Entry> waiting = new ArrayDeque<>(2);
         final SequencedSet<Request> requests = new LinkedHashSet<>(2);
         final List<Entry> unwritten = new ArrayList<>();
@@ -354,14 +347,14 @@ final class PublishSpool {
             this.producer = producer;
         }
 
-        boolean covers(Object[] orderKeys) {
-            return Arrays.stream(orderKeys).anyMatch(targets::containsKey);
+        boolean covers(RoutingResult route) {
+            return Arrays.stream(route.targets()).anyMatch(targets::containsKey);
         }
 
         void add(Entry entry) {
             waiting.add(entry);
             waitingBytes += entry.sizeBytes;
-            for (Object target : entry.destination.orderKeys) {
+            for (QueueProxy target : entry.destination.route.targets()) {
                 targets.merge(target, 1, Integer::sum);
             }
         }
@@ -408,10 +401,9 @@ final class PublishSpool {
             Destination to = entry.destination;
             AdmissionController admission = session.admission();
             RoutingResult deferred = admission.divert(to.address, entry.sizeBytes, to.route, to.exchange);
-            Request request = deferred == null || admission.mustFollow(producer, to.route, to.address)
+            Request request = deferred == null || admission.mustFollow(producer, to.route.targets())
                     ? new Request(this, entry, to.route, to.exchange)
                     : new Request(this, entry, deferred, null);
-            request.refreshTargets();
             requests.add(request);
             submitted++;
             admission.submit(request, producer, deferred == null ? entry.sinceNanos : context.loop.nanoTime());
@@ -466,7 +458,7 @@ final class PublishSpool {
 
         /** Releases everything that a stored, rejected or dropped publish holds. */
         void end(Entry entry) {
-            for (Object target : entry.destination.orderKeys) {
+            for (QueueProxy target : entry.destination.route.targets()) {
                 targets.computeIfPresent(target, (_, count) -> count == 1 ? null : count - 1);
             }
             if (requests.isEmpty() && waiting.isEmpty()) {
@@ -514,18 +506,6 @@ final class PublishSpool {
         @Override
         protected List<Message> routedMessages() {
             return List.of(entry.destination.address);
-        }
-
-        @Override
-        protected QueueProxy[] currentTargets() {
-            return ShardGates.addTo(
-                    targets(), Objects.requireNonNullElse(entry.message, entry.destination.address), session.host());
-        }
-
-        @Override
-        protected Object[] orderKeys() {
-            Destination to = entry.destination;
-            return route == to.route ? to.orderKeys : targets();
         }
 
         @Override

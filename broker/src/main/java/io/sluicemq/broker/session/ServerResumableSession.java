@@ -62,11 +62,6 @@ final class ServerResumableSession implements ResumableSession {
         return resumed;
     }
 
-    @Override
-    public boolean isOnShard() {
-        return host.shards() != null;
-    }
-
     // ---- subscriptions
 
     @Override
@@ -117,7 +112,6 @@ final class ServerResumableSession implements ResumableSession {
                 new TopologyWriter.InitialBinding(TOPIC_EXCHANGE, subscription.key()),
                 Callback.of(_ -> {
                     state.put(context, name, subscription.options(), 0, 0);
-                    replicate(name);
                     whenDurable(() -> callback.onSuccess(null));
                 }, error -> {
                     if (joins) {
@@ -133,9 +127,8 @@ final class ServerResumableSession implements ResumableSession {
         String queue = queueOf(subscription);
         boolean existed = state.values().containsKey(name);
         state.remove(context, name);
-        replicate(name);
         CrossLoopCallback<@Nullable Void> response = session.crossLoop(Callback.always(() -> whenDurable(done)));
-        host.define(context.loop, topology -> {
+        host.change(context.loop, topology -> {
             if (subscription.group().isEmpty()) {
                 topology.unbind(
                         session, new BindingSpec(TOPIC_EXCHANGE, queue, false, subscription.key(), Map.of()), response);
@@ -145,12 +138,6 @@ final class ServerResumableSession implements ResumableSession {
             }
             response.done(host.home().loop, null);
         });
-    }
-
-    private void replicate(String name) {
-        if (isOnShard()) {
-            onHomeLoop(registry -> registry.onSubscriptionChanged(state, name));
-        }
     }
 
     private void onHomeLoop(Consumer<ClientSessionRegistry> task) {

@@ -20,9 +20,7 @@ import io.sluicemq.broker.metrics.ProtocolCounters;
 import io.sluicemq.broker.queue.Queue;
 import io.sluicemq.broker.queue.entry.QueueConsumer;
 import io.sluicemq.broker.queue.options.ArgumentValidator;
-import io.sluicemq.broker.settings.SessionQueues;
 import io.sluicemq.broker.vhost.VirtualHost;
-import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
@@ -34,8 +32,6 @@ import org.jspecify.annotations.Nullable;
 @LoopOwned
 public final class SessionConsumers implements ConsumerOperations {
 
-    private static final String SUBSCRIPTION_CLAIM = "\0subscription\0";
-
     private final ServerSession session;
     private final VirtualHost host;
     private final LoopContext context;
@@ -44,7 +40,6 @@ public final class SessionConsumers implements ConsumerOperations {
     private final Authorizer authorizer;
     private final ProtocolCounters protocol;
     private final Set<ConsumerProxy> consumers = new HashSet<>();
-    private final Map<ConsumerProxy, String> claims = new HashMap<>(0);
     private final Set<DirectReplyAddress> replyAddresses = new HashSet<>();
     private boolean usesNoLocal;
     private long unwrittenReplyBytes;
@@ -95,55 +90,18 @@ public final class SessionConsumers implements ConsumerOperations {
         ConsumerProxy handle = new ConsumerProxy(session, proxy, consumer, target);
         consumers.add(handle);
         protocol.consumers++;
-        if (consumerSpec.exclusive() && host.sharedTopology() != null && proxy.isShared()
-                && proxy.ownership().is(Ownership.Kind.SUBSCRIPTION)
-                && !SessionQueues.isSubscription(consumerSpec.queue())) {
-            claimAndAttach(proxy, consumer, handle, response);
-        } else {
-            attach(proxy, consumer, handle, response);
-        }
-    }
-
-    /** An unshared subscription has one consumer over all shards, which holds its name like a client ID. */
-    private void claimAndAttach(
-            QueueProxy proxy, QueueConsumer consumer, ConsumerProxy handle,
-            CrossLoopCallback<ConsumerHandle> response) {
-        String name = proxy.spec().name();
-        String claim = SUBSCRIPTION_CLAIM + name;
-        host.acquireClientId(context.loop, claim, true, session.crossLoop(Callback.then(() -> {
-            claims.put(handle, claim);
-            if (hasConsumer(handle)) {
-                attach(proxy, consumer, handle, response);
-            } else {
-                removeConsumer(handle);
-                response.failed(context.loop, new BrokerError.Unavailable("the consumer was cancelled"));
-            }
-        }, _ -> {
-            removeConsumer(handle);
-            response.failed(context.loop, new BrokerError.ExclusiveUse(name, host.name()));
-        })));
-    }
-
-    private void attach(
-            QueueProxy proxy, QueueConsumer consumer, ConsumerProxy handle,
-            CrossLoopCallback<ConsumerHandle> response) {
         proxy.run(context.loop, () -> {
             Queue queue = proxy.queue();
-            Consumer<@Nullable BrokerError> respond = error -> {
-                if (error != null) {
-                    queue.loop().send(context.loop, () -> {
-                        removeConsumer(handle);
-                        response.failed(context.loop, error);
-                    });
-                } else {
-                    response.done(queue.loop(), handle);
-                    queue.consumers().startDeliveries(consumer);
-                }
-            };
-            if (session.topology().checkLock(queue) instanceof BrokerError locked) {
-                respond.accept(locked);
+            BrokerError locked = session.topology().checkLock(queue);
+            BrokerError error = locked != null ? locked : queue.consumers().subscribe(consumer);
+            if (error != null) {
+                queue.loop().send(context.loop, () -> {
+                    removeConsumer(handle);
+                    response.failed(context.loop, error);
+                });
             } else {
-                queue.consumers().subscribe(consumer, respond);
+                response.done(queue.loop(), handle);
+                queue.consumers().startDeliveries(consumer);
             }
         });
     }
@@ -157,9 +115,6 @@ public final class SessionConsumers implements ConsumerOperations {
     }
 
     void removeConsumer(ConsumerProxy handle) {
-        if (claims.remove(handle) instanceof String claim) {
-            host.releaseClientId(context.loop, claim, session.crossLoop(Callback.always(() -> {})));
-        }
         if (consumers.remove(handle)) {
             protocol.consumers--;
             budget.adjust(-SessionBudget.bytesOf(handle.spec()));

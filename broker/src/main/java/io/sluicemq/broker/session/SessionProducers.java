@@ -16,7 +16,6 @@ import io.sluicemq.api.session.Broker.SessionSpec;
 import io.sluicemq.api.session.SessionListener;
 import io.sluicemq.api.topology.AddressOperations;
 import io.sluicemq.api.topology.Ownership;
-import io.sluicemq.api.topology.PublishDestination;
 import io.sluicemq.api.topology.ServiceNames;
 import io.sluicemq.api.topology.TopologyOperations;
 import io.sluicemq.base.Loop;
@@ -49,7 +48,6 @@ public final class SessionProducers
         implements BridgeSession.Producers, CreditReservation.Owner, LocalTransaction.Owner, InputBudget.Holder {
 
     private static final int CONGESTED_READ_BYTES = 4096;
-    private static final int MAX_KEPT_HIDDEN_KEYS = 8;
 
     private final ServerSession session;
     private final VirtualHost host;
@@ -251,8 +249,9 @@ public final class SessionProducers
         requests.submit(message, completion, producer);
     }
 
-    /** Publishes to queues of the broker itself, without routing. */
-    void publishTo(RoutingResult route, Message message, Completion completion) {
+    /** Publishes to a queue of the broker itself, without routing. */
+    void publishTo(QueueProxy queue, Message message, Completion completion) {
+        RoutingResult route = RoutingResult.of(queue);
         alarm.onPublish(route, message.durable());
         publisher.publish(message, route, null, completion, null, false);
     }
@@ -307,9 +306,6 @@ public final class SessionProducers
                 || !host.rules().diverts().isEmpty() && isReply(message))
                 && host.replyRoutes().find(BridgeQueueSpec.replyAddressOf(message)) instanceof RoutingResult remote) {
             result = remote;
-        } else if (result.isUnroutable() && message.exchange().isEmpty()
-                && host.replyRoutes().findByName(message.routingKey()) instanceof RoutingResult remote) {
-            result = remote;
         }
         if (!(result instanceof RoutingResult route)) {
             if (result == PublishResult.REQUEST && (isAdmin() || registry.management == null)) {
@@ -324,7 +320,7 @@ public final class SessionProducers
             }
             return result;
         }
-        if (route.size() > 0 && !message.hiddenKeys().isEmpty() && !needsHiddenKeys(route, message)) {
+        if (route.size() > 0) {
             message.hiddenKeys(List.of()); // message memory does not count them
         }
         if (route.isDelayed() && message.notBeforeMillis() == 0) {
@@ -347,13 +343,6 @@ public final class SessionProducers
         }
         alarm.onPublish(route, message.durable());
         return route;
-    }
-
-    /** Another shard routes the message again. */
-    private static boolean needsHiddenKeys(RoutingResult route, Message message) {
-        return message.hiddenKeys().size() <= MAX_KEPT_HIDDEN_KEYS
-                && route.queues().stream().anyMatch(queue -> BridgeQueueSpec.isForShard(queue.name()))
-                && message.hiddenKeys().stream().allMatch(PublishDestination::fits);
     }
 
     @Override
@@ -517,12 +506,10 @@ public final class SessionProducers
             RoutingResult route,
             @Nullable MulticastAccounts multicast,
             Completion completion,
-            @Nullable Producer producer,
+            Producer producer,
             boolean onCredit) {
         context.counters.increment(Counter.PUBLISHED);
-        if (producer != null) {
-            producer.onRouted(route.size());
-        }
+        producer.onRouted(route.size());
         alarm.onPublish(route, message.durable());
         if (onCredit) {
             publisher.publish(message, route, multicast, completion, producer, false);

@@ -23,8 +23,6 @@ import io.sluicemq.broker.routing.RoutingTable;
 import io.sluicemq.broker.settings.DeferralQueue;
 import io.sluicemq.broker.settings.SessionQueues;
 import io.sluicemq.broker.vhost.QueueRedeclarationCheck;
-import io.sluicemq.broker.vhost.SharedTopology;
-import io.sluicemq.broker.vhost.TopologyChanges;
 import io.sluicemq.broker.vhost.TopologyWriter;
 import io.sluicemq.broker.vhost.VirtualHost;
 import java.util.List;
@@ -51,13 +49,13 @@ public final class SessionTopology implements TopologyOperations {
     @Override
     public void declareAddress(AddressSpec address, Callback<@Nullable Void> callback) {
         define(authorizer.configureAddress(address.name()), callback,
-                (topology, response) -> topology.declareAddress(session, address, response));
+                (topology, response) -> topology.addresses().declare(session, address, response));
     }
 
     @Override
     public void deleteAddress(String name, Callback<@Nullable Void> callback) {
         define(authorizer.configureAddress(name), callback,
-                (topology, response) -> topology.deleteAddress(name, response));
+                (topology, response) -> topology.addresses().delete(name, response));
     }
 
     @Override
@@ -71,10 +69,10 @@ public final class SessionTopology implements TopologyOperations {
     /** Sends a change to the virtual host's home loop, unless there is a refusal. */
     private void define(
             @Nullable BrokerError refusal, Callback<@Nullable Void> callback,
-            BiConsumer<TopologyChanges, CrossLoopCallback<@Nullable Void>> change) {
+            BiConsumer<TopologyWriter, CrossLoopCallback<@Nullable Void>> change) {
         if (!rejectIf(refusal, callback)) {
             CrossLoopCallback<@Nullable Void> response = session.crossLoop(callback);
-            host.define(context.loop, topology -> change.accept(topology, response));
+            host.change(context.loop, topology -> change.accept(topology, response));
         }
     }
 
@@ -235,7 +233,7 @@ public final class SessionTopology implements TopologyOperations {
             callback.onFailure(mismatch == null ? e.error() : mismatch);
             return;
         }
-        host.define(context.loop,
+        host.change(context.loop,
                 topology -> topology.declareQueue(session, queue, ownership, options, bound, response));
     }
 
@@ -316,10 +314,6 @@ public final class SessionTopology implements TopologyOperations {
             session.runOn(proxy, callback, (queue, response) -> {
                 long messages = queue.gauges().ready();
                 BrokerError locked = checkLock(queue);
-                if (locked == null && sharedTopologyOf(proxy) instanceof SharedTopology shared) {
-                    host.change(queue.loop(), _ -> shared.deleteQueue(proxy, ifUnused, ifEmpty, response));
-                    return;
-                }
                 BrokerError error = locked != null ? locked : queue.removeIf(ifUnused, ifEmpty);
                 if (error != null) {
                     response.failed(queue.loop(), error);
@@ -341,8 +335,6 @@ public final class SessionTopology implements TopologyOperations {
                     response.failed(queue.loop(), host.noQueue(name));
                 } else if (checkLock(queue) instanceof BrokerError locked) {
                     response.failed(queue.loop(), locked);
-                } else if (sharedTopologyOf(proxy) instanceof SharedTopology shared) {
-                    host.change(queue.loop(), _ -> shared.purgeQueue(proxy, response));
                 } else {
                     long messages = queue.purge();
                     proxy.whenDiscarded(() -> response.done(queue.loop(), messages));
@@ -355,16 +347,7 @@ public final class SessionTopology implements TopologyOperations {
         if (!rejectIf(authorizer.control(name), callback)
                 && accessibleQueue(name, callback) instanceof QueueProxy proxy) {
             CrossLoopCallback<@Nullable Void> response = session.crossLoop(callback);
-            if (sharedTopologyOf(proxy) instanceof SharedTopology shared) {
-                host.change(context.loop, _ -> shared.pauseQueue(proxy, paused, response));
-            } else {
-                proxy.run(context.loop, () -> proxy.pause(paused, response));
-            }
+            proxy.run(context.loop, () -> proxy.pause(paused, response));
         }
-    }
-
-    /** Returns null unless other shards have partitions of the queue. */
-    private @Nullable SharedTopology sharedTopologyOf(QueueProxy queue) {
-        return queue.isShared() ? host.sharedTopology() : null;
     }
 }

@@ -191,14 +191,6 @@ public final class AddressConfigKeys {
                     + " auto-delete and dead-letter queues are not affected.")
             .example("false");
 
-    public static final Option<String> HOME_SHARD = Option.of(
-            "home-shard",
-            NameOptionType.NAME.orNone(NO_ADDRESS),
-            "Shard that holds a queue, or the durable and shared subscriptions of a topic. It keeps order, message"
-                    + " groups, exclusive consumers and last values over all shards. If unset, each shard has its own"
-                    + " partition. Requires `shards`.")
-            .example("a");
-
     public static final Option<Long> CONSUMER_DEPTH = Option.of(
             "depth",
             OptionType.SIZE,
@@ -316,7 +308,6 @@ public final class AddressConfigKeys {
                     NON_DURABLE_DEAD_LETTERS,
                     DEFAULT_LAST_VALUE_KEY,
                     DEFAULT_NON_DESTRUCTIVE,
-                    HOME_SHARD,
                     SLOW_CONSUMER));
 
     private AddressConfigKeys() {}

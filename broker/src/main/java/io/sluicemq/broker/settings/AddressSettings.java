@@ -11,7 +11,6 @@ import static io.sluicemq.broker.settings.AddressConfigKeys.NON_DURABLE_DEAD_LET
 import static io.sluicemq.broker.settings.AddressConfigKeys.PAGE_LIMIT_BYTES;
 import static io.sluicemq.broker.settings.AddressConfigKeys.SLOW_CONSUMER;
 
-import io.sluicemq.api.bridge.BridgeQueueSpec;
 import io.sluicemq.api.topology.RoutingType;
 import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
 import io.sluicemq.base.WildcardPattern;
@@ -311,8 +310,7 @@ public final class AddressSettings {
     }
 
     private List<Entry> matching(String address, RoutingType type) {
-        boolean internal = DeferralQueue.isName(address) || SessionQueues.isRetained(address)
-                || BridgeQueueSpec.isForShard(address);
+        boolean internal = DeferralQueue.isName(address) || SessionQueues.isRetained(address);
         return type == RoutingType.ANYCAST && internal ? List.of() : select(address, type);
     }
 

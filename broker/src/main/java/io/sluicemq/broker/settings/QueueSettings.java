@@ -187,11 +187,6 @@ public final class QueueSettings {
         return autoDeleteMillis;
     }
 
-    /** Returns the shard that holds the queue if it is shared, or null. */
-    public @Nullable String homeShard() {
-        return rule.queueName(AddressConfigKeys.HOME_SHARD).orElse(null);
-    }
-
     /** Returns the limit on a consumer's prefetch, or {@link AddressLimits#NONE}. */
     public long consumerWindowBytes() {
         return rule.find(DEFAULT_CONSUMER_WINDOW_SIZE).orElse(AddressLimits.NONE);

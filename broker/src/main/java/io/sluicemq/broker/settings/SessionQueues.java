@@ -2,7 +2,6 @@ package io.sluicemq.broker.settings;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
-import io.sluicemq.api.bridge.BridgeQueueSpec;
 import io.sluicemq.api.topology.PublishDestination;
 import io.sluicemq.api.topology.ServiceNames;
 import io.sluicemq.api.topology.SubscriptionQueueName;
@@ -22,15 +21,6 @@ public final class SessionQueues {
 
     public static boolean isRetained(String queue) {
         return queue.equals(RETAINED.name());
-    }
-
-    /** Returns the name of the queue that holds the retained messages that another shard has not stored yet. */
-    public static String retainedFor(String shard) {
-        return BridgeQueueSpec.RETAINED_PREFIX + shard;
-    }
-
-    public static boolean isRetainedOutbox(String queue) {
-        return queue.startsWith(BridgeQueueSpec.RETAINED_PREFIX);
     }
 
     public static boolean isSubscription(String queue) {

@@ -1,7 +1,6 @@
 package io.sluicemq.broker.transaction;
 
 import io.sluicemq.api.BrokerError;
-import io.sluicemq.api.Callback;
 import io.sluicemq.api.consumer.Delivery;
 import io.sluicemq.api.message.DuplicateId;
 import io.sluicemq.api.message.Message;
@@ -12,7 +11,6 @@ import io.sluicemq.api.session.XaResult;
 import io.sluicemq.api.session.XaSession;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.eventloop.LoopContext;
-import io.sluicemq.broker.transaction.RemoteXaBranches.Request;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -21,7 +19,6 @@ import java.util.function.BiConsumer;
 import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.function.Predicate;
-import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /** Buffers a session's work on its own loop, and forwards its requests to the resource manager's loop. */
@@ -202,7 +199,7 @@ public final class ServerXaSession implements XaSession {
         if (onePhase) {
             prepare(xid, true, callback);
         } else {
-            complete(Request.COMMIT, xid, callback);
+            request(xid, callback, XaBranch::commit);
         }
     }
 
@@ -212,42 +209,21 @@ public final class ServerXaSession implements XaSession {
         while (participant != null && participant.associations > 0) {
             dissociate(participant);
         }
-        complete(Request.ROLLBACK, xid, callback);
+        fail(xid, "the client requested it"); // ends a prepare that waits for capacity
+        request(xid, callback, XaBranch::rollback);
     }
 
     @Override
     public void forget(XaId xid, Consumer<XaResult> callback) {
-        complete(Request.FORGET, xid, callback);
-    }
-
-    private void complete(Request request, XaId xid, Consumer<XaResult> callback) {
-        registry.complete(request, xid, user, result -> {
-            if (!xid.isValid() || !(registry.remote() instanceof RemoteXaBranches remote)) {
-                reply(callback).accept(result);
-            } else if (result.code() == XaResult.Code.XAER_NOTA) {
-                remote.complete(request, xid, user, result, reply(callback));
-            } else {
-                if (request == Request.ROLLBACK) {
-                    // A client that has replayed the branch here has left the original on its previous shard.
-                    remote.complete(request, xid, user, result, _ -> {});
-                }
-                reply(callback).accept(result);
-            }
-        });
+        request(xid, callback, XaBranch::forget);
     }
 
     @Override
-    public void recover(Callback<List<XaId>> callback) {
-        Consumer<List<XaId>> found = reply(callback::onSuccess);
-        registry.recover(user, local -> {
-            if (registry.remote() instanceof RemoteXaBranches remote) {
-                remote.recover(
-                        user,
-                        others -> found.accept(Stream.concat(local.stream(), others.stream()).toList()),
-                        reply(reason -> callback.onFailure(new BrokerError.Unavailable(reason))));
-            } else {
-                found.accept(local);
-            }
+    public void recover(Consumer<List<XaId>> callback) {
+        registry.execute(() -> {
+            // A transaction manager discards its decision for a branch that is absent, so the absence must be durable.
+            List<XaId> branches = registry.inDoubt(user);
+            registry.home.whenDurable(() -> reply(callback).accept(branches));
         });
     }
 

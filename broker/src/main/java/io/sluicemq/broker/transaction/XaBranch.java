@@ -155,18 +155,13 @@ final class XaBranch {
     }
 
     void onSessionClosed(XaParticipant participant) {
-        if (failure != null) {
-            return;
-        }
-        boolean active = suspended > 0 || requireNonNull(participants.get(participant)) > 0;
-        // No client can return to a draining shard to prepare the branch.
-        if (active || state == null && !busy && registry.isDraining()) {
+        if (failure == null && (suspended > 0 || requireNonNull(participants.get(participant)) > 0)) {
             if (participants.size() == 1) {
                 // A client that reconnects may replay the whole branch under the same XID.
                 registry.remove(this);
                 waiting.add(this::remove);
             }
-            abort(Code.XA_RBROLLBACK, active ? "a session closed before it ended its work" : "its shard is draining");
+            abort(Code.XA_RBROLLBACK, "a session closed before it ended its work");
         }
     }
 

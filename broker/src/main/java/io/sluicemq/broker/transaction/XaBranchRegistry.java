@@ -8,13 +8,11 @@ import io.sluicemq.api.session.XaId;
 import io.sluicemq.api.session.XaResult;
 import io.sluicemq.api.session.XaResult.Code;
 import io.sluicemq.api.session.XaSession.StartMode;
-import io.sluicemq.api.shard.ShardNetwork;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.base.Quota;
 import io.sluicemq.base.SharedBudget;
 import io.sluicemq.base.SharedBudget.Share;
-import io.sluicemq.base.SnapshotRef;
 import io.sluicemq.broker.eventloop.BatchedLoopQuery;
 import io.sluicemq.broker.eventloop.LoopContext;
 import io.sluicemq.broker.eventloop.QueueProxy;
@@ -60,7 +58,6 @@ public final class XaBranchRegistry implements MemoryHolderTracker.Source {
     private final LoopContext[] contexts;
     private final LongSupplier numbers;
     private final Map<XaId, XaBranch> branches = new LinkedHashMap<>();
-    private final SnapshotRef<@Nullable RemoteXaBranches> remote = new SnapshotRef<>(null);
     private boolean deleted;
 
     /** @param numbers supplies branch numbers that the journal has never contained */
@@ -72,20 +69,6 @@ public final class XaBranchRegistry implements MemoryHolderTracker.Source {
         this.home = home;
         this.contexts = contexts;
         this.numbers = numbers;
-    }
-
-    /** Call before clients connect. Thread-safe, as is the next method. */
-    public void joinShards(ShardNetwork network) {
-        remote.publish(new RemoteXaBranches(network, host));
-    }
-
-    @Nullable
-    RemoteXaBranches remote() {
-        return remote.get();
-    }
-
-    boolean isDraining() {
-        return remote() instanceof RemoteXaBranches shards && shards.isSelfDraining();
     }
 
     /** Runs a task on the home loop. Thread-safe. */
@@ -190,29 +173,11 @@ public final class XaBranchRegistry implements MemoryHolderTracker.Source {
         return "the limit of " + memory.limit(user) + " bytes for the XA branches of user '" + user + "' is reached";
     }
 
-    /** Commits, rolls back or forgets a branch of this broker. Thread-safe, as is the next method. */
-    void complete(RemoteXaBranches.Request request, XaId xid, String user, Consumer<XaResult> reply) {
-        execute(() -> {
-            if (request == RemoteXaBranches.Request.ROLLBACK && find(xid, user) instanceof XaBranch branch) {
-                branch.abort(Code.XA_RBROLLBACK, "the client requested it"); // ends a prepare that waits for capacity
-            }
-            request(xid, user, reply, switch (request) {
-                case COMMIT -> XaBranch::commit;
-                case ROLLBACK -> XaBranch::rollback;
-                default -> XaBranch::forget;
-            });
-        });
-    }
-
-    void recover(String user, Consumer<List<XaId>> reply) {
-        execute(() -> {
-            List<XaId> inDoubt = branches.values().stream()
-                    .filter(branch -> branch.isInDoubt() && branch.user.equals(user))
-                    .map(branch -> branch.xid)
-                    .toList();
-            // A transaction manager discards its decision for a branch that is absent, so the absence must be durable.
-            home.whenDurable(() -> reply.accept(inDoubt));
-        });
+    List<XaId> inDoubt(String user) {
+        return branches.values().stream()
+                .filter(branch -> branch.isInDoubt() && branch.user.equals(user))
+                .map(branch -> branch.xid)
+                .toList();
     }
 
     // ---- queues

@@ -68,11 +68,7 @@ public final class AddressWriter {
         return table.address(name) instanceof Address<?> address ? address.declaredTypes() : Set.of();
     }
 
-    public boolean wouldChange(AddressSpec spec) {
-        return !typesAfter(spec, published.get()).equals(declaredTypes(spec.name(), published.get()));
-    }
-
-    void declare(QueueOwner session, AddressSpec spec, CrossLoopCallback<@Nullable Void> response) {
+    public void declare(QueueOwner session, AddressSpec spec, CrossLoopCallback<@Nullable Void> response) {
         String name = spec.name();
         Set<RoutingType> before = declaredTypes(name, published.get());
         Set<RoutingType> types = typesAfter(spec, published.get());
@@ -91,7 +87,7 @@ public final class AddressWriter {
         }
     }
 
-    void delete(String name, CrossLoopCallback<@Nullable Void> response) {
+    public void delete(String name, CrossLoopCallback<@Nullable Void> response) {
         if (published.get().address(name) instanceof Address<QueueProxy> address) {
             if (address.hasQueues()) {
                 response.failed(home.loop, new BrokerError.InUse(Kind.ADDRESS, name, host.name()));
@@ -103,7 +99,7 @@ public final class AddressWriter {
     }
 
     /** Removes the address's declaration, if it has one. */
-    public void remove(Address<QueueProxy> address) {
+    void remove(Address<QueueProxy> address) {
         if (!declaredTypes(address.name(), published.get()).isEmpty()) {
             host.topology().budget.release(bytesOf(address.name()));
             publish(address.name(), Set.of());
@@ -118,7 +114,6 @@ public final class AddressWriter {
         published.publish(before.withAddress(name, types));
         host.routesChanged();
         host.events.onAddressChanged(name, before);
-        host.topologyListeners().forEach(listener -> listener.onAddressDeclared(name, types));
     }
 
     private static long bytesOf(String name) {

@@ -9,17 +9,16 @@ import io.sluicemq.broker.eventloop.QueueProxy;
  * Declares resources on the broker's behalf, without a session.
  *
  * @param origin names the source of the declarations in log lines
- * @param principal the user whose queue limit applies
  */
-public record BrokerQueueOwner(VirtualHost host, String origin, UserPrincipal principal, boolean copiesDefinitions)
-        implements QueueOwner {
+public record BrokerQueueOwner(VirtualHost host, String origin) implements QueueOwner {
 
     public static final String USER = "(broker)";
 
     private static final UserPrincipal PRINCIPAL = UserPrincipal.named(USER, UserAccess.ALL);
 
-    BrokerQueueOwner(VirtualHost host, String origin) {
-        this(host, origin, PRINCIPAL, false);
+    @Override
+    public UserPrincipal principal() {
+        return PRINCIPAL;
     }
 
     @Override

@@ -25,10 +25,6 @@ final class ClientIdRegistry {
         return true;
     }
 
-    boolean isHeld(String clientId) {
-        return holders.containsKey(clientId);
-    }
-
     void release(String clientId) {
         int left = requireNonNull(holders.get(clientId)) - 1;
         if (left <= 0) {

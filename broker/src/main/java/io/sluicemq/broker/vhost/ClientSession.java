@@ -1,7 +1,5 @@
 package io.sluicemq.broker.vhost;
 
-import static java.util.Objects.requireNonNull;
-
 import io.sluicemq.api.session.ResumableSession.Subscription;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.SharedBudget.Share;
@@ -10,7 +8,6 @@ import io.sluicemq.broker.eventloop.LoopContext;
 import io.sluicemq.broker.journal.SessionRecord;
 import io.sluicemq.broker.settings.SessionQueues;
 import io.vavr.collection.HashMap;
-import java.util.ArrayList;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
@@ -30,13 +27,6 @@ public final class ClientSession {
 
     private static final String SUBSCRIPTION = "s";
 
-    // The names under which a shard journals the two fields. They are not among the values.
-    private static final String VERSION = "v";
-    private static final String ORIGIN = "o";
-
-    /** The {@link #origin} of a session whose latest connection was to this broker. */
-    static final long HERE = 0;
-
     /** Whether it outlives its connection. */
     public final boolean durable;
 
@@ -47,13 +37,6 @@ public final class ClientSession {
     ClientSessionRegistry.@Nullable Request holder;
     ClientSessionRegistry.@Nullable Request successor;
     Loop.@Nullable Timer timer;
-
-    /** See {@link ClientSessionReplicator}; 0 unless the broker is a shard. */
-    long version;
-    /** Identifies the shard that had the latest connection. */
-    long origin = HERE;
-    /** The requests of other shards that wait for the connection to close. */
-    final List<Runnable> afterClose = new ArrayList<>(0);
 
     private final SnapshotRef<HashMap<String, Long>> values = new SnapshotRef<>(HashMap.empty());
     private final Share memory;
@@ -93,32 +76,6 @@ public final class ClientSession {
     /** Returns whether ending the session would publish a will, or forget the ID of a received message. */
     boolean hasWillOrReceivedIds() {
         return state.will().bytes().length > 0 || receivedIds > 0;
-    }
-
-    void takeOver(Runnable then) {
-        afterClose.add(then);
-        requireNonNull(holder).takeOver().run();
-    }
-
-    void setVersion(LoopContext home, long newVersion, long newOrigin) {
-        version = newVersion;
-        origin = newOrigin;
-        versionRecords().forEach(record -> append(home, record));
-    }
-
-    List<SessionRecord> versionRecords() {
-        return version == 0
-                ? List.of()
-                : List.of(new SessionRecord.Value(id, VERSION, version, 0, 0),
-                        new SessionRecord.Value(id, ORIGIN, origin, 0, 0));
-    }
-
-    void restore(String name, long value) {
-        switch (name) {
-            case VERSION -> version = value;
-            case ORIGIN -> origin = value;
-            default -> set(name, value);
-        }
     }
 
     /** Changes a value without journaling it. */

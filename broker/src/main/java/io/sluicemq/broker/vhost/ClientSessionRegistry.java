@@ -8,7 +8,6 @@ import io.sluicemq.api.admin.Counter;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.session.ResumableSession;
 import io.sluicemq.api.session.ResumableSession.Will;
-import io.sluicemq.api.shard.ShardNetwork;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.base.SharedBudget.Share;
@@ -53,17 +52,11 @@ public final class ClientSessionRegistry {
 
     private final VirtualHost host;
     private final Map<String, ClientSession> sessions = new LinkedHashMap<>();
-    private final Set<String> sessionQueues = new HashSet<>();
     /** The number of sessions that subscribe to each shared queue. */
     private final Map<String, Integer> members = new HashMap<>();
 
     private @Nullable Consumer<Will> wills;
     private long nextEvictionMillis;
-    private boolean started;
-
-    /** Null unless the broker is a shard. */
-    @Nullable
-    ClientSessionReplicator replicator;
 
     ClientSessionRegistry(VirtualHost host) {
         this.host = host;
@@ -82,52 +75,17 @@ public final class ClientSessionRegistry {
         return host.shares().of(Budget.TOPOLOGY);
     }
 
-    /** Makes the sessions available on all shards, and starts them unless {@link #start} has. */
-    public void joinShards(ShardNetwork network) {
-        replicator = new ClientSessionReplicator(host, this, network);
-        if (!started) {
-            start();
-        }
-        replicator.start();
-    }
-
-    @Nullable
-    ClientSession find(String clientId) {
-        return sessions.get(clientId);
-    }
-
     public void open(Request request) {
-        if (replicator != null && !(find(request.clientId()) instanceof ClientSession found && found.holder != null)) {
-            replicator.claim(request);
-        } else {
-            openHere(request);
-        }
-    }
-
-    /** Returns whether {@link #openHere} would create a session. */
-    boolean needsNewSession(Request request) {
-        ClientSession found = find(request.clientId());
-        return found == null || (found.state.user().equals(request.owner().principal().id())
-                ? found.holder == null && (request.discard() || hasLostItsQueue(found))
-                : !isInUse(found));
-    }
-
-    BrokerError denial(Request request) {
-        String user = request.owner().principal().id();
-        String reason = "client ID '" + request.clientId() + "' belongs to another user";
-        host.home().metrics.accessDenied("access of user '" + user + "' by " + request.owner() + ": " + reason);
-        return new BrokerError.AccessRefused(
-                user, BrokerError.Kind.QUEUE, SessionQueues.ofClient(request.clientId()), host.name(), reason);
-    }
-
-    void openHere(Request request) {
         ClientSession found = sessions.get(request.clientId());
         String user = request.owner().principal().id();
         boolean own = found != null && found.state.user().equals(user);
         if (!host.home().supports(RecordVersion.V2)) {
             request.response().failed(loop(), new BrokerError.Unavailable(RecordVersion.V2.refusal("MQTT")));
         } else if (found != null && !own && isInUse(found)) {
-            request.response().failed(loop(), denial(request));
+            String reason = "client ID '" + request.clientId() + "' belongs to another user";
+            host.home().metrics.accessDenied("access of user '" + user + "' by " + request.owner() + ": " + reason);
+            request.response().failed(loop(), new BrokerError.AccessRefused(
+                    user, BrokerError.Kind.QUEUE, found.queue, host.name(), reason));
         } else if (found != null && found.holder != null) {
             if (found.successor != null) {
                 found.successor.response().failed(
@@ -135,9 +93,8 @@ public final class ClientSessionRegistry {
             }
             found.successor = request;
             found.holder.takeOver().run();
-        } else if (found != null && !needsNewSession(request)) {
+        } else if (found != null && own && !request.discard() && !hasLostItsQueue(found)) {
             found.holder = request;
-            found.origin = ClientSession.HERE;
             update(found, found.state.with(request.expiryMillis(), 0));
             host.home().whenDurable(() -> request.response().done(loop(), new Opened(found, true)));
         } else {
@@ -174,8 +131,7 @@ public final class ClientSessionRegistry {
             return;
         }
         List<ClientSession> empty = sessions.values().stream()
-                .filter(each -> each.holder == null && each.origin == ClientSession.HERE)
-                .filter(each -> !hasQueues(each) && !each.hasWillOrReceivedIds())
+                .filter(each -> each.holder == null && !hasQueues(each) && !each.hasWillOrReceivedIds())
                 .limit(MAX_EVICTIONS)
                 .toList();
         empty.forEach(this::end);
@@ -193,7 +149,6 @@ public final class ClientSessionRegistry {
         session.holder = request;
         session.append(host.home(), state);
         host.home().counters.increment(Counter.RESUMABLE_SESSIONS);
-        replicate(session);
         Runnable respond = () -> request.response().done(loop(), new Opened(session, false));
         deleteQueue(session.queue, session.durable || replaces ? () -> host.home().whenDurable(respond) : respond);
     }
@@ -201,53 +156,7 @@ public final class ClientSessionRegistry {
     private ClientSession add(State state, boolean durable) {
         ClientSession session = new ClientSession(state, durable, memory());
         sessions.put(state.clientId(), session);
-        sessionQueues.add(session.queue);
         return session;
-    }
-
-    private void replicate(ClientSession session) {
-        if (replicator != null && session.origin == ClientSession.HERE) {
-            replicator.onChanged(session);
-        }
-    }
-
-    /** Call after a connection has added, changed or removed the subscription with this value name. */
-    public void onSubscriptionChanged(ClientSession session, String name) {
-        if (replicator != null && session.durable && session.holder != null) {
-            replicator.onSubscriptionChanged(session, name);
-        }
-    }
-
-    /** Creates or updates the replica of a session that another shard has opened. */
-    ClientSession storeReplica(State state, long version, long origin) {
-        ClientSession session = find(state.clientId());
-        if (session == null) {
-            session = add(state, true);
-            memory().acquire(bytesOf(state));
-            host.home().counters.increment(Counter.RESUMABLE_SESSIONS);
-        }
-        session.origin = origin;
-        update(session, state);
-        session.setVersion(host.home(), version, origin);
-        return session;
-    }
-
-    /** Replaces the values of a session that has no connection here. */
-    void setValues(ClientSession session, Map<String, Long> values) {
-        List<String> before = sharedQueuesOf(session);
-        session.values().keySet().filter(name -> !values.containsKey(name))
-                .forEach(name -> session.remove(host.home(), name));
-        values.forEach((name, value) -> {
-            if (!session.values().get(name).contains(value)) {
-                session.put(host.home(), name, value, 0, 0);
-            }
-        });
-        sharedQueuesOf(session).forEach(this::join);
-        before.forEach(this::leave);
-    }
-
-    boolean uses(String queue) {
-        return members.containsKey(queue) || sessionQueues.contains(queue);
     }
 
     private static long bytesOf(State state) {
@@ -260,7 +169,6 @@ public final class ClientSessionRegistry {
         session.state = state;
         session.append(host.home(), state);
         schedule(session);
-        replicate(session);
     }
 
     private void schedule(ClientSession session) {
@@ -271,7 +179,7 @@ public final class ClientSessionRegistry {
         }
         boolean willFirst = state.will().bytes().length > 0 && state.willDelayMillis() < state.expiryMillis();
         long millis = willFirst ? state.willDelayMillis() : state.expiryMillis();
-        if (state.closedMillis() != 0 && millis != ResumableSession.NEVER && session.origin == ClientSession.HERE) {
+        if (state.closedMillis() != 0 && millis != ResumableSession.NEVER) {
             long remaining = Math.max(0, state.closedMillis() + millis - loop().currentTimeMillis());
             session.timer = loop().schedule(TimeUnit.MILLISECONDS.toNanos(remaining), () -> {
                 if (willFirst) {
@@ -301,9 +209,6 @@ public final class ClientSessionRegistry {
                     ? closed.withWill(will.delayMillis(), will.retained(), encode(will.message()))
                     : closed);
         }
-        List<Runnable> waiting = List.copyOf(session.afterClose);
-        session.afterClose.clear();
-        waiting.forEach(Runnable::run);
         if (session.successor instanceof Request next) {
             session.successor = null;
             open(next);
@@ -336,25 +241,16 @@ public final class ClientSessionRegistry {
 
     /** Ends a session, unless it has ended or a connection still has to close it. */
     void end(ClientSession session) {
-        if (session.holder == null && session.equals(find(session.state.clientId()))) {
-            remove(session);
-            deleteQueue(session.queue, () -> {});
-            if (replicator != null && session.durable) {
-                replicator.onEnded(session);
-            }
+        if (session.holder != null || !sessions.remove(session.state.clientId(), session)) {
+            return;
         }
-    }
-
-    /** Ends a session on this shard alone, and leaves its queue. */
-    void remove(ClientSession session) {
-        sessions.remove(session.state.clientId());
-        sessionQueues.remove(session.queue);
         if (session.timer != null) {
             session.timer.cancel();
         }
         publishWill(session.state);
         session.append(host.home(), new SessionRecord.Ended(session.id));
         sharedQueuesOf(session).forEach(this::leave);
+        deleteQueue(session.queue, () -> {});
         memory().release(bytesOf(session.state) + session.values().keySet().toJavaStream()
                 .mapToLong(ClientSession::bytesOf).sum());
         host.home().counters.decrement(Counter.RESUMABLE_SESSIONS);
@@ -376,13 +272,9 @@ public final class ClientSessionRegistry {
         }
     }
 
-    /** Runs {@code done} once the routing table has no such queue, or at once for a queue of all shards. */
+    /** Runs {@code done} once the routing table has no such queue. */
     private void deleteQueue(String name, Runnable done) {
-        QueueProxy proxy = host.table().queue(name);
-        if (proxy != null && proxy.isShared() && replicator != null && !host.isDeleted()) {
-            replicator.deleteIfUnused(name);
-            done.run();
-        } else if (proxy != null) {
+        if (host.table().queue(name) instanceof QueueProxy proxy) {
             proxy.run(loop(), () -> {
                 proxy.queue().remove();
                 host.respondAfterRemoval(
@@ -398,7 +290,6 @@ public final class ClientSessionRegistry {
         for (ClientSession session : sessions.values()) {
             if (session.durable) {
                 action.accept(session.state);
-                session.versionRecords().forEach(action);
                 session.values().forEach((name, value) -> action.accept(
                         new SessionRecord.Value(session.id, name, value, 0, 0)));
             }
@@ -410,7 +301,7 @@ public final class ClientSessionRegistry {
         for (RecoveredSession each : recovered) {
             ClientSession session = add(each.state(), true);
             memory().acquire(bytesOf(each.state()));
-            each.values().forEach(session::restore);
+            each.values().forEach(session::set);
             sharedQueuesOf(session).forEach(this::join);
         }
     }
@@ -418,19 +309,17 @@ public final class ClientSessionRegistry {
     /** Starts the expiry of the restored sessions, and deletes the queues whose sessions ended just before a crash. */
     public void start() {
         host.home().counters.add(Counter.RESUMABLE_SESSIONS, sessions.size());
-        started = true;
+        Set<String> used = new HashSet<>(members.keySet());
         for (ClientSession session : new ArrayList<>(sessions.values())) {
-            if (replicator == null) {
-                session.origin = ClientSession.HERE; // the broker may have been a shard
-            }
-            if (session.holder == null && session.state.closedMillis() == 0 && session.origin == ClientSession.HERE) {
+            used.add(session.queue);
+            if (session.holder == null && session.state.closedMillis() == 0) {
                 close(session, session.state.expiryMillis(), null);
             } else {
                 schedule(session);
             }
         }
         host.table().queues().stream().map(each -> each.spec().name())
-                .filter(name -> SessionQueues.isSubscription(name) && !uses(name))
+                .filter(name -> SessionQueues.isSubscription(name) && !used.contains(name))
                 .forEach(name -> deleteQueue(name, () -> {}));
     }
 }

@@ -109,7 +109,7 @@ public final class DeclarationPlan {
         if (!types.equals(AddressWriter.declaredTypes(spec.name(), planned))) {
             planned = planned.withAddress(spec.name(), types);
             changes.add(new PlannedChange(
-                    spec, (owner, done) -> host().topology().declareAddress(owner, spec, crossLoop(done))));
+                    spec, (owner, done) -> host().topology().addresses().declare(owner, spec, crossLoop(done))));
         }
         return null;
     }
@@ -252,10 +252,7 @@ public final class DeclarationPlan {
     }
 
     private void applyFrom(int first, CompletableFuture<List<Rejection>> done) {
-        if (first == changes.size() && host != null && host.sharedTopology() instanceof SharedTopology shared) {
-            host.home().loop.execute(() -> shared.whenReplicated(() -> done.complete(rejections)));
-            return;
-        } else if (first == changes.size() || done.isDone()) {
+        if (first == changes.size() || done.isDone()) {
             done.complete(rejections);
             return;
         }

@@ -9,14 +9,12 @@ import io.sluicemq.broker.admission.MulticastAccounts;
 import io.sluicemq.broker.capacity.CapacityAccount;
 import io.sluicemq.broker.deadletter.DeadLetterPublisher;
 import io.sluicemq.broker.eventloop.LoopContext;
-import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.journal.MalformedRecordException;
 import io.sluicemq.broker.journal.MessageRecord;
 import io.sluicemq.broker.journal.TopologyRecord;
 import io.sluicemq.broker.memory.Budget;
 import io.sluicemq.broker.queue.Queue;
 import io.sluicemq.broker.queue.QueueHost;
-import io.sluicemq.broker.queue.bridge.ShardChannels;
 import io.sluicemq.broker.queue.context.DeadLetterSink;
 import io.sluicemq.broker.queue.context.QueueJournal;
 import io.sluicemq.broker.queue.context.QueueServices;
@@ -26,7 +24,6 @@ import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
-import java.util.function.BiConsumer;
 import org.jspecify.annotations.Nullable;
 
 /** One virtual host on one loop: connects its queues there to the journal, dead-lettering and the topology. */
@@ -38,7 +35,6 @@ public final class LoopQueueHost implements QueueHost {
     private final QueueServices services;
     private final DeadLetterPublisher deadLetters;
     private final List<Runnable> awaitingJournal = new ArrayList<>(0);
-    private final ShardChannels shardChannels = new ShardChannels();
     private final Runnable capacityListener = this::onJournalCapacity;
 
     LoopQueueHost(VirtualHost host, LoopContext context) {
@@ -94,7 +90,7 @@ public final class LoopQueueHost implements QueueHost {
 
     @Override
     public @Nullable CapacityAccount multicastAccountOf(Message message, Queue queue) {
-        return !SessionQueues.isRetained(queue.name()) && !SessionQueues.isRetainedOutbox(queue.name())
+        return !SessionQueues.isRetained(queue.name())
                 && MulticastAccounts.of(host, message) instanceof MulticastAccounts accounts
                         ? accounts.accountOf(queue)
                         : null;
@@ -103,27 +99,6 @@ public final class LoopQueueHost implements QueueHost {
     @Override
     public void recount() {
         host.home().loop.execute(() -> host.recount().start(false, () -> {}));
-    }
-
-    @Override
-    public boolean deferRemoval(Queue queue, boolean expired) {
-        return ifShared(queue, (shared, proxy) -> shared.deleteWhenUnused(proxy, expired));
-    }
-
-    @Override
-    public void onFirstConsumer(Queue queue) {
-        ifShared(queue, SharedTopology::onFirstConsumer);
-    }
-
-    private boolean ifShared(Queue queue, BiConsumer<SharedTopology, QueueProxy> task) {
-        if (host.sharedTopology() instanceof SharedTopology shared
-                && host.table().queue(queue.name()) instanceof QueueProxy proxy
-                && proxy.queue() == queue && proxy.isShared()) {
-            // The queue is in the middle of an operation.
-            context.loop.atIterationEnd(() -> host.change(context.loop, _ -> task.accept(shared, proxy)));
-            return true;
-        }
-        return false;
     }
 
     @Override
@@ -153,11 +128,6 @@ public final class LoopQueueHost implements QueueHost {
     @Override
     public QueueServices services() {
         return services;
-    }
-
-    @Override
-    public ShardChannels shardChannels() {
-        return shardChannels;
     }
 
     @Override

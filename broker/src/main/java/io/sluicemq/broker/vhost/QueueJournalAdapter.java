@@ -16,7 +16,6 @@ import io.sluicemq.broker.journal.BridgeRecord;
 import io.sluicemq.broker.journal.BrokerJournal;
 import io.sluicemq.broker.journal.JournalBody;
 import io.sluicemq.broker.journal.MalformedRecordException;
-import io.sluicemq.broker.journal.StreamSequence;
 import io.sluicemq.broker.journal.XaRecord;
 import io.sluicemq.broker.queue.Queue;
 import io.sluicemq.broker.queue.context.QueueJournal;
@@ -126,12 +125,6 @@ final class QueueJournalAdapter implements QueueJournal {
                 ? shared.pageOut(message, queue.id(), retries, context.requireJournal())
                 : context.requireJournal().pageOut(message, queue.id(), retries);
         return position >= 0 ? position : position == BrokerJournal.TOO_LARGE ? TOO_LARGE : JOURNAL_FULL;
-    }
-
-    @Override
-    public long appendCopy(Message message, StreamSequence sequence) {
-        long position = context.requireJournal().append(message, new long[] {queue.id()}, sequence);
-        return position == BrokerJournal.NONE ? JOURNAL_FULL : position;
     }
 
     @Override

@@ -13,11 +13,6 @@ public interface QueueOwner extends ConnectionIdentity {
     /** The session's loop, which hosts its owned queues and on which the methods below are called. */
     LoopContext context();
 
-    /** Whether it declares what another shard has already, which is stored as given and beyond any limit. */
-    default boolean copiesDefinitions() {
-        return false;
-    }
-
     void addOwnedQueue(QueueProxy queue);
 
     void removeOwnedQueue(QueueProxy queue);

@@ -6,14 +6,12 @@ import io.sluicemq.base.SnapshotRef;
 import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.eventloop.RoutingResult;
 import java.nio.charset.StandardCharsets;
-import java.util.Arrays;
 import java.util.HashMap;
 import java.util.HexFormat;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.UUID;
-import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -28,10 +26,6 @@ public final class ReplyRoutes {
     private final String ownSuffix;
     private final Map<QueueProxy, List<BridgeInterest>> nodesByQueue = new LinkedHashMap<>();
     private final SnapshotRef<Map<String, RoutingResult>> routes = new SnapshotRef<>(Map.of());
-
-    /** The routes to the exclusive queues of other shards whose names their clients have chosen. */
-    private final SnapshotRef<io.vavr.collection.Map<String, RoutingResult>> named =
-            new SnapshotRef<>(io.vavr.collection.HashMap.empty());
 
     ReplyRoutes(VirtualHost host) {
         this.host = host;
@@ -62,21 +56,6 @@ public final class ReplyRoutes {
         return known.isEmpty() || name == null || name.length() <= SUFFIX_LENGTH
                 ? null
                 : known.get(name.substring(name.length() - SUFFIX_LENGTH));
-    }
-
-    /** Returns the route to another shard's exclusive queue, or null. */
-    public @Nullable RoutingResult findByName(String name) {
-        return named.get().getOrElse(name, null);
-    }
-
-    /** Adds a queue to the route of a name, or removes it. */
-    public void updateName(String name, QueueProxy queue, boolean added) {
-        QueueProxy[] targets = Stream.concat(
-                Arrays.stream(named.get().getOrElse(name, RoutingResult.EMPTY).targets()), Stream.of(queue))
-                .filter(each -> added || !each.equals(queue))
-                .toArray(QueueProxy[]::new);
-        named.publish(
-                targets.length == 0 ? named.get().remove(name) : named.get().put(name, RoutingResult.of(targets)));
     }
 
     /** Sets the nodes that a link's reply queue leads to. The shortest route wins, and among equals the newest. */

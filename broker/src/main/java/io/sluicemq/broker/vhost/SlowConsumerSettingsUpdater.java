@@ -2,7 +2,6 @@ package io.sluicemq.broker.vhost;
 
 import static java.util.Objects.requireNonNull;
 
-import io.sluicemq.api.bridge.BridgeQueueSpec;
 import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
@@ -100,9 +99,7 @@ final class SlowConsumerSettingsUpdater {
     }
 
     private void refresh(QueueProxy proxy) {
-        AppliedSettings next = topics == null || BridgeQueueSpec.isForShard(proxy.spec().name())
-                ? NONE
-                : resolve(proxy.queue(), topics);
+        AppliedSettings next = topics == null ? NONE : resolve(proxy.queue(), topics);
         if (next.equals(applied.getOrDefault(proxy, NONE))) {
             return;
         }

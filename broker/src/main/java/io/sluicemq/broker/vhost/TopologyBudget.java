@@ -47,10 +47,6 @@ final class TopologyBudget {
     }
 
     boolean tryAcquire(QueueOwner session, long bytes) {
-        if (session.copiesDefinitions()) {
-            restore(bytes);
-            return true;
-        }
         long reserve = memory.limit() / RESERVE_DIVISOR;
         if (memory.tryAcquire(bytes, reserve)) {
             reserveUsage.remove(session);

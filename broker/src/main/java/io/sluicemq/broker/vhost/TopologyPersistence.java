@@ -42,7 +42,6 @@ public final class TopologyPersistence {
         home.loop.assertCurrent();
         RoutingTable<QueueProxy> table = published.get();
         List<TopologyRecord> records = new ArrayList<>(writer.addresses().durableRecords());
-        records.addAll(host.deletionLog().durableRecords());
         RoutingTable<QueueProxy> defaults = RoutingTable.withDefaults();
         for (Exchange<QueueProxy> exchange : table.exchanges()) {
             if (exchange.spec().durable() && defaults.exchange(exchange.name()) == null) {
@@ -79,7 +78,6 @@ public final class TopologyPersistence {
             }
         }
         table = writer.addresses().restore(host.withPolicies(table), recovered);
-        host.deletionLog().restore(recovered);
         List<QueueProxy> restored = new ArrayList<>();
         for (RecoveredQueue each : recovered.queues()) {
             QueueProxy proxy = writer.recreate(each);

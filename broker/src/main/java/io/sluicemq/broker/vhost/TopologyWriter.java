@@ -5,11 +5,8 @@ import static java.util.Objects.requireNonNull;
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.BrokerError.Kind;
 import io.sluicemq.api.Callback;
-import io.sluicemq.api.Completion;
 import io.sluicemq.api.admin.Counter;
 import io.sluicemq.api.auth.UserPrincipal;
-import io.sluicemq.api.bridge.BridgeQueueSpec;
-import io.sluicemq.api.topology.AddressSpec;
 import io.sluicemq.api.topology.Ownership;
 import io.sluicemq.api.topology.RoutingType;
 import io.sluicemq.api.topology.TopologyOperations.BindingSpec;
@@ -17,7 +14,6 @@ import io.sluicemq.api.topology.TopologyOperations.ExchangeSpec;
 import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
 import io.sluicemq.api.topology.TopologyOperations.QueueStatus;
 import io.sluicemq.base.LoopOwned;
-import io.sluicemq.base.Quota;
 import io.sluicemq.base.SnapshotRef;
 import io.sluicemq.broker.capacity.CapacityAccount;
 import io.sluicemq.broker.eventloop.CrossLoopCallback;
@@ -50,7 +46,7 @@ import org.jspecify.annotations.Nullable;
  * publishes a new routing table before responding, so a client that has the response sees the change.
  */
 @LoopOwned
-public final class TopologyWriter implements TopologyChanges {
+public final class TopologyWriter {
 
     public static final String ALTERNATE = "alternate-exchange";
 
@@ -90,10 +86,6 @@ public final class TopologyWriter implements TopologyChanges {
             response.failed(home.loop, host.notFound());
             return false;
         }
-        if (session.isShard() && BridgeQueueSpec.isForShard(name) && name.contains(BridgeQueueSpec.GATE_INFIX)) {
-            budget.restore(bytes); // without the gate, nothing would limit a full queue of that shard
-            return true;
-        }
         if (budget.tryAcquire(session, bytes)) {
             return true;
         }
@@ -104,38 +96,8 @@ public final class TopologyWriter implements TopologyChanges {
         return false;
     }
 
-    @Override
-    public void declareAddress(QueueOwner session, AddressSpec spec, CrossLoopCallback<@Nullable Void> response) {
-        addresses.declare(session, spec, response);
-    }
-
-    @Override
-    public void deleteAddress(String name, CrossLoopCallback<@Nullable Void> response) {
-        addresses.delete(name, response);
-    }
-
     // ---- exchanges and bindings
 
-    /** Among shards, an auto-delete exchange may still have bindings elsewhere. */
-    private boolean autoDeletes() {
-        return host.shards() == null;
-    }
-
-    public boolean wouldChange(ExchangeSpec spec) {
-        return TopologyErrors.check(spec, host.name()) == null
-                && published.get().declareExchange(routingSpec(spec)) instanceof RoutingTableUpdateResult.Applied;
-    }
-
-    /** Returns whether adding or removing a binding would change the table, once both of its ends exist. */
-    public boolean wouldChange(BindingSpec spec, boolean add) {
-        QueueProxy queue = spec.toExchange() ? null : published.get().queue(spec.destination());
-        Binding binding = BindingFactory.of(queue == null ? spec : BindingFactory.inheritNoLocal(spec, queue.queue()));
-        return (add
-                ? published.get().bind(binding)
-                : published.get().unbind(binding)) instanceof RoutingTableUpdateResult.Applied;
-    }
-
-    @Override
     public void declareExchange(QueueOwner session, ExchangeSpec spec, CrossLoopCallback<@Nullable Void> response) {
         declareExchange(session, spec, Ownership.ORDINARY, response);
     }
@@ -154,7 +116,7 @@ public final class TopologyWriter implements TopologyChanges {
     public void deleteTemporaryTopic(QueueOwner session, String name, CrossLoopCallback<@Nullable Void> response) {
         if (published.get().exchange(name) instanceof Exchange<QueueProxy> found
                 && found.spec().ownership().connection() == session) {
-            publishRemoval(published.get().deleteExchange(name, false, autoDeletes()));
+            publishRemoval(published.get().deleteExchange(name, false));
         }
         response.done(home.loop, null);
     }
@@ -193,9 +155,6 @@ public final class TopologyWriter implements TopologyChanges {
         }
         apply(outcome, spec.durable() ? ExchangeDeclared.of(host.name(), spec) : null, false, Kind.EXCHANGE,
                 spec.name(), response);
-        if (outcome instanceof RoutingTableUpdateResult.Applied) {
-            host.topologyListeners().forEach(listener -> listener.onExchangeDeclared(spec.name()));
-        }
     }
 
     /** Converts a valid declaration. */
@@ -206,13 +165,11 @@ public final class TopologyWriter implements TopologyChanges {
                 Objects.toString(spec.arguments().get(ALTERNATE), null), RoutingArguments.of(spec.arguments()));
     }
 
-    @Override
     public void deleteExchange(String name, boolean ifUnused, CrossLoopCallback<@Nullable Void> response) {
         // publish() journals the deletion and everything it cascades to.
-        apply(published.get().deleteExchange(name, ifUnused, autoDeletes()), null, true, Kind.EXCHANGE, name, response);
+        apply(published.get().deleteExchange(name, ifUnused), null, true, Kind.EXCHANGE, name, response);
     }
 
-    @Override
     public void bind(QueueOwner session, BindingSpec spec, CrossLoopCallback<@Nullable Void> response) {
         BindingSpec effective = effectiveBinding(session, spec, response);
         if (effective == null) {
@@ -235,7 +192,7 @@ public final class TopologyWriter implements TopologyChanges {
                 publish(applied, record);
                 host.onBound(binding);
                 removeReplacedBy(binding);
-                respond(spec.destination(), record != null, response, null);
+                respond(record != null, response, null);
             }
             return;
         }
@@ -244,13 +201,6 @@ public final class TopologyWriter implements TopologyChanges {
             published.publish(published.get().withFilterOf(binding));
         }
         apply(outcome, record, false, kind, spec.destination(), response);
-    }
-
-    private <T extends @Nullable Object> void respond(
-            String queue, boolean durable, CrossLoopCallback<T> response, T result) {
-        Completion announced = Completion.of(home.loop, _ -> respond(durable, response, result));
-        host.topologyListeners().forEach(listener -> listener.beforeResponse(queue, announced));
-        announced.seal();
     }
 
     /** Applies the queue's {@code no-local}. Fails the response and returns null if the queue is locked. */
@@ -293,13 +243,11 @@ public final class TopologyWriter implements TopologyChanges {
                 && !binding.arguments().asMap().containsKey(TRANSIENT_BINDING);
     }
 
-    @Override
     public void unbind(QueueOwner session, BindingSpec spec, CrossLoopCallback<@Nullable Void> response) {
         if (effectiveBinding(session, spec, response) instanceof BindingSpec effective) {
             Kind kind = spec.toExchange() ? Kind.EXCHANGE : Kind.QUEUE;
             // publish() journals the removal.
-            apply(published.get().unbind(BindingFactory.of(effective), autoDeletes()), null, true, kind,
-                    spec.destination(), response);
+            apply(published.get().unbind(BindingFactory.of(effective)), null, true, kind, spec.destination(), response);
         }
     }
 
@@ -381,12 +329,7 @@ public final class TopologyWriter implements TopologyChanges {
     /** A binding created atomically with its queue. */
     public record InitialBinding(String exchange, String routingKey) {
 
-        /** A binding would make an anycast queue of another address a multicast queue too. */
-        public boolean appliesTo(QueueSpec queue) {
-            return queue.routingType() != RoutingType.ANYCAST || queue.address().equals(queue.name());
-        }
-
-        public BindingSpec binding(String queue) {
+        BindingSpec binding(String queue) {
             return new BindingSpec(exchange, queue, false, routingKey, Map.of());
         }
     }
@@ -399,11 +342,15 @@ public final class TopologyWriter implements TopologyChanges {
         declareQueue(session, spec, ofAddress ? Ownership.ADDRESS_QUEUE : Ownership.ORDINARY, options, bound, response);
     }
 
-    @Override
+    /**
+     * @param ownership applies only if the queue is new
+     * @param bound a binding to create in the same change, or null
+     */
     public void declareQueue(
             QueueOwner session, QueueSpec spec, Ownership ownership, QueueOptions options,
             @Nullable InitialBinding bound, CrossLoopCallback<QueueStatus> response) {
-        if (bound != null && !bound.appliesTo(spec)) {
+        if (bound != null && spec.routingType() == RoutingType.ANYCAST && !spec.address().equals(spec.name())) {
+            // A binding would make it a multicast queue too.
             declareQueue(session, spec, ownership, options, null, response);
             return;
         }
@@ -421,10 +368,7 @@ public final class TopologyWriter implements TopologyChanges {
         if (existing == null) {
             QueueSpec named = new QueueSpec(
                     name, spec.durable(), spec.exclusive(), spec.autoDelete(), spec.arguments());
-            if (session.copiesDefinitions()) {
-                create(session, named, ownership, options, bound, response);
-                return;
-            } else if (published.get().clashOf(named) instanceof String clash) {
+            if (published.get().clashOf(named) instanceof String clash) {
                 response.failed(home.loop, TopologyErrors.clash(Kind.QUEUE, name, host.name(), clash));
                 return;
             }
@@ -472,12 +416,7 @@ public final class TopologyWriter implements TopologyChanges {
     private void create(
             QueueOwner session, QueueSpec spec, Ownership ownership, QueueOptions options,
             @Nullable InitialBinding bound, CrossLoopCallback<QueueStatus> response) {
-        // If clients could use up the limit, topics, replies and flow control would stop between the shards.
-        boolean unlimited = session.copiesDefinitions() || ownership.is(Ownership.Kind.INTERNAL)
-                && (session.isShard() || BridgeQueueSpec.isForShard(spec.name()));
-        if (unlimited) {
-            host.usage().queues().acquire();
-        } else if (!host.usage().queues().tryAcquire()) {
+        if (!host.usage().queues().tryAcquire()) {
             long limit = host.usage().queues().limit();
             home.metrics.limitExceeded(
                     "queue '" + spec.name() + "' in vhost '" + host.name() + "' over the limit of " + limit
@@ -486,7 +425,7 @@ public final class TopologyWriter implements TopologyChanges {
             return;
         }
         UserPrincipal user = session.principal();
-        long userLimit = unlimited ? Quota.UNLIMITED : user.usage().queues().limit();
+        long userLimit = user.usage().queues().limit();
         if (!host.queuesByUser().tryAcquire(user.id(), userLimit)) {
             host.usage().queues().release(1);
             home.metrics.limitExceeded("queue '" + spec.name() + "' in vhost '" + host.name() + "' over the limit of "
@@ -541,7 +480,7 @@ public final class TopologyWriter implements TopologyChanges {
         if (host.ruleApplier().bindingOf(spec.name()) instanceof Binding binding) {
             bindUnlimited(binding);
         }
-        respond(spec.name(), record != null, response, new QueueStatus(spec.name(), 0, 0));
+        respond(record != null, response, new QueueStatus(spec.name(), 0, 0));
     }
 
     private void releaseQuotas(@Nullable String user) {
@@ -602,7 +541,10 @@ public final class TopologyWriter implements TopologyChanges {
             host.slowConsumerSettings().removed(listed);
             budget.release(TopologyBudget.bytesOf(queue.spec(), queue.options()));
             releaseQuotas(listed.declaredBy());
-            publishRemoval(published.get().removeQueue(queue.name(), autoDeletes()));
+            if (published.get()
+                    .removeQueue(queue.name()) instanceof RoutingTableUpdateResult.Applied<QueueProxy> applied) {
+                publish(applied, null);
+            }
             host.topologyListeners().forEach(listener -> listener.onQueueRemoved(listed));
             if (queue.owner() instanceof QueueOwner owner) {
                 home.loop.send(owner.context().loop, () -> owner.removeOwnedQueue(listed));

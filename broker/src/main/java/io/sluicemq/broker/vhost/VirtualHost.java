@@ -4,7 +4,6 @@ import static java.util.Objects.requireNonNull;
 
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.auth.ResourceQuotas;
-import io.sluicemq.api.bridge.BridgeQueueSpec;
 import io.sluicemq.api.message.MessageFilter;
 import io.sluicemq.api.shard.ShardNetwork;
 import io.sluicemq.api.topology.AddressOperations;
@@ -65,8 +64,6 @@ public final class VirtualHost implements RoutingView {
     private final TopologyWriter topology;
     private final ResourceQuotas usage = new ResourceQuotas();
     private final PerNameCounter queuesByUser;
-    private final SnapshotRef<@Nullable SharedTopology> sharedTopology = new SnapshotRef<>(null);
-    private final DeletionLog deletionLog = new DeletionLog(this);
     private final ClientIdRegistry clientIds = new ClientIdRegistry();
     private final StreamMarkRegistry streamMarks = new StreamMarkRegistry(this);
     private final ClientSessionRegistry clientSessions = new ClientSessionRegistry(this);
@@ -187,19 +184,6 @@ public final class VirtualHost implements RoutingView {
         return shards.get();
     }
 
-    /** Returns null if the broker is not a shard. */
-    public @Nullable SharedTopology sharedTopology() {
-        return sharedTopology.get();
-    }
-
-    public void share(SharedTopology shared) {
-        sharedTopology.publish(shared);
-    }
-
-    public DeletionLog deletionLog() {
-        return deletionLog;
-    }
-
     public void joinShards(ShardNetwork network) {
         shards.publish(network);
     }
@@ -230,27 +214,10 @@ public final class VirtualHost implements RoutingView {
     /** May fail with {@link BrokerError.IdentityInUse}. */
     public void acquireClientId(Loop here, String clientId, boolean exclusive,
             CrossLoopCallback<@Nullable Void> response) {
-        here.send(home.loop, () -> {
-            boolean acquired = clientIds.acquire(clientId, exclusive);
-            Consumer<Boolean> respond = inUse -> response.complete(home.loop,
-                    inUse ? new BrokerError.IdentityInUse(clientId, name) : null, null);
-            // The ID is held during the query, so two shards cannot both grant it.
-            if (acquired && exclusive && sharedTopology() instanceof SharedTopology shared) {
-                shared.isHeldElsewhere(clientId, inUse -> {
-                    if (inUse) {
-                        clientIds.release(clientId);
-                    }
-                    respond.accept(inUse);
-                });
-            } else {
-                respond.accept(!acquired);
-            }
-        });
-    }
-
-    /** Call on the home loop. */
-    public boolean isClientIdInUse(String clientId) {
-        return clientIds.isHeld(clientId);
+        here.send(home.loop, () -> response.complete(
+                home.loop,
+                clientIds.acquire(clientId, exclusive) ? null : new BrokerError.IdentityInUse(clientId, name),
+                null));
     }
 
     public void releaseClientId(Loop here, String clientId, CrossLoopCallback<@Nullable Void> response) {
@@ -280,9 +247,8 @@ public final class VirtualHost implements RoutingView {
         // Deferred messages may be waiting for the virtual host's capacity, so they must not use it.
         // No consumer would release the capacity that retained messages use.
         CapacityAccount parent = DeferralQueue.isName(queue.name()) || SessionQueues.isRetained(queue.name())
-                || SessionQueues.isRetainedOutbox(queue.name())
-                        ? null
-                        : account();
+                ? null
+                : account();
         return newAccount(CapacityAccount.Kind.QUEUE, queue.name(), parent, loop, settings.get().limitsOf(queue));
     }
 
@@ -309,16 +275,12 @@ public final class VirtualHost implements RoutingView {
     void onBound(Binding binding) {
         slowConsumerSettings.bound(binding, table.get());
         events.onBound(binding);
-        topologyListeners.forEach(listener -> listener.onBindingChanged(binding, table.get(), true));
     }
 
     /** Like {@link #onBound}, for removed bindings. */
     void onUnbound(List<Binding> bindings, RoutingTable<QueueProxy> before) {
         slowConsumerSettings.unbound(bindings, before, table.get());
-        for (Binding binding : bindings) {
-            events.onAddressChanged(binding.routingKey(), before);
-            topologyListeners.forEach(listener -> listener.onBindingChanged(binding, before, false));
-        }
+        bindings.forEach(binding -> events.onAddressChanged(binding.routingKey(), before));
     }
 
     MulticastRecount recount() {
@@ -525,9 +487,6 @@ public final class VirtualHost implements RoutingView {
         }
         for (QueueProxy proxy : table.get().queues()) {
             Queue queue = proxy.queue();
-            if (BridgeQueueSpec.isForShard(queue.name())) {
-                continue; // its limits come from the other shard
-            }
             AddressLimits limits = next.limitsOf(queue.spec());
             proxy.run(home.loop, () -> {
                 queue.reconfigure(next);
@@ -606,11 +565,6 @@ public final class VirtualHost implements RoutingView {
                 postponed.addLast(() -> task.accept(topology));
             }
         });
-    }
-
-    /** Like {@link #change}, for a client's change, which must reach all shards unless its resource is local. */
-    public void define(Loop here, Consumer<TopologyChanges> task) {
-        change(here, writer -> task.accept(sharedTopology() instanceof SharedTopology shared ? shared : writer));
     }
 
     /** Postpones this and all later changes until the journal has capacity. Call on the topology's loop. */

@@ -106,7 +106,7 @@ class XaTransactionTest {
     }
 
     private List<XaId> inDoubt() {
-        return client.<List<XaId>>asks(xa::recover).result();
+        return client.<List<XaId>>asks(reply -> xa.recover(reply::onSuccess)).result();
     }
 
     private void assertPrepared() {
@@ -354,7 +354,7 @@ class XaTransactionTest {
         prepare(SETUP);
         broker.pauseDisk();
         RecordingCallback<Code> commit = ask(done -> xa.commit(XID, false, done));
-        RecordingCallback<List<XaId>> scan = client.asks(xa::recover);
+        RecordingCallback<List<XaId>> scan = client.asks(reply -> xa.recover(reply::onSuccess));
         assertThat(scan.done).isFalse();
 
         broker.resumeDisk();

@@ -43,9 +43,6 @@ class TopologyRecordTest {
                 Arguments.of(
                         new TopologyRecord.ExchangeDeclared("h", "e", "topic", false, true, false, Map.of()),
                         "03" + "02" + "0168" + "0165" + "05746f706963" + "00"),
-                Arguments.of(
-                        new TopologyRecord.SharedProgress("h", 258, 3, true),
-                        "0b" + "0201000000000000" + "0300000000000000" + "01" + "0168"),
                 Arguments.of(new TopologyRecord.ExchangeDeleted("h", "e"), "04" + "0168" + "0165"),
                 Arguments.of(
                         new TopologyRecord.Bound("h", "s", "d", true, "k.#", Map.of()),

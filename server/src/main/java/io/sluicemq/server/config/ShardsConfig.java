@@ -9,7 +9,6 @@ import io.sluicemq.base.option.ConfigSectionList;
 import io.sluicemq.base.option.ConfigValues;
 import io.sluicemq.base.option.Option;
 import io.sluicemq.base.option.OptionType;
-import io.sluicemq.broker.settings.AddressConfigKeys;
 import io.sluicemq.server.config.format.ConfigException;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -87,8 +86,6 @@ public record ShardsConfig(ShardList list, String secret, BridgeTlsConfig tls) {
     /** Reads settings whose individual values are valid. Returns null if they have no such section. */
     public static @Nullable ShardsConfig read(ConfigValues settings) throws ConfigException {
         if (!settings.has(SHARDS)) {
-            List<ConfigProblem> homes = checkHomes(settings, List.of());
-            ConfigException.throwIfAny(homes);
             return null;
         }
         ConfigValues section = settings.section(SHARDS);
@@ -99,7 +96,6 @@ public record ShardsConfig(ShardList list, String secret, BridgeTlsConfig tls) {
         }
         List<ShardList.Shard> members = members(section, problems);
         List<String> names = members.stream().map(ShardList.Shard::name).toList();
-        problems.addAll(checkHomes(settings, names));
         for (Option<String> option : List.of(NAME, OWNER)) {
             section.find(option).filter(name -> !names.contains(name)).ifPresent(name -> reader.report(option,
                     "has the " + option.key() + " '" + name + "': expected the name of an entry of members " + names));
@@ -120,26 +116,6 @@ public record ShardsConfig(ShardList list, String secret, BridgeTlsConfig tls) {
         }
         return new ShardsConfig(
                 new ShardList(section.get(NAME), section.find(OWNER).orElse(names.getFirst()), members), secret, tls);
-    }
-
-    private static List<ConfigProblem> checkHomes(ConfigValues settings, List<String> shards) {
-        Option<String> home = AddressConfigKeys.HOME_SHARD;
-        List<ConfigProblem> problems = new ArrayList<>();
-        for (ConfigValues rule : settings.list(AddressConfigKeys.ADDRESS_SETTINGS)) {
-            if (checkHome(rule.find(home).orElse(null), shards) instanceof String error) {
-                problems.add(ConfigProblem.of(rule.location(home), "address-settings." + home.key(), error));
-            }
-        }
-        return problems;
-    }
-
-    /** Returns why a value of {@code home-shard} is invalid among these shards, or null. */
-    public static @Nullable String checkHome(@Nullable String home, List<String> shards) {
-        if (home == null || home.equals(AddressConfigKeys.NO_ADDRESS) || shards.contains(home)) {
-            return null;
-        }
-        return "home-shard is '" + home + "': expected "
-                + (shards.isEmpty() ? "a shards section that lists it" : "one of " + String.join(", ", shards));
     }
 
     private static List<ShardList.Shard> members(ConfigValues section, List<ConfigProblem> problems) {

@@ -56,7 +56,7 @@ final class SkippedSettingReasons {
             row("cluster-(user|password)", NOT_NEEDED, "shards log in to each other with shards.secret"),
             row("redistribution-delay", NOT_NEEDED, "shards always move messages to consumers with capacity"),
             row("(broadcast|discovery)-groups", UNSUPPORTED, "shards are not discovered; list them in shards.members"),
-            row("grouping-handler", UNSUPPORTED, "set the address setting home-shard for queues with message groups"),
+            row("grouping-handler", UNSUPPORTED, "one broker dispatches each queue, so message groups need no handler"),
             row("ha-policy|cluster-.*|shared-store|backup", UNSUPPORTED,
                     "use a SluiceMQ cluster for availability, and shards to share load"),
             row("auto-delete-.*|inactiveTime?outBeforeGC", UNSUPPORTED,

@@ -71,7 +71,7 @@ final class ForwardingRule implements Predicate<QueueEntry> {
     private boolean allowsPath(Message message) {
         List<String> path = message.path();
         if (links.supplyFor(spec) instanceof SupplyTracker supply) {
-            return !ShardPath.hasMoved(path) || supply.isDraining() || links.queue.isOutbox;
+            return !ShardPath.hasMoved(path) || supply.isDraining();
         }
         // A link's own queue has no other consumers; its filter discards what must not be forwarded.
         return path.isEmpty() || links.queue.options().filter() instanceof BridgeQueueFilter
@@ -97,7 +97,7 @@ final class ForwardingRule implements Predicate<QueueEntry> {
     List<String> nextPath(QueueEntry entry) {
         Message message = entry.message;
         if (links.supplyFor(spec) instanceof SupplyTracker supply) {
-            return ShardPath.next(entry, !supply.isDraining() && !links.queue.isOutbox);
+            return ShardPath.next(entry, !supply.isDraining());
         } else if (message.path().isEmpty() || !allowsPath(message)) {
             return newPath;
         }

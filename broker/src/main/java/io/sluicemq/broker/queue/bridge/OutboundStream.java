@@ -29,7 +29,7 @@ import org.slf4j.LoggerFactory;
 final class OutboundStream {
 
     /** Keeps a faulty peer's mark from making the numbers overflow. */
-    static final long MAX_MARK = Long.MAX_VALUE / 2;
+    private static final long MAX_MARK = Long.MAX_VALUE / 2;
 
     private static final Logger LOG = LoggerFactory.getLogger(OutboundStream.class);
 
@@ -87,7 +87,12 @@ final class OutboundStream {
     }
 
     private void toRecords(List<NumberedPosition> changes, Consumer<BridgeRecord.Transfers> out) {
-        new BridgeRecord.Transfers(queue.id(), links.lastNumber, link, peerNode, changes).split(out);
+        for (int from = 0; from < changes.size(); from += BridgeRecord.MAX_TRANSFERS) {
+            int to = Math.min(changes.size(), from + BridgeRecord.MAX_TRANSFERS);
+            out.accept(
+                    new BridgeRecord.Transfers(queue.id(), links.lastNumber, link, peerNode,
+                            changes.subList(from, to)));
+        }
     }
 
     void addInDoubt(long number, QueueEntry entry) {

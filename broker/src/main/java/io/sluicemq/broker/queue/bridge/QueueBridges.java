@@ -7,9 +7,7 @@ import io.sluicemq.api.bridge.InDoubtMessages;
 import io.sluicemq.api.message.ConnectionIdentity;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.journal.BridgeRecord;
-import io.sluicemq.broker.journal.StreamSequence;
 import io.sluicemq.broker.queue.checkpoint.RecoveredTransfers;
-import io.sluicemq.broker.queue.dispatch.AckHandler;
 import io.sluicemq.broker.queue.dispatch.Dispatcher;
 import io.sluicemq.broker.queue.entry.QueueConsumer;
 import io.sluicemq.broker.queue.entry.QueueEntry;
@@ -39,15 +37,8 @@ public final class QueueBridges {
     private final DemandTracker demand;
     private final Supplier<@Nullable SupplyTracker> supply;
 
-    private final AckHandler acks;
-    private final ShardChannels channels;
-    private @Nullable HomeQueue home;
-
     /** @param supply returns null unless the queue is a partition */
-    public QueueBridges(QueueState queue, Dispatcher dispatcher, Supplier<@Nullable SupplyTracker> supply,
-            AckHandler acks, ShardChannels channels) {
-        this.acks = acks;
-        this.channels = channels;
+    public QueueBridges(QueueState queue, Dispatcher dispatcher, Supplier<@Nullable SupplyTracker> supply) {
         this.supply = supply;
         this.queue = queue;
         this.dispatcher = dispatcher;
@@ -56,21 +47,6 @@ public final class QueueBridges {
 
     public DemandTracker demand() {
         return demand;
-    }
-
-    public HomeQueue home() {
-        if (home == null) {
-            home = new HomeQueue(this, acks, channels);
-        }
-        return home;
-    }
-
-    /** Called when the ready messages or the consumers' capacity may have changed. */
-    public void onDemandChanged() {
-        demand.onChanged();
-        if (home != null) {
-            home.onDemandChanged();
-        }
     }
 
     /** Creates a link's consumer and cancels its predecessor. The caller subscribes it to the queue. */
@@ -126,43 +102,22 @@ public final class QueueBridges {
                 }
             }
         }
-        for (LoanStream loans : home == null ? List.<LoanStream>of() : home.lenders()) {
-            if (loans.hasInDoubt()) {
-                out.accept(loans.describe());
-                if (release.test(loans.describe())) {
-                    loans.releaseInDoubt();
-                }
-            }
-        }
     }
 
     /** Called after the queue was deleted and its consumers were cancelled. */
     public void onRemoved() {
         List.copyOf(streams.values()).forEach(OutboundStream::releaseInDoubt);
         demand.onRemoved();
-        if (home != null) {
-            home.onRemoved();
-        }
     }
 
     /** Reports the numbered messages for a checkpoint. */
     public void snapshot(Consumer<BridgeRecord.Transfers> out) {
         streams.values().forEach(stream -> stream.snapshot(out));
-        if (home != null) {
-            home.snapshot(out);
-        }
     }
 
     /** Turns the recovered in-doubt messages into unacknowledged ones, without reading them. */
     public void restore(RecoveredTransfers transfers, QueuePager pager) {
         lastNumber = transfers.lastNumber();
-        transfers.copyMarks().forEach((link, mark) -> home().restoreMark(link, mark));
-        for (QueueEntry prepared = queue.unacked.oldest(); prepared != null; prepared = prepared.next) {
-            if (transfers.at(prepared.position) instanceof RecoveredTransfers.InDoubt transfer
-                    && StreamSequence.isCopyLink(transfer.link())) {
-                home().restore(transfer, prepared, true);
-            }
-        }
         QueueConsumer holder = new QueueLoopTarget(entry -> hold(transfers, entry), reason -> {})
                 .newConsumer(queue, "in-doubt", null, ConnectionIdentity.named("link"));
         holder.end();
@@ -175,10 +130,6 @@ public final class QueueBridges {
 
     private void hold(RecoveredTransfers transfers, QueueEntry entry) {
         RecoveredTransfers.InDoubt transfer = requireNonNull(transfers.at(entry.position));
-        if (HomeQueue.ownsLink(transfer.link())) {
-            home().restore(transfer, entry, false);
-        } else {
-            stream(transfer.link(), transfer.peerNode()).addInDoubt(transfer.number(), entry);
-        }
+        stream(transfer.link(), transfer.peerNode()).addInDoubt(transfer.number(), entry);
     }
 }

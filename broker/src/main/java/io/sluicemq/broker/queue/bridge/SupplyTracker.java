@@ -69,15 +69,6 @@ public final class SupplyTracker {
         evaluate();
     }
 
-    /** Makes the connections decide again which shard is offered the messages. */
-    public void onHomeChanged() {
-        if (announced) {
-            listener.onSupply(true);
-        }
-        onOpenChanged.run();
-        evaluate();
-    }
-
     /** Called when the messages or the consumers may have changed. With local consumers it rarely does any work. */
     public void onChanged() {
         if (!scheduled && (waitTimer == null || isUnattended())) {
@@ -90,7 +81,7 @@ public final class SupplyTracker {
     }
 
     private boolean isUnattended() {
-        return !queue.consumers.hasLocal() || queue.isOutbox;
+        return !queue.consumers.hasLocal();
     }
 
     private void evaluate() {

@@ -1,12 +1,10 @@
 package io.sluicemq.broker.queue.checkpoint;
 
 import io.sluicemq.broker.journal.BridgeRecord;
-import io.sluicemq.broker.journal.StreamSequence;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.Map;
 import java.util.Set;
-import java.util.TreeMap;
 import java.util.function.LongUnaryOperator;
 import org.jspecify.annotations.Nullable;
 
@@ -17,15 +15,10 @@ public final class RecoveredTransfers {
 
     private Map<Long, InDoubt> byPosition = new HashMap<>();
     private final Set<Long> released = new HashSet<>();
-    private final Map<String, Long> copyMarks = new TreeMap<>();
     private long lastNumber;
 
     void apply(BridgeRecord.Transfers record) {
-        if (StreamSequence.isCopyLink(record.link())) {
-            copyMarks.merge(record.link(), record.lastNumber(), Math::max);
-        } else {
-            lastNumber = Math.max(lastNumber, record.lastNumber());
-        }
+        lastNumber = Math.max(lastNumber, record.lastNumber());
         for (BridgeRecord.NumberedPosition change : record.changes()) {
             if (change.position() == BridgeRecord.NumberedPosition.RELEASED) {
                 released.add(change.number());
@@ -49,19 +42,13 @@ public final class RecoveredTransfers {
         Map<Long, InDoubt> replayed = byPosition;
         byPosition = new HashMap<>();
         replayed.forEach((position, transfer) -> put(finalPosition.applyAsLong(position), transfer));
-        byPosition.entrySet().removeIf(each -> each.getKey() < 0 || released.contains(each.getValue().number)
-                && !StreamSequence.isCopyLink(each.getValue().link)); // a copy has the number of another queue
+        byPosition.entrySet().removeIf(each -> each.getKey() < 0 || released.contains(each.getValue().number));
         released.clear();
     }
 
     /** Returns null unless the message at this position is in doubt. */
     public @Nullable InDoubt at(long position) {
         return byPosition.get(position);
-    }
-
-    /** Returns the highest number that the queue has stored of each stream of copies, by link. */
-    public Map<String, Long> copyMarks() {
-        return copyMarks;
     }
 
     public boolean isEmpty() {

@@ -47,8 +47,6 @@ public final class MessageGroups {
     /** The number of messages in a redelivery delay, by group; null if there are none. */
     private @Nullable Map<String, Integer> delayed;
 
-    private boolean ignored;
-
     public MessageGroups(QueueConsumers consumers, Share topologyMemory) {
         this.memory = topologyMemory;
         this.consumers = consumers;
@@ -61,12 +59,6 @@ public final class MessageGroups {
     private int bucket(String group) {
         int hash = group.hashCode() * 0x9E3779B9;
         return hash >>> 32 - Integer.numberOfTrailingZeros(owners.length);
-    }
-
-    /** An outbox ignores groups, because the owners that it records receive their messages from the home. */
-    public void setIgnored(boolean value) {
-        ignored = value;
-        consumers.resetCursors();
     }
 
     /** Returns whether any resident ready message belongs to a group. */
@@ -96,7 +88,7 @@ public final class MessageGroups {
 
     /** Returns whether the message matches the consumer and its group, if any, may go to that consumer. */
     public boolean accepts(QueueConsumer consumer, QueueEntry entry) {
-        boolean ignoresGroups = ignored || consumer.browses() || consumer.hasEnded(); // a get is an ended consumer
+        boolean ignoresGroups = consumer.browses() || consumer.hasEnded(); // a get is an ended consumer
         return consumer.matches(entry) && (entry.group() == null || ignoresGroups || allows(entry, consumer));
     }
 

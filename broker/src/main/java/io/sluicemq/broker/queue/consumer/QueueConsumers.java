@@ -103,14 +103,9 @@ public final class QueueConsumers {
         return false;
     }
 
-    /** Returns whether a consumer may take ready messages. */
+    /** Returns false for a standby consumer of a single-active-consumer queue. */
     public boolean isEligible(QueueConsumer consumer) {
-        return consumer.withheld == 0 && !isStandby(consumer);
-    }
-
-    /** Returns whether a consumer waits for the single active consumer to end. */
-    public boolean isStandby(QueueConsumer consumer) {
-        return active != null && consumer != active && consumer.isLocal();
+        return active == null || consumer == active || !consumer.isLocal();
     }
 
     private boolean mayBecomeActive(QueueConsumer consumer) {

@@ -3,7 +3,6 @@ package io.sluicemq.broker.queue.context;
 import io.sluicemq.api.Completion;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.broker.journal.BridgeRecord;
-import io.sluicemq.broker.journal.StreamSequence;
 import io.sluicemq.broker.journal.XaRecord;
 import io.sluicemq.broker.queue.index.PagedIndex;
 import java.io.IOException;
@@ -42,10 +41,7 @@ public interface QueueJournal {
     /** Like {@link #writeTransient}, but may use all of the journal's buffers, for a caller that does not retry. */
     long writeTransientNow(Message message);
 
-    /** Appends the copy of a message whose home is another shard; returns its position or {@link #JOURNAL_FULL}. */
-    long appendCopy(Message message, StreamSequence sequence);
-
-    /** Returns the size of the record that {@link #writeTransient} or {@link #appendCopy} wrote last. */
+    /** Returns the size of the record that {@link #writeTransient} wrote last. */
     int lastRecordBytes();
 
     /** Releases a transient record whose message was removed. */

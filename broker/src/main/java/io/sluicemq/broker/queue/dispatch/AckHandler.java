@@ -64,11 +64,7 @@ public final class AckHandler {
             removal = RemovalReason.CORRUPT;
         }
         boolean acquiredBefore = entry.acquiredBefore();
-        boolean returned = queue.copies != null && queue.copies.onSettled(entry, outcome);
-        if (returned && completion != null) {
-            completion.succeed(queue.loop());
-        }
-        boolean requeued = !returned && switch (outcome) {
+        boolean requeued = switch (outcome) {
             case ACCEPTED -> {
                 queue.rates.countAcknowledged();
                 queue.dequeue.remove(entry, RemovalReason.ACKNOWLEDGED, committed, completion);
@@ -136,34 +132,15 @@ public final class AckHandler {
         QueueEntry entry = pager.extract(level, sequence, placeholder);
         queue.pending.onRemoved(entry);
         entry.markDelayed();
-        hold(entry);
-        return entry;
-    }
-
-    /** Counts an entry as unacknowledged although no consumer has received it. */
-    public void hold(QueueEntry entry) {
         queue.unacked.add(entry);
         queue.counters().add(Counter.UNSETTLED_MESSAGES, 1);
-    }
-
-    /** Reverses {@link #hold}. */
-    public void unhold(QueueEntry entry) {
-        queue.unacked.remove(entry);
-        queue.counters().add(Counter.UNSETTLED_MESSAGES, -1);
-    }
-
-    /** Removes a held entry whose message another shard has. */
-    public void removeHeld(QueueEntry entry) {
-        unhold(entry);
-        queue.dequeue.remove(entry, RemovalReason.ACKNOWLEDGED, queue.isRemoved(), null);
+        return entry;
     }
 
     /** Removes or requeues an entry from {@link #holdRecovered}. The caller must dispatch afterwards. */
     public void settleRecovered(QueueEntry entry, boolean commit) {
-        unhold(entry);
-        if (queue.copies != null && queue.copies.onSettled(entry, commit ? Outcome.ACCEPTED : Outcome.REQUEUED)) {
-            return;
-        }
+        queue.unacked.remove(entry);
+        queue.counters().add(Counter.UNSETTLED_MESSAGES, -1);
         if (queue.isRemoved()) {
             queue.dequeue.remove(entry, RemovalReason.QUEUE_DELETED, true, null);
         } else if (commit) {

@@ -49,8 +49,7 @@ public final class ConsumerTimeoutMonitor {
 
     public void onDispatched(QueueEntry entry) {
         QueueConsumer consumer = entry.assignedConsumer();
-        if (timeoutMillis(consumer) <= 0 || consumer.isPresettled() || !consumer.isLocal() || consumer.isAdmin()
-                || consumer.isProxy) {
+        if (timeoutMillis(consumer) <= 0 || consumer.isPresettled() || !consumer.isLocal() || consumer.isAdmin()) {
             return;
         }
         if (tracked == null) {

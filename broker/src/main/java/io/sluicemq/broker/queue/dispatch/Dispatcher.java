@@ -227,7 +227,7 @@ public final class Dispatcher {
     private void requestCredit(QueueConsumer consumer) {
         boolean scans = consumer.filters() || queue.groups.anyReady();
         boolean headAvailable = queue.ready.first() != null || pager.readsHeadOnDemand();
-        if (consumer.withheld == 0 && (scans ? consumer.mayMatch : headAvailable && !awaitsSelector())) {
+        if (scans ? consumer.mayMatch : headAvailable && !awaitsSelector()) {
             consumer.requestCredit(queue.loop());
         }
     }
@@ -379,26 +379,6 @@ public final class Dispatcher {
         }
     }
 
-    /** Runs an action without dispatching in between, and then dispatches. */
-    public void dispatchAfter(Runnable action) {
-        if (dispatching) {
-            action.run();
-        } else {
-            whileDispatching(action);
-        }
-        onScanCompleted();
-    }
-
-    /** Delivers an entry that is neither ready nor unacknowledged to a consumer or a get. */
-    public void deliverUnlisted(QueueEntry entry, QueueConsumer consumer) {
-        if (consumer.hasEnded()) {
-            gets.deliver(entry, consumer, _ -> {});
-        } else {
-            assign(entry, consumer);
-            entry.deliver(queue.loop());
-        }
-    }
-
     void onScanCompleted() {
         if (!queue.isRemoved()) {
             dispatch();
@@ -420,7 +400,7 @@ public final class Dispatcher {
     }
 
     /** Delivers a copy to a browser. */
-    public void deliverCopy(QueueEntry entry, QueueConsumer consumer) {
+    void deliverCopy(QueueEntry entry, QueueConsumer consumer) {
         QueueEntry copy = entry.copy();
         copy.assignTo(consumer);
         consumer.onDelivered(copy.windowBytes());

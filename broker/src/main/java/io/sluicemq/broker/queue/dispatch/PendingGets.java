@@ -84,16 +84,11 @@ final class PendingGets {
     }
 
     private void complete(QueueEntry entry, Consumer<QueueEntry> removeFromReady) {
-        deliver(entry, gets.poll().receiver, taken -> {
-            removeFromReady.accept(taken);
-            taken.remaining = queue.ready.size();
-        });
-    }
-
-    void deliver(QueueEntry entry, QueueConsumer receiver, Consumer<QueueEntry> removeFromReady) {
+        QueueConsumer receiver = gets.poll().receiver;
         OutputHold hold = queue.memory.holdOutput(null, entry.message, !receiver.isPresettled());
         removeFromReady.accept(entry);
         dispatcher.assign(entry, receiver);
+        entry.remaining = queue.ready.size();
         entry.deliver(queue.loop());
         if (hold != OutputHold.NONE) {
             // By then the protocol has its own hold.

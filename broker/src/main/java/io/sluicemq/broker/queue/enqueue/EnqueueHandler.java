@@ -34,8 +34,6 @@ public final class EnqueueHandler {
     private final QueueOptions options;
     /** A session that has no connection does not collect transient messages (MQTT 5.0 §4.1). */
     private final boolean ofSession;
-    /** Whether the session may have a connection to another shard. */
-    public boolean remoteConsumer;
 
     public final ScheduledDeliveryHandler scheduled;
     public final OverflowPolicyHandler overflow;
@@ -82,7 +80,7 @@ public final class EnqueueHandler {
         }
         add(message, position, share);
         if (producer != null && queue.consumers.hasLocal() && queue.ready.size() > 0 && !queue.isPaused()
-                && !dispatcher.awaitsSelector() && !queue.isOutbox) {
+                && !dispatcher.awaitsSelector()) {
             queue.throttle.onEnqueued(producer, queue.ready.size(), queue.pending.bodyBytes());
         }
         return null;
@@ -158,7 +156,7 @@ public final class EnqueueHandler {
             return false;
         }
         if (queue.isRemoved() || (options.noLocal() && isExcludedByNoLocal(message.publisher()))
-                || (ofSession && !remoteConsumer && !message.durable() && queue.consumers.isEmpty())) {
+                || (ofSession && !message.durable() && queue.consumers.isEmpty())) {
             queue.dequeue.releaseRejected(message, position, share, true);
             return false;
         }

@@ -42,7 +42,6 @@ public final class OverflowPolicyHandler {
     /** The body bytes that each waiter needs under the length limit; null if there is no waiter. */
     private @Nullable Map<Runnable, Integer> capacityWaiters;
     private boolean wakeupScheduled;
-    private @Nullable BacklogLimit backlogLimit;
 
     private final QueuePager pager;
 
@@ -57,13 +56,6 @@ public final class OverflowPolicyHandler {
         this.slowConsumers = slowConsumers;
     }
 
-    public BacklogLimit limitBacklog(long maxBytes, String reason) {
-        if (backlogLimit == null) {
-            backlogLimit = new BacklogLimit(queue, maxBytes, reason);
-        }
-        return backlogLimit;
-    }
-
     /** Counts an unreserved message in the account. If the ring cannot fit it, records a drop and returns false. */
     boolean tryCount(int sizeBytes, boolean reserved) {
         int bytes = reserved ? 0 : sizeBytes;
@@ -73,9 +65,6 @@ public final class OverflowPolicyHandler {
                         && dropOldestFor(bytes, messages)) {
             if (!reserved) {
                 queue.account().addUnreserved(bytes, messages);
-            }
-            if (backlogLimit != null) {
-                backlogLimit.onAdded();
             }
             return true;
         }

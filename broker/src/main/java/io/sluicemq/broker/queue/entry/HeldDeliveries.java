@@ -12,7 +12,7 @@ import java.util.function.Consumer;
  * <p>Owned by the queue's loop. The consumer's window bounds the held bytes.
  */
 @LoopOwned
-public final class HeldDeliveries {
+final class HeldDeliveries {
     /** One iteration's journaled deliveries, and the tasks that must follow them. */
     private static final class Batch {
         final ArrayDeque<Runnable> tasks = new ArrayDeque<>();
@@ -26,13 +26,13 @@ public final class HeldDeliveries {
     private boolean collecting;
     private boolean releasing;
 
-    public HeldDeliveries(Loop loop, Consumer<Runnable> whenDurable) {
+    HeldDeliveries(Loop loop, Consumer<Runnable> whenDurable) {
         this.loop = loop;
         this.whenDurable = whenDurable;
     }
 
     /** Runs the task after the earlier ones, once this iteration's journal records are committed. */
-    public void afterCommit(Runnable task) {
+    void afterCommit(Runnable task) {
         if (!collecting) {
             collecting = true;
             Batch batch = new Batch();
@@ -46,7 +46,7 @@ public final class HeldDeliveries {
         afterEarlier(task);
     }
 
-    public void afterEarlier(Runnable task) {
+    void afterEarlier(Runnable task) {
         if (batches.isEmpty()) {
             task.run();
         } else {

@@ -101,12 +101,6 @@ public final class QueueConsumer {
     /** Whether its constraint or link rule has excluded a message. Until then it takes the head of the queue. */
     public boolean scans;
 
-    /** Whether it stands for a consumer on another shard. */
-    public boolean isProxy;
-
-    /** The number of reasons, all of which involve other shards, for which it must not take ready messages. */
-    public int withheld;
-
     /** @param client the identity of its connection */
     public QueueConsumer(ConsumerSpec spec, ConsumerTarget sink, Loop clientLoop, ConnectionIdentity client) {
         this.spec = spec;
@@ -441,11 +435,6 @@ public final class QueueConsumer {
         return linkRule == null && !browses();
     }
 
-    /** Whether it stands for a client of this broker, and not for a link or a consumer on another shard. */
-    public boolean isClient() {
-        return linkRule == null && !isProxy;
-    }
-
     /** Returns how many messages it could take now. The window limits a consumer that has unlimited credit. */
     public long freeCredit(int bytesEach) {
         if (!hasDemand() || !isWindowOpen()) {
@@ -454,14 +443,11 @@ public final class QueueConsumer {
         if (spec.sharedCredit()) {
             return creditRequested ? 0 : 1; // only the client's loop knows the shared pool
         }
-        long free = demand(bytesEach);
+        long free = Math.min(credit, limit - delivered);
+        if (prefetchWindow != null) {
+            free = Math.min(free, prefetchable(prefetchWindow, bytesEach));
+        }
         return free < UNLIMITED ? free : Math.ceilDiv(windowBytes, bytesEach);
-    }
-
-    /** Returns how many messages it could take, ignoring the window. Shared credit counts as one message. */
-    public long demand(int bytesEach) {
-        long free = hasDemand() ? Math.min(spec.sharedCredit() ? 1 : credit, limit - delivered) : 0;
-        return prefetchWindow == null ? free : Math.min(free, prefetchable(prefetchWindow, bytesEach));
     }
 
     /** Excludes a delivery that will not be passed to the client from the limit. */

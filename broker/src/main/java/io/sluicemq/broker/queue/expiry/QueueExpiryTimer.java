@@ -27,9 +27,6 @@ public final class QueueExpiryTimer {
 
     private boolean deletedAsUnused;
 
-    /** Whether the period has ended, and the queue waits for its other partitions. */
-    private boolean elapsed;
-
     public QueueExpiryTimer(QueueState queue) {
         this.queue = queue;
     }
@@ -69,28 +66,18 @@ public final class QueueExpiryTimer {
         if (queue.hasPrepared()) {
             return; // the completion of the branch restarts the timer
         }
-        elapsed = true;
-        if (hasElapsed() && !queue.deferRemoval(true)) {
-            removeQueue();
-        }
-    }
-
-    /** Returns whether the queue may be deleted. Starts a new period if it has been used since the last one began. */
-    public boolean hasElapsed() {
-        boolean expires = queue.options().expiresMillis() != QueueOptions.NONE && !DeferralQueue.isName(queue.name());
-        if (elapsed && !expires && (!isEmpty() || enqueuedWhenEmpty != queue.rates.enqueued() || queue.isPaused())) {
+        boolean expires = queue.options().expiresMillis() != QueueOptions.NONE;
+        if (expires && !DeferralQueue.isName(queue.name())) {
+            queue.remove();
+        } else if (isEmpty() && enqueuedWhenEmpty == queue.rates.enqueued() && !queue.isPaused()) {
+            deletedAsUnused = !expires;
+            queue.remove();
+        } else {
             restart();
         }
-        return elapsed && !queue.hasPrepared();
-    }
-
-    public void removeQueue() {
-        deletedAsUnused = queue.options().expiresMillis() == QueueOptions.NONE;
-        queue.remove();
     }
 
     public void stop() {
-        elapsed = false;
         if (timer != null) {
             timer.cancel();
             timer = null;

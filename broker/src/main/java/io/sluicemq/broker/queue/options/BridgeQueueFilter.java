@@ -4,7 +4,6 @@ import io.sluicemq.api.message.Message;
 import io.sluicemq.api.message.MessageFilter;
 import io.sluicemq.base.SnapshotRef;
 import java.util.List;
-import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /** The filter of a link's queue. It follows the link's configuration and peer, which can change during its lifetime. */
@@ -24,11 +23,6 @@ public final class BridgeQueueFilter implements MessageFilter {
 
         /** Whether each queue of the link needs its own copy of a message. */
         boolean needsOwnCopy();
-
-        /** Returns a key for each queue behind the link that a message may reach; empty if they count as one. */
-        default Set<String> orderKeys(Message message) {
-            return Set.of();
-        }
     }
 
     private final String link;
@@ -53,11 +47,6 @@ public final class BridgeQueueFilter implements MessageFilter {
     /** See {@link Rule#topicsOf}. */
     public @Nullable List<String> topicsOf(Message message) {
         return rule.get() instanceof Rule known ? known.topicsOf(message) : List.of();
-    }
-
-    /** See {@link Rule#orderKeys}. */
-    public Set<String> orderKeys(Message message) {
-        return rule.get() instanceof Rule known ? known.orderKeys(message) : Set.of();
     }
 
     /** See {@link Rule#excludes}. */

@@ -1,6 +1,5 @@
 package io.sluicemq.broker.queue.pending;
 
-import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.admin.BrokerEvent;
 import io.sluicemq.api.message.ConnectionIdentity;
 import io.sluicemq.api.message.DeadLetterEvent;
@@ -20,7 +19,6 @@ import io.sluicemq.broker.queue.context.QueueDefinition;
 import io.sluicemq.broker.queue.context.QueueJournal;
 import io.sluicemq.broker.queue.context.QueueMemoryAccounting;
 import io.sluicemq.broker.queue.context.QueueServices;
-import io.sluicemq.broker.queue.entry.CopyListener;
 import io.sluicemq.broker.queue.entry.QueueConsumer;
 import io.sluicemq.broker.queue.entry.QueueEntry;
 import io.sluicemq.broker.queue.entry.QueueEntryOwner;
@@ -60,14 +58,8 @@ public abstract class QueueState implements QueueEntryOwner, TopicRing.Member {
     public final PendingMessages pending;
     public final DequeueHandler dequeue;
 
-    /** Whether the ready messages wait for a home on another shard, from which the consumers also receive. */
-    public boolean isOutbox;
-
     /** Whether a cancelled drain may have left scheduled messages among the ready ones. */
     public boolean mayHaveEarly;
-
-    /** Null until the queue exchanges messages with the consumers or the home of another shard. */
-    public @Nullable CopyListener copies;
 
     /** The declared options completed from the policies and address settings. */
     protected final SnapshotRef<QueueOptions> options;
@@ -167,17 +159,11 @@ public abstract class QueueState implements QueueEntryOwner, TopicRing.Member {
     /** Returns whether a get or the selector of the queue needs the first message. */
     public abstract boolean needsHead();
 
-    /** Adds a consumer; returns the error, or null on success. */
-    public abstract @Nullable BrokerError subscribe(QueueConsumer consumer);
-
     /** Removes a consumer; its deliveries stay unsettled. */
     public abstract void cancel(QueueConsumer consumer);
 
     /** Deletes the queue, dropping its messages and cancelling its consumers, once its dead letters are safe. */
     public abstract void remove();
-
-    /** Leaves the deletion of an unused queue to the shards, if they share it, and returns whether it did. */
-    public abstract boolean deferRemoval(boolean expired);
 
     /** Called when the ready messages or the consumers' capacity may have changed. */
     public abstract void onDemandChanged();

@@ -434,11 +434,7 @@ public final class SlowConsumerDetector {
         };
         offline.report(activeSettings(), action);
         switch (action) {
-            case DELETE -> {
-                if (!queue.deferRemoval(false)) {
-                    queue.remove();
-                }
-            }
+            case DELETE -> queue.remove();
             case BLOCK -> limits.block(Math.max(1, queue.account().usedMessages()), offline.blockedReason());
             case DISCONNECT, DISCONNECT_AND_KEEP, KEEP, KEEP_FOR_OWNER, NONE -> {}
         }

@@ -55,9 +55,6 @@ public record BrokerHttpRoutes(BrokerAdmin broker, BrokerSnapshotCache snapshots
         Map<Counter, Long> counters = new HashMap<>(overview.counters());
         if (call.part() != null) {
             counters.merge(Counter.QUEUES, -countedElsewhere(call, call.visibleVirtualHosts()), Long::sum);
-            // The counter includes the messages that a home has lent, which another shard counts too.
-            counters.put(Counter.UNSETTLED_MESSAGES, snapshots.totals(call, call.visibleVirtualHosts())
-                    .restrict(overview).counters().getOrDefault(Counter.UNSETTLED_MESSAGES, 0L));
         }
         ObjectNode json = NodeHttpRoutes.versions(server)
                 .put("rates_mode", "basic")

@@ -13,7 +13,6 @@ import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
 import java.util.stream.Stream;
-import org.jspecify.annotations.Nullable;
 
 /** Finds what, on this shard, keeps a draining shard from being removed. Reads no cache. */
 record DrainProgress(BrokerAdmin broker, ServerAdmin server, ApiRequest call, ShardList list) {
@@ -33,9 +32,6 @@ record DrainProgress(BrokerAdmin broker, ServerAdmin server, ApiRequest call, Sh
             addMessages(links, found);
             addBranches(found);
         }
-        if (list.isOwner() && homeObjection(server, draining) instanceof String objection) {
-            found.add(objection);
-        }
         for (BridgeStatus peer : links) {
             long open = peer.links().stream().mapToLong(each -> each.inDoubt() + (self ? 0 : each.unsettled())).sum();
             if (open > 0 && (self || peer.mode() == BridgePolicy.Mode.SHARD && peer.name().equals(draining))) {
@@ -44,13 +40,6 @@ record DrainProgress(BrokerAdmin broker, ServerAdmin server, ApiRequest call, Sh
             }
         }
         return found;
-    }
-
-    /** Returns null unless the address settings make a shard the home of queues. */
-    static @Nullable String homeObjection(ServerAdmin server, String shard) {
-        return server.isHomeShard(shard)
-                ? "shard " + shard + " is the home of queues; first set their home-shard to another shard"
-                : null;
     }
 
     private void addConnections(List<BridgeStatus> links, List<String> found) {

@@ -116,9 +116,6 @@ public record ShardHttpRoutes(BrokerAdmin broker, BrokerSnapshotCache snapshots,
             if (network.unavailable(shard.name()) instanceof String reason) {
                 throw ApiException.conflict("shard " + shard.name() + " is unavailable: " + reason);
             }
-            if (DrainProgress.homeObjection(server, shard.name()) instanceof String objection) {
-                throw ApiException.conflict(objection);
-            }
         }
         return change(call, "started to drain", (all, name) -> all.setDraining(name, true));
     }

@@ -3,7 +3,6 @@ package io.sluicemq.management.http.snapshot;
 import io.sluicemq.api.admin.BrokerAdmin;
 import io.sluicemq.api.admin.QueueDescriptor;
 import io.sluicemq.api.admin.QueueView;
-import io.sluicemq.api.bridge.BridgeQueueSpec;
 import io.sluicemq.api.topology.AddressOperations;
 import io.sluicemq.api.topology.RoutingType;
 import io.sluicemq.api.topology.SubscriptionInfo;
@@ -26,9 +25,6 @@ public record Subscription(QueueView queue, List<String> topics, @Nullable Strin
 
     /** Returns nothing if the queue is not a subscription. */
     public static List<String> topicsOf(BrokerAdmin broker, QueueDescriptor queue) {
-        if (BridgeQueueSpec.isForShard(queue.name())) {
-            return List.of(); // the subscriptions for which it stands are listed by their own shard
-        }
         return Stream.concat(
                 Stream.of(queue.spec().address()).filter(_ -> queue.spec().routingType() == RoutingType.MULTICAST),
                 bindings(broker, queue).map(BindingSpec::routingKey))

@@ -65,7 +65,7 @@ final class DtxCommands implements TransactionalPublisher {
             case DTX_FORGET -> xa().forget(xid(command), completion(id));
             case DTX_SET_TIMEOUT -> xa().setTimeout(xid(command), command.number("timeout") * 1000, completion(id));
             case DTX_GET_TIMEOUT -> xa().getTimeout(xid(command), request(id, millis -> onTimeout(id, millis)));
-            case DTX_RECOVER -> xa().recover(session.request(id, xids -> onRecovered(id, xids)));
+            case DTX_RECOVER -> xa().recover(request(id, xids -> onRecovered(id, xids)));
             default -> session.fail(id, ExecutionError.COMMAND_INVALID, "unexpected " + command.type());
         }
     }
@@ -155,7 +155,6 @@ final class DtxCommands implements TransactionalPublisher {
             case XAER_NOTA -> session.fail(id, ExecutionError.NOT_FOUND, result.description());
             case XAER_INVAL -> session.fail(id, ExecutionError.COMMAND_INVALID, result.description());
             case XAER_PROTO -> session.fail(id, ExecutionError.ILLEGAL_STATE, result.description());
-            case XAER_RMFAIL -> session.fail(id, ExecutionError.INTERNAL_ERROR, result.description());
             case XAER_DUPID -> session.fail(id, ExecutionError.NOT_ALLOWED, result.description());
         }
     }

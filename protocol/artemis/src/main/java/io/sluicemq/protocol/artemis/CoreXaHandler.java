@@ -106,7 +106,8 @@ final class CoreXaHandler {
     }
 
     private void recover() {
-        branches().recover(session.request(CoreSession.UNCORRELATED, xids -> {
+        session.commands.beginRequest();
+        branches().recover(xids -> {
             PacketWriter out = session.packet(PacketType.XA_RECOVER_RESPONSE).int32(xids.size());
             for (XaId xid : xids) {
                 out.int32(xid.format()).int32(xid.branchQualifier().length).bytes(xid.branchQualifier());
@@ -114,7 +115,8 @@ final class CoreXaHandler {
             }
             out.end();
             session.connection.onLargeResponse();
-        }));
+            session.commands.endRequest();
+        });
     }
 
     void close() {

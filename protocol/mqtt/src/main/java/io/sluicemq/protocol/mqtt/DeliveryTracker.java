@@ -12,7 +12,6 @@ import io.sluicemq.api.message.Message;
 import io.sluicemq.api.message.PortableMessage.Body;
 import io.sluicemq.api.session.ResumableSession;
 import io.sluicemq.base.LogEvent;
-import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.protocol.common.connection.FramedBody;
 import io.sluicemq.protocol.common.connection.OutgoingBody;
@@ -23,7 +22,6 @@ import java.util.Comparator;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -37,7 +35,6 @@ final class DeliveryTracker {
 
     private static final int MAX_HELD_BYTES = 64 << 10;
     private static final int MAX_PACKET_ID = 0xFFFF;
-    private static final long REMOTE_MESSAGE_NANOS = TimeUnit.SECONDS.toNanos(10);
     private static final byte[] NO_BYTES = {};
 
     /**
@@ -102,8 +99,6 @@ final class DeliveryTracker {
 
     private boolean notifying;
     private boolean stopped;
-    /** Not null while an awaited message may still arrive from another shard. */
-    private Loop.@Nullable Timer remoteMessageTimer;
 
     /** @param onQuotaAvailable runs in a later task, after deliveries have completed or have been sent */
     DeliveryTracker(MqttConnection connection, ResumableSession state, int quota, Runnable onQuotaAvailable) {
@@ -137,21 +132,6 @@ final class DeliveryTracker {
                 awaited.add(entry);
             }
         }
-        if (state.isOnShard() && state.isResumed()) {
-            expectRemoteMessages(stored.isEmpty());
-        }
-    }
-
-    private void expectRemoteMessages(boolean noneStored) {
-        if (noneStored) {
-            // The client may hold identifiers of a shard that failed, and would discard a message that reused one.
-            lastPacketId = (int) (connection.loop().currentTimeMillis() % MAX_PACKET_ID);
-        } else {
-            remoteMessageTimer = connection.loop().schedule(REMOTE_MESSAGE_NANOS, () -> {
-                remoteMessageTimer = null;
-                notifyLater();
-            });
-        }
     }
 
     int inFlight() {
@@ -164,7 +144,7 @@ final class DeliveryTracker {
     }
 
     boolean awaitsMessages() {
-        return !awaited.isEmpty() && remoteMessageTimer == null;
+        return !awaited.isEmpty();
     }
 
     boolean awaits(byte[] header) {
@@ -179,7 +159,7 @@ final class DeliveryTracker {
 
     /** The messages that have not come back have expired or were removed. A client may hold one until its PUBREL. */
     void abandonAwaited() {
-        while (awaitsMessages() && !stopped) {
+        while (!awaited.isEmpty() && !stopped) {
             InFlight entry = awaited.removeFirst();
             if (entry.qos == 2) {
                 count(entry, () -> {});
@@ -395,9 +375,6 @@ final class DeliveryTracker {
 
     void stop() {
         stopped = true;
-        if (remoteMessageTimer != null) {
-            remoteMessageTimer.cancel();
-        }
     }
 
     /** Returns the messages to their queues. A lost connection does not count as a failed delivery. */

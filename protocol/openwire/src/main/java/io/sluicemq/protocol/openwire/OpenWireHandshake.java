@@ -84,10 +84,6 @@ final class OpenWireHandshake {
         return claim != null;
     }
 
-    boolean mayHaveChangedShard() {
-        return reconnected && !shards.isEmpty();
-    }
-
     /**
      * Returns whether the client is the Java client 5.19 or later. That reports every rollback, and in a transaction
      * acknowledges a range only if it consumes in order.
@@ -180,7 +176,7 @@ final class OpenWireHandshake {
                 FailoverRegistry.Key key = claim;
                 connection.pauses().add(WaitReason.HANDSHAKE);
                 reconnected = connect.reconnected();
-                registry.claim(key, connection, () -> spread(request, key));
+                registry.claim(key, connection, () -> spread(request));
             } else {
                 open(request);
             }
@@ -191,15 +187,13 @@ final class OpenWireHandshake {
     }
 
     /** Only a new connection is asked to move, because a client that moves repeats its unconfirmed sends. */
-    private void spread(CommandEnvelope request, FailoverRegistry.Key key) {
+    private void spread(CommandEnvelope request) {
         if (!shards.isEmpty() && !connection.isClosing()) {
             unsubscribe = shards.subscribe(() -> connection.loop().execute(this::announceChange));
         }
         boolean first = !reconnected && !resumed;
         if (announceShards(first) && first) {
             connection.loop().schedule(REBALANCE_NANOS, () -> open(request));
-        } else if (mayHaveChangedShard()) {
-            registry.evictElsewhere(key, connection.loop(), () -> open(request));
         } else {
             open(request);
         }

@@ -21,7 +21,7 @@ public final class OpenWireProvider implements ProtocolProvider {
 
     @Override
     public Protocol create(ProtocolContext context) {
-        FailoverRegistry registry = new FailoverRegistry(context.broker().homeLoop(), context.shards());
+        FailoverRegistry registry = new FailoverRegistry(context.broker().homeLoop());
         return new SignatureProtocol(
                 NAME,
                 Integer.BYTES,

@@ -30,7 +30,6 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.SequencedSet;
 import java.util.Set;
-import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
@@ -41,8 +40,6 @@ final class OpenWireTransactions {
 
     /** A client has about one incomplete branch for each session. */
     private static final int MAX_REPLAYED_BRANCHES = 256;
-
-    private static final long REPLAY_PROBE_NANOS = TimeUnit.SECONDS.toNanos(1);
 
     /** The client's view of a rollback. The client redelivers the messages only if it has seen the rollback. */
     enum Rollback {
@@ -59,11 +56,6 @@ final class OpenWireTransactions {
 
     /** The branches whose work had already ended on an earlier connection, oldest first. */
     private final SequencedSet<XaId> replayed = new LinkedHashSet<>(0);
-
-    /** The branches whose END {@link #probeReplay} has not answered yet. */
-    private final Set<XaId> unanswered = new HashSet<>(0);
-
-    private @Nullable Long probeEnd;
 
     /** Whether a branch may depend on acknowledgements, which the client does not replay. */
     private boolean acknowledges;
@@ -150,17 +142,11 @@ final class OpenWireTransactions {
     void process(CommandEnvelope request, ControlTransaction command) {
         if (command.step() == TransactionStep.RECOVER) {
             Runnable done = connection.dispatcher().await(_ -> {})::finish;
-            xa().recover(Callback.of(
-                    branches -> {
-                        connection.send(OpenWireFrames.branchesResponse(request.id(), branches));
-                        connection.onLargeResponse();
-                        done.run();
-                    },
-                    error -> {
-                        String reason = ClientError.of(error).description();
-                        connection.respond(request, OpenWireError.of(new XaResult(XaResult.Code.XAER_RMFAIL, reason)));
-                        done.run();
-                    }));
+            xa().recover(branches -> {
+                connection.send(OpenWireFrames.branchesResponse(request.id(), branches));
+                connection.onLargeResponse();
+                done.run();
+            });
         } else if (command.key() instanceof XaKey(XaId xid)) {
             processXa(request, command.step(), xid);
         } else if (command.key() instanceof LocalKey(long id)) {
@@ -179,15 +165,11 @@ final class OpenWireTransactions {
                 connection.respond(request, result.isOk() ? null : OpenWireError.of(result));
             }
         };
-        if (unanswered.contains(xid) && (step == TransactionStep.PREPARE || step == TransactionStep.COMMIT_ONE_PHASE)) {
-            xa().fail(xid, "its client reconnected before it was prepared");
-            onReplayed(xid);
-        }
         switch (step) {
             case BEGIN -> xa().start(xid, XaSession.StartMode.NEW_OR_JOIN, 0, respond);
             // After a failed end the client never resets its consumers, and repeats their messages in all later
             // branches. The prepare or commit reports a failed or unknown branch instead, as in ActiveMQ.
-            case END -> end(xid, request.id(), probeReplay(xid, () -> respond.accept(XaResult.OK)));
+            case END -> end(xid, request.id(), () -> respond.accept(XaResult.OK));
             case PREPARE -> xa().prepare(xid, respond);
             case ROLLBACK -> {
                 rollingBack.add(xid);
@@ -210,38 +192,10 @@ final class OpenWireTransactions {
         xa().end(xid, XaSession.EndMode.SUCCESS, _ -> {});
         DuplicateId request = DuplicateId.sequence(connection.handshake().failoverId(), commandId);
         xa().detectReplay(xid, request, acknowledges, replay -> {
-            if (replay) {
-                onReplayed(xid);
+            if (replay && replayed.add(xid) && replayed.size() > MAX_REPLAYED_BRANCHES) {
+                replayed.removeFirst();
             }
             done.run();
-        });
-    }
-
-    private void onReplayed(XaId xid) {
-        if (replayed.add(xid) && replayed.size() > MAX_REPLAYED_BRANCHES) {
-            replayed.removeFirst();
-        }
-    }
-
-    /**
-     * A shard has no record of the branches that ended on another one. An application waits for the response to its
-     * END and a replay does not, so the first responses after a reconnection are delayed to tell them apart.
-     */
-    private Runnable probeReplay(XaId xid, Runnable respond) {
-        if (!connection.handshake().mayHaveChangedShard()) {
-            return respond;
-        }
-        long now = connection.loop().nanoTime();
-        if (probeEnd == null) {
-            probeEnd = now + REPLAY_PROBE_NANOS;
-        }
-        long end = probeEnd;
-        if (end - now <= 0 || unanswered.size() >= MAX_REPLAYED_BRANCHES || !unanswered.add(xid)) {
-            return respond;
-        }
-        return () -> connection.loop().schedule(Math.max(0, end - connection.loop().nanoTime()), () -> {
-            unanswered.remove(xid);
-            respond.run();
         });
     }
 

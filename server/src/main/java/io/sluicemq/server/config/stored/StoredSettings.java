@@ -50,7 +50,6 @@ public record StoredSettings(
             "default-consumer-window-size",
             "default-last-value-key",
             "default-non-destructive",
-            "home-shard",
             "non-durable-subscription-dead-letters",
             "non-durable-subscription-limit",
             "routing-type",

@@ -3,7 +3,6 @@ package io.sluicemq.interop.shard;
 import static io.sluicemq.interop.shard.ShardedBrokers.eventually;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.rabbitmq.client.Channel;
@@ -11,12 +10,10 @@ import io.sluicemq.clients.JavaxJmsAdapter;
 import io.sluicemq.clients.JmsLibrary;
 import io.sluicemq.interop.contract.CoreClient;
 import io.sluicemq.management.AdminSocketClient;
-import io.sluicemq.testkit.TcpProxy;
 import jakarta.jms.Connection;
 import jakarta.jms.ConnectionFactory;
 import jakarta.jms.JMSException;
 import jakarta.jms.Session;
-import jakarta.jms.XAConnection;
 import jakarta.jms.XASession;
 import java.io.IOException;
 import java.net.URI;
@@ -27,11 +24,8 @@ import java.util.Map;
 import java.util.concurrent.Callable;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.CountDownLatch;
-import javax.transaction.xa.XAException;
 import javax.transaction.xa.XAResource;
 import javax.transaction.xa.Xid;
-import org.apache.activemq.ActiveMQConnection;
-import org.apache.activemq.ActiveMQXAConnectionFactory;
 import org.apache.activemq.artemis.core.transaction.impl.XidImpl;
 import org.apache.activemq.artemis.jms.client.ActiveMQConnectionFactory;
 import org.apache.activemq.command.ConnectionControl;
@@ -41,7 +35,6 @@ import org.apache.activemq.command.Response;
 import org.apache.activemq.transport.DefaultTransportListener;
 import org.apache.activemq.transport.Transport;
 import org.apache.activemq.transport.TransportFactory;
-import org.apache.activemq.transport.failover.FailoverTransport;
 import org.apache.qpid.jms.JmsConnectionFactory;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
@@ -140,22 +133,6 @@ class ShardClientsTest {
     }
 
     @Test
-    void shouldReplaceAHalfOpenOpenWireConnectionOnAnotherShard() throws Exception {
-        TcpProxy proxy = shards.closing(TcpProxy.to(shards.port("b")));
-        var factory = new org.apache.activemq.ActiveMQConnectionFactory("failover:(tcp://127.0.0.1:" + proxy.port()
-                + "," + tcp("c") + ")?randomize=false&updateURIsSupported=false&jms.clientID=sole");
-        var connection = (ActiveMQConnection) shards.closing(connect(factory));
-        String queue = declare();
-        send(connection, queue);
-
-        proxy.partition(true, true);
-        connection.getTransport().narrow(FailoverTransport.class).handleTransportFailure(new IOException("lost"));
-        send(connection, queue);
-
-        assertThat(List.of(count("b", queue), count("c", queue))).containsExactly(1, 1);
-    }
-
-    @Test
     void shouldLeaveADrainingShard() throws Exception {
         List<Connection> connections = failoverClientsOn("b");
         var plainCore = shards.closing(new ActiveMQConnectionFactory(tcp("a")));
@@ -219,92 +196,6 @@ class ShardClientsTest {
         } catch (JMSException refused) {
             return false;
         }
-    }
-
-    @Test
-    void shouldCompleteAPreparedBranchThroughAnotherShard() throws Exception {
-        for (JmsLibrary library : List.of(JmsLibrary.CORE, JmsLibrary.OPENWIRE, JmsLibrary.AMQP010)) {
-            String queue = declare();
-            List<Xid> branches = List.of(xid(queue + "-commit"), xid(queue + "-rollback"));
-            try (XAConnection connection = library.connectXa(shards.port("b"), false)) {
-                XASession session = connection.createXASession();
-                for (Xid branch : branches) {
-                    prepare(session, library, queue, branch);
-                }
-            }
-            try (XAConnection connection = library.connectXa(shards.port("c"), false)) {
-                XAResource other = connection.createXASession().getXAResource();
-
-                assertThat(other.recover(XAResource.TMSTARTRSCAN)).hasSize(2);
-                other.commit(branches.getFirst(), false);
-                other.rollback(branches.getLast());
-
-                assertThat(other.recover(XAResource.TMSTARTRSCAN)).isEmpty();
-            }
-            assertThat(count("b", queue)).as(library.name()).isOne();
-        }
-    }
-
-    @Test
-    void shouldNotReportABranchAsUnknownWhileAShardIsDown() throws Exception {
-        shards.stop("b");
-
-        for (JmsLibrary library : List.of(JmsLibrary.CORE, JmsLibrary.OPENWIRE)) {
-            try (XAConnection connection = library.connectXa(shards.port("c"), false)) {
-                XAResource other = connection.createXASession().getXAResource();
-                assertThatExceptionOfType(XAException.class)
-                        .isThrownBy(() -> other.commit(xid("elsewhere"), false))
-                        .satisfies(e -> assertThat(e.errorCode).isIn(XAException.XAER_RMFAIL, XAException.XA_RETRY));
-                assertThatExceptionOfType(XAException.class).isThrownBy(() -> other.recover(XAResource.TMSTARTRSCAN));
-            }
-        }
-    }
-
-    @Test
-    void shouldNotRepeatABranchThatAnOpenWireClientReplaysOnAnotherShard() throws Exception {
-        String queue = declare();
-        var factory = new ActiveMQXAConnectionFactory("failover:(" + tcp("b") + "," + tcp("c")
-                + ")?randomize=false&updateURIsSupported=false&jms.watchTopicAdvisories=false");
-        XASession session = shards.closing(factory.createXAConnection("guest", "guest")).createXASession();
-        prepare(session, JmsLibrary.OPENWIRE, queue, xid("replayed"));
-
-        shards.stop("b");
-        assertThatExceptionOfType(XAException.class)
-                .isThrownBy(() -> session.getXAResource().commit(xid("replayed"), false));
-        shards.start("b");
-        session.getXAResource().commit(xid("replayed"), false);
-        prepare(session, JmsLibrary.OPENWIRE, queue, xid("new"));
-        session.getXAResource().commit(xid("new"), false);
-
-        assertThat(List.of(count("b", queue), count("c", queue))).containsExactly(1, 1);
-    }
-
-    @Test
-    void shouldRollBackTheOriginalOfABranchThatWasRepeatedOnAnotherShard() throws Exception {
-        String queue = declare();
-        work(xaSession("b"), JmsLibrary.CORE, queue, xid("repeated"));
-        XASession replay = xaSession("c");
-        work(replay, JmsLibrary.CORE, queue, xid("repeated"));
-        assertThat(branchesOfAllShards()).isEqualTo(2);
-
-        replay.getXAResource().rollback(xid("repeated"));
-
-        eventually(() -> assertThat(branchesOfAllShards()).isZero());
-    }
-
-    @Test
-    void shouldRollBackOnlyTheUnpreparedBranchesOfTheClientsThatADrainCloses() throws Exception {
-        String queue = declare();
-        XASession session = xaSession("b");
-        prepare(session, JmsLibrary.CORE, queue, xid("prepared"));
-        work(session, JmsLibrary.CORE, queue, xid("ended"));
-        assertThat(branchesOfAllShards()).isEqualTo(2);
-
-        AdminSocketClient.request(
-                shards.data("a"), "POST", "/api/shards/b/drain", JsonNodeFactory.instance.objectNode());
-
-        eventually(() -> assertThat(branchesOfAllShards()).isOne());
-        xaSession("c").getXAResource().commit(xid("prepared"), false);
     }
 
     private XASession xaSession(String shard) throws Exception {

@@ -13,8 +13,6 @@ import jakarta.jms.MessageProducer;
 import jakarta.jms.Session;
 import java.nio.file.Path;
 import java.time.Duration;
-import java.util.concurrent.CountDownLatch;
-import java.util.concurrent.TimeUnit;
 import org.apache.qpid.jms.JmsConnectionFactory;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Tag;
@@ -124,28 +122,6 @@ class ShardDrainCommandTest {
 
         assertThat(shards.channel("b").basicGet("later", true)).isNull();
         assertThat(shards.broker("b").counters().get(Counter.DELAYED_MESSAGES)).isEqualTo(5);
-    }
-
-    @Test
-    void shouldTakeOverTheCopiesOfAHomeThatWasRemoved(@TempDir Path directory) throws Exception {
-        start(directory, "{match: orders, home-shard: b}");
-        b.fill("orders", 3);
-        Channel consumer = shards.channel("a");
-        CountDownLatch received = new CountDownLatch(3);
-        consumer.basicConsume("orders", false, (_, _) -> received.countDown(), _ -> {});
-        assertThat(received.await(60, TimeUnit.SECONDS)).isTrue();
-        shards.stop("b");
-        consumer.close();
-
-        assertThat(a.run(new ShardCommand(), "forget", "b", "--yes").exitCode()).isZero();
-        shards.yaml = ShardOperator.YAML + "address-settings: []\n";
-        shards.members.remove("b");
-        shards.reload("a");
-
-        eventually(() -> assertThat(shards.channel("a").messageCount("orders")).isEqualTo(3));
-        assertThat(shards.broker("a").counters().unsettledMessages()).isZero();
-        shards.restart("a");
-        eventually(() -> assertThat(shards.channel("a").messageCount("orders")).isEqualTo(3));
     }
 
     @Test

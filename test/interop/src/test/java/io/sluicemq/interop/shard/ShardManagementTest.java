@@ -43,7 +43,6 @@ class ShardManagementTest {
         shards = ShardedBrokers.start(directory, ShardOperator.YAML + """
                 address-settings:
                   - {match: tight, max-size-messages: 2, address-full-policy: block}
-                  - {match: ordered, home-shard: b}
                 """, "a", "b", "c");
         a = new ShardOperator(shards, "a", "guest");
         b = new ShardOperator(shards, "b", "guest");
@@ -152,21 +151,6 @@ class ShardManagementTest {
         assertThat(column(b.get("consumers?name=pulled"), "shard")).containsExactly("c");
         assertThat(b.get("shards").at("/0/sent").asInt()).isGreaterThanOrEqualTo(5);
         assertThat(b.get("shards").at("/2/received").asInt()).isGreaterThanOrEqualTo(5);
-    }
-
-    @Test
-    void shouldCountEachMessageOfHomeQueueOnce() throws Exception {
-        fill("ordered", 5, 0, 0);
-        Channel consumer = shards.channel("c");
-        consumer.basicQos(2);
-        consumer.basicConsume("ordered", false, (_, _) -> {}, _ -> {});
-
-        eventually(() -> assertThat(partitions("ordered")).containsExactly("0", "3", "2"));
-        assertThat(b.get("queues/%2F/ordered").path("consumers").asInt()).isEqualTo(1);
-        assertThat(b.send("POST", "/api/queues/%2F/ordered/export", "{}").body().lines()).hasSize(5);
-        eventually(() -> assertThat(b.get("overview").at("/queue_totals/messages_unacknowledged").asLong()).isEqualTo(
-                b.get("queues?internal=true").valueStream()
-                        .mapToLong(each -> each.path("messages_unacknowledged").asLong()).sum()));
     }
 
     @Test

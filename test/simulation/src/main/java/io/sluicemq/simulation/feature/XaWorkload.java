@@ -220,9 +220,8 @@ final class XaWorkload extends FeatureWorkload {
         super.connect();
         sessions.clear();
         clients.forEach(client -> client.loop.run(() -> sessions.add(client.session.openXa())));
-        FeatureClient manager = clients.getFirst();
-        List<XaId> inDoubt = new ArrayList<>(
-                manager.<List<XaId>>await("recover", reply -> sessions.getFirst().recover(manager.expect(reply))));
+        List<XaId> inDoubt =
+                new ArrayList<>(clients.getFirst().<List<XaId>>await("recover", sessions.getFirst()::recover));
         List<Branch> undecided = new ArrayList<>();
         for (Branch branch : List.copyOf(branches)) {
             State state = branch.state;

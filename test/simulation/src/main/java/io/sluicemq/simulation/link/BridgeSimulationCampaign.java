@@ -26,9 +26,6 @@ public final class BridgeSimulationCampaign implements Callable<Integer> {
     @Option(names = "--shards", description = "Run shards instead of bridges and federations.")
     private boolean shards;
 
-    @Option(names = "--homes", description = "Run shards with home queues, and check their order.")
-    private boolean homes;
-
     public static void main(String[] arguments) {
         System.exit(new CommandLine(new BridgeSimulationCampaign()).execute(arguments));
     }
@@ -39,9 +36,7 @@ public final class BridgeSimulationCampaign implements Callable<Integer> {
         int failures = 0;
         for (int done = 1; done <= seeds; done++) {
             try {
-                totals = totals.plus(homes
-                        ? HomeSimulation.run(first + done - 1, steps)
-                        : BridgeSimulation.run(first + done - 1, steps, shards));
+                totals = totals.plus(BridgeSimulation.run(first + done - 1, steps, shards));
             } catch (AssertionError e) {
                 failures++;
                 e.printStackTrace(System.out);

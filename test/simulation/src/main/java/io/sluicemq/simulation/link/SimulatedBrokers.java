@@ -31,7 +31,6 @@ abstract class SimulatedBrokers {
     private final List<CompletableFuture<?>> operations = new ArrayList<>();
     private long elapsedNanos;
     private long activeNanos;
-    private long quietSinceNanos;
 
     SimulatedBrokers(long seed) {
         this.seed = seed;
@@ -66,21 +65,12 @@ abstract class SimulatedBrokers {
 
     /** Records frames other than a heartbeat. */
     void onFrames() {
-        activeNanos = elapsedNanos;
-        if (!mayRotateCredit()) {
-            onActivity();
-        }
-    }
-
-    /** Returns whether links may send frames indefinitely without being in a loop. */
-    boolean mayRotateCredit() {
-        return false;
+        onActivity();
     }
 
     /** Records a delivery, or other work that postpones the end of {@link #runUntilQuiet}. */
     void onActivity() {
         activeNanos = elapsedNanos;
-        quietSinceNanos = elapsedNanos;
     }
 
     /** The operation must not fail, but a crash may keep it from completing. */
@@ -117,7 +107,7 @@ abstract class SimulatedBrokers {
     /** Runs until nothing has happened for the given time. */
     void runUntilQuiet(long quietNanos) {
         onActivity();
-        for (int round = 0; elapsedNanos - quietSinceNanos < quietNanos; round++) {
+        for (int round = 0; elapsedNanos - activeNanos < quietNanos; round++) {
             InvariantViolationError.unless(round < MAX_SETTLING_ROUNDS, "loop: the links never become idle");
             nodes.forEach(this::connectShard);
             boolean worked = stepAll(0.6) || stepAll(1);

@@ -15,7 +15,6 @@ import io.sluicemq.broker.engine.EngineInspector;
 import io.sluicemq.broker.metrics.BrokerCounters;
 import io.sluicemq.broker.queue.Queue;
 import io.sluicemq.broker.recovery.RecoveredBrokerState;
-import io.sluicemq.broker.settings.AddressLimits;
 import io.sluicemq.broker.settings.AddressSettings;
 import io.sluicemq.protocol.amqp10.Amqp10Options;
 import io.sluicemq.protocol.amqp10.terminus.TerminusOptions;
@@ -193,18 +192,6 @@ final class SimulatedNode {
 
     boolean hasFailed() {
         return journal.state().isFinal();
-    }
-
-    boolean blocksProducers() {
-        return new EngineInspector(engine).queues().stream().anyMatch(queue -> queue.account().hasWaiters());
-    }
-
-    /** Returns whether a queue has a size limit that leaves less than this capacity. */
-    boolean hasQueueWithLessFree(long bytes) {
-        return new EngineInspector(engine).queues().stream()
-                .map(Queue::account)
-                .anyMatch(account -> account.limits().maxBytes() != AddressLimits.NONE
-                        && account.limits().maxBytes() - account.usedBytes() < bytes);
     }
 
     void checkEmpty() {

@@ -29,28 +29,11 @@ class BridgeSimulationTest {
         assertThat(BridgeSimulation.run(1_798_333_524_499L, 1000, true).forwarded()).isPositive();
     }
 
-    /** In these runs, a home moves while messages are in transit between two full partitions. */
-    @ParameterizedTest
-    @ValueSource(longs = {1_798_407_142_028L, 1_798_407_143_644L, 1_798_420_919_104L})
-    void shouldNotDeadlockWhenAFullHomeMoves(long seed) {
-        assertThat(HomeSimulation.run(seed, 1000).forwarded()).isPositive();
-    }
-
     @ParameterizedTest
     @ValueSource(longs = {1, 2, 3})
     void shouldNeitherLoseDuplicateNorStrandMessagesAmongShards(long seed) {
         BridgeSimulation.Totals totals = BridgeSimulation.run(seed, STEPS, true);
         SimulationSeeds.from(0, 1).skip(1).forEach(round -> BridgeSimulation.run(seed + 3 * round, STEPS, true));
-
-        assertThat(totals.forwarded()).isPositive();
-    }
-
-    /** Every fourth seed also moves the homes. */
-    @ParameterizedTest
-    @ValueSource(longs = {1, 2, 4})
-    void shouldKeepTheOrderOfHomeQueuesWithoutLossOrDuplicates(long seed) {
-        BridgeSimulation.Totals totals = HomeSimulation.run(seed, STEPS);
-        SimulationSeeds.from(0, 1).skip(1).forEach(round -> HomeSimulation.run(seed + 4 * round, STEPS));
 
         assertThat(totals.forwarded()).isPositive();
     }

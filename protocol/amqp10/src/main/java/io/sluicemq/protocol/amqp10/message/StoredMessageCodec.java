@@ -29,8 +29,6 @@ public final class StoredMessageCodec {
 
     private static final String KEY = "x-sluice";
     private static final byte[] KEY_BYTES = Amqp10MessageParser.ascii(KEY);
-    private static final String CONTENT_KEY = "x-sluice-content";
-    private static final byte[] CONTENT_KEY_BYTES = Amqp10MessageParser.ascii(CONTENT_KEY);
     /** The delivery time of a message that a draining shard forwards before it is due, in epoch milliseconds. */
     private static final String DUE_KEY = "x-sluice-due";
     private static final byte[] DUE_KEY_BYTES = Amqp10MessageParser.ascii(DUE_KEY);
@@ -41,14 +39,6 @@ public final class StoredMessageCodec {
     // The flags of a dead-letter event.
     private static final int SENDER_SUPPLIED = 1;
     private static final int DESCRIBED = 2;
-
-    /**
-     * Identifies a body in the cache of a connection between shards.
-     *
-     * @param oldest the lowest number that later transfers may refer to
-     * @param isReference whether the transfer omits the body
-     */
-    public record Content(long number, long oldest, boolean isReference) {}
 
     private final Map<String, MessageFormat> formats = new HashMap<>();
 
@@ -63,14 +53,7 @@ public final class StoredMessageCodec {
      */
     public static void encode(
             Delivery delivery, List<String> path, List<String> topics, long nowMillis, Amqp10MessageEncoder encoder) {
-        encode(delivery, path, topics, null, nowMillis, encoder);
-    }
-
-    /** Like the above, for a message whose body the receiver caches or, for a reference, already has. */
-    public static void encode(Delivery delivery, List<String> path, List<String> topics, @Nullable Content content,
-            long nowMillis, Amqp10MessageEncoder encoder) {
-        Message message =
-                content != null && content.isReference ? delivery.message().withBody(new byte[0]) : delivery.message();
+        Message message = delivery.message();
         byte[] header = message.header();
         boolean amqp10 = message.format() == Amqp10MessageFormat.INSTANCE;
         int split = amqp10 ? ForeignMessageCodec.skip(header, 0, MessageSectionCode.HEADER) : 0;
@@ -94,16 +77,12 @@ public final class StoredMessageCodec {
             write(out, topics.subList(2, topics.size()));
         }
         EncodedValueReader.putInt(out.bytes(), start - Integer.BYTES, out.length() - start);
-        if (content != null) {
-            out.symbol(CONTENT_KEY).octet(Amqp10TypeCode.BINARY_32).fourOctets(2 * Long.BYTES + 1);
-            out.eightOctets(content.number).eightOctets(content.oldest).octet(content.isReference ? 1 : 0);
-        }
         boolean scheduled = message.notBeforeMillis() > nowMillis;
         if (scheduled) {
             out.symbol(DUE_KEY).octet(Amqp10TypeCode.BINARY_32).fourOctets(Long.BYTES);
             out.eightOctets(message.notBeforeMillis());
         }
-        out.close(map, 2 + (content == null ? 0 : 2) + (scheduled ? 2 : 0));
+        out.close(map, 2 + (scheduled ? 2 : 0));
         if (amqp10) {
             out.copy(header, split, header.length);
         } else {
@@ -141,15 +120,6 @@ public final class StoredMessageCodec {
             byte[] bytes = text.getBytes(StandardCharsets.UTF_8);
             out.fourOctets(bytes.length).copy(bytes, 0, bytes.length);
         }
-    }
-
-    /** Returns what {@link #encode} has said about the caching of a body, or null. */
-    public static @Nullable Content contentOf(Amqp10MessageParser parsed) {
-        if (!(parsed.deliveryAnnotation(CONTENT_KEY_BYTES) instanceof byte[] bytes) || bytes.length <= 2 * Long.BYTES) {
-            return null;
-        }
-        ByteBuffer in = ByteBuffer.wrap(bytes);
-        return new Content(in.getLong(), in.getLong(), in.get() != 0);
     }
 
     /** Returns whether the sections before a body announce a message that {@link #encode} has put in a data section. */
