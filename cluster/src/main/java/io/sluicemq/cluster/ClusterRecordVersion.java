@@ -1,9 +1,13 @@
 package io.sluicemq.cluster;
 
 import io.sluicemq.store.disk.RecordVersion;
+import io.sluicemq.store.replica.Epoch;
+import io.sluicemq.store.replica.EpochEndedException;
 import io.sluicemq.store.replica.Replica;
 import java.nio.ByteBuffer;
 import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionException;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -19,6 +23,27 @@ final class ClusterRecordVersion {
     static int of(@Nullable Replica replica) {
         byte[] stored = replica == null ? null : replica.documents().get(DOCUMENT);
         return stored == null ? RecordVersion.V1.number() : ByteBuffer.wrap(stored).getInt();
+    }
+
+    /**
+     * Raises a version that this build cannot write, before the epoch's first record. A member that cannot read the
+     * result then stops, instead of failing when it becomes the leader.
+     */
+    static CompletableFuture<Epoch> makeWritable(Epoch epoch, int readable) {
+        int oldest = Math.min(readable, RecordVersion.OLDEST_WRITABLE.number());
+        if (epoch.disk().recordVersion() >= oldest) {
+            return CompletableFuture.completedFuture(epoch);
+        }
+        // The caller's thread applies the change, so it must not wait for it.
+        return CompletableFuture.supplyAsync(() -> {
+            try {
+                epoch.putDocument(DOCUMENT, encode(oldest));
+                return epoch;
+            } catch (EpochEndedException e) {
+                epoch.close();
+                throw new CompletionException(e);
+            }
+        }, Thread.ofPlatform().daemon().name("sluicemq-record-version")::start);
     }
 
     static byte[] encode(int version) {

@@ -97,7 +97,8 @@ final class LeadershipController {
             handoverNanos = System.nanoTime();
         } else if (beginning == null && liveEpoch() == null && now - beginNanos >= EPOCH_BACK_OFF_NANOS) {
             beginNanos = System.nanoTime();
-            beginning = raft.replica().beginEpoch(new LeaderLog(raft));
+            beginning = raft.replica().beginEpoch(new LeaderLog(raft))
+                    .thenCompose(begun -> ClusterRecordVersion.makeWritable(begun, self.maxRecordVersion()));
             beginning.thenRun(wakeUp);
         }
     }

@@ -3,14 +3,42 @@ package io.sluicemq.cluster;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.sluicemq.store.disk.RecordVersion;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** A rolling upgrade from nodes that read record version 1. */
+/** A rolling upgrade to a record version that only this test defines. */
 class RecordVersionIT {
+    private static final int CURRENT = RecordVersion.CURRENT.number();
+    private static final int NEXT = CURRENT + 1;
+
+    @Test
+    void shouldRaiseAVersionThatTheLeaderCannotWriteAlthoughAnOlderMemberIsDown(@TempDir Path root) throws IOException {
+        int oldest = RecordVersion.OLDEST_WRITABLE.number();
+        try (var nodes = new LocalNodes(root, "a", "b", "c")) {
+            List<LocalNodes.Node> all = List.of(nodes.get("a"), nodes.get("b"), nodes.get("c"));
+            for (LocalNodes.Node node : all) {
+                node.maxRecordVersion = oldest - 1;
+                node.start();
+            }
+            all.getFirst().cluster.init();
+            assertThat(nodes.leader().epoch.disk().recordVersion()).isEqualTo(oldest - 1);
+            for (LocalNodes.Node node : all) {
+                node.crash();
+            }
+
+            for (LocalNodes.Node node : all.subList(0, 2)) {
+                node.maxRecordVersion = NEXT;
+                node.start();
+            }
+
+            assertThat(nodes.leader().epoch.disk().recordVersion()).isEqualTo(oldest);
+        }
+    }
+
     @Test
     void shouldWriteANewVersionOnlyOnceAllMembersReadItAndThenRefuseOlderNodes(@TempDir Path root) throws IOException {
         try (var nodes = new LocalNodes(root, "a", "b", "c", "d")) {
@@ -19,7 +47,7 @@ class RecordVersionIT {
             LocalNodes.Node c = nodes.get("c");
             LocalNodes.Node d = nodes.get("d");
             for (LocalNodes.Node node : List.of(a, b, c)) {
-                node.maxRecordVersion = 1;
+                node.maxRecordVersion = CURRENT;
                 node.start();
             }
             a.cluster.init();
@@ -29,25 +57,25 @@ class RecordVersionIT {
             nodes.leader().put("without c");
             c.start();
             c.awaitDocument("without c");
-            assertThat(nodes.leader().epoch.disk().recordVersion()).isEqualTo(1);
+            assertThat(nodes.leader().epoch.disk().recordVersion()).isEqualTo(CURRENT);
 
             upgrade(c);
-            LocalNodes.await("version 2", () -> c.cluster.status().recordVersion() == 2);
-            LocalNodes.await("the leader's journal", () -> nodes.leader().epoch.disk().recordVersion() == 2);
+            LocalNodes.await("the next version", () -> c.cluster.status().recordVersion() == NEXT);
+            LocalNodes.await("the leader's journal", () -> nodes.leader().epoch.disk().recordVersion() == NEXT);
 
-            d.maxRecordVersion = 1;
+            d.maxRecordVersion = CURRENT;
             d.start();
             assertThatThrownBy(() -> a.cluster.add("d"))
-                    .hasMessageContaining("record version 2, but node d reads only versions up to 1");
+                    .hasMessageContaining("record version " + NEXT + ", but node d reads only versions up to " + CURRENT);
             c.crash();
-            c.maxRecordVersion = 1;
-            assertThatThrownBy(c::start).hasMessageContaining("node c reads only versions up to 1");
+            c.maxRecordVersion = CURRENT;
+            assertThatThrownBy(c::start).hasMessageContaining("node c reads only versions up to " + CURRENT);
         }
     }
 
     private static void upgrade(LocalNodes.Node node) throws IOException {
         node.cluster.close();
-        node.maxRecordVersion = 2;
+        node.maxRecordVersion = NEXT;
         node.start();
         LocalNodes.await("a leader", () -> node.cluster.status().leader() != null);
     }

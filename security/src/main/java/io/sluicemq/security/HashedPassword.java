@@ -111,7 +111,7 @@ public final class HashedPassword {
                 ImportedPasswordHash.ofGenerated(password.getBytes(StandardCharsets.UTF_8)), HashedPassword::of);
     }
 
-    public boolean isGenerated() {
+    private boolean isGenerated() {
         return imported != null && imported.algorithm().equals(ImportedPasswordHash.GENERATED);
     }
 

@@ -9,7 +9,6 @@ import io.sluicemq.server.config.stored.ShardState;
 import io.sluicemq.server.config.stored.StoredSettings;
 import io.sluicemq.server.config.user.UserConfigKeys;
 import io.sluicemq.server.users.UsersFile;
-import io.sluicemq.store.disk.RecordVersion;
 import io.sluicemq.store.replica.Epoch;
 import io.sluicemq.store.replica.EpochEndedException;
 import io.sluicemq.store.replica.Replica;
@@ -53,11 +52,6 @@ final class SettingsDocuments {
 
     void setEpoch(@Nullable Epoch next) {
         epoch = next;
-    }
-
-    /** Returns false if this node leads a cluster in which a member may not read the version. */
-    boolean canWrite(RecordVersion version) {
-        return !(epoch instanceof Epoch leading) || leading.disk().recordVersion() >= version.number();
     }
 
     /** A member ignores the file, which is only a copy. */

@@ -11,7 +11,6 @@ import io.sluicemq.server.config.stored.ShardDefinitions;
 import io.sluicemq.server.config.stored.ShardDefinitions.Revision;
 import io.sluicemq.server.config.stored.ShardState;
 import io.sluicemq.shard.control.ShardMesh;
-import io.sluicemq.store.disk.RecordVersion;
 import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
@@ -88,9 +87,6 @@ final class ShardReplicator implements ShardMesh.Verifier, ShardNetwork.Listener
     @Override
     public CompletableFuture<?> verify(String shard, byte[] hello) {
         return blocking(() -> {
-            if (!settings.documents().canWrite(RecordVersion.V2)) {
-                throw new IllegalStateException(RecordVersion.V2.refusal("shards"));
-            }
             ShardState other = ShardState.parse(hello);
             meet(other, true);
             return other;

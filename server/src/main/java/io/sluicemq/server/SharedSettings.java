@@ -25,7 +25,6 @@ import io.sluicemq.server.config.stored.ShardState;
 import io.sluicemq.server.config.stored.SharedConfiguration;
 import io.sluicemq.server.config.stored.StoredSettings;
 import io.sluicemq.server.users.UsersFile;
-import io.sluicemq.store.disk.RecordVersion;
 import io.sluicemq.store.replica.Epoch;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
@@ -35,7 +34,6 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
-import java.util.Set;
 import java.util.function.BiFunction;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
@@ -108,12 +106,8 @@ final class SharedSettings {
             load(stateOf(shard.definitions().settings()), shard.definitions().users());
         }
         if (started.cluster() != null || started.shards() != null) {
-            runtime.users().replicateWith(users -> {
-                if (!documents.canWrite(RecordVersion.V2)) {
-                    refuseVersion2(users.version2Settings());
-                }
-                put(SettingsDocuments.USERS, UsersFile.text(users), ShardDefinitions::withUsers);
-            });
+            runtime.users().replicateWith(
+                    users -> put(SettingsDocuments.USERS, UsersFile.text(users), ShardDefinitions::withUsers));
         }
     }
 
@@ -142,9 +136,6 @@ final class SharedSettings {
     Map<String, byte[]> initialDocuments() {
         StoredSettings stored = stored().copy();
         stored.rebase(localConfiguration());
-        if (started.cluster() != null && started.cluster().options().maxRecordVersion() < RecordVersion.V2.number()) {
-            refuseVersion2(stored.version2Settings());
-        }
         Map<String, byte[]> initial = new HashMap<>();
         initial.put(SettingsDocuments.SETTINGS, SettingsDocuments.encode(SettingsDocuments.SETTINGS, stored.text()));
         runtime.users().storedText().ifPresent(
@@ -555,18 +546,7 @@ final class SharedSettings {
     }
 
     private void store(State next) {
-        if (!documents.canWrite(RecordVersion.V2)) {
-            Set<String> added = next.stored().version2Settings();
-            added.removeAll(stored().version2Settings());
-            refuseVersion2(added);
-        }
         put(SettingsDocuments.SETTINGS, next.stored().text(), ShardDefinitions::withSettings);
-    }
-
-    private static void refuseVersion2(Set<String> settings) {
-        if (!settings.isEmpty()) {
-            throw new IllegalStateException(RecordVersion.V2.refusal(String.join(", ", settings)));
-        }
     }
 
     private void setState(State next) {

@@ -6,7 +6,6 @@ import io.sluicemq.base.LogRateLimiter;
 import io.sluicemq.base.Loop;
 import io.sluicemq.store.disk.Disk;
 import io.sluicemq.store.disk.DiskRevokedException;
-import io.sluicemq.store.disk.RecordVersion;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
@@ -146,11 +145,6 @@ public final class Journal {
     /** See {@link Disk#isReplicated}. */
     public boolean isReplicated() {
         return disk.isReplicated();
-    }
-
-    /** Whether records of this version may be written. In a cluster, it becomes true once all members can read them. */
-    public boolean canWrite(RecordVersion version) {
-        return version.number() <= disk.recordVersion();
     }
 
     public JournalOptions options() {

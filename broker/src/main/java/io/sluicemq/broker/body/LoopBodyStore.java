@@ -22,7 +22,6 @@ import io.sluicemq.broker.memory.LoopMemoryTracker;
 import io.sluicemq.broker.metrics.LoopCounters;
 import io.sluicemq.store.ChunkIndex;
 import io.sluicemq.store.JournalState;
-import io.sluicemq.store.disk.RecordVersion;
 import java.nio.ByteBuffer;
 import java.util.Arrays;
 import java.util.HashMap;
@@ -136,8 +135,7 @@ public final class LoopBodyStore implements BodyStore {
 
     @Nullable
     BodyWriter openTemporaryWriter(BodyWriter.Listener listener) {
-        if (journal == null || !journal.canWrite(RecordVersion.V2)
-                || journal.state().kind() != JournalState.Kind.OPEN) {
+        if (journal == null || journal.state().kind() != JournalState.Kind.OPEN) {
             return null;
         }
         ChunkWriter writer = openWriter(listener, null);
@@ -146,7 +144,7 @@ public final class LoopBodyStore implements BodyStore {
     }
 
     private ChunkWriter openWriter(BodyWriter.Listener listener, InputBudget.@Nullable Account input) {
-        ChunkWriter writer = journal != null && journal.canWrite(RecordVersion.V2)
+        ChunkWriter writer = journal != null
                 ? new JournalChunkWriter(this, listener, journal, input)
                 : new HeapChunkWriter(this, listener);
         writers.add(writer);

@@ -18,7 +18,6 @@ import io.sluicemq.broker.metrics.LoopCounters;
 import io.sluicemq.broker.metrics.LoopMetrics;
 import io.sluicemq.broker.queue.Queue;
 import io.sluicemq.store.JournalState;
-import io.sluicemq.store.disk.RecordVersion;
 import java.util.HashMap;
 import java.util.LinkedHashSet;
 import java.util.List;
@@ -88,11 +87,6 @@ public final class LoopContext {
     /** Returns the journal to a caller that works with journaled or paged-out messages, so that there must be one. */
     public BrokerJournal requireJournal() {
         return requireNonNull(journal, "the broker has no journal");
-    }
-
-    /** False while a member of the cluster cannot read records of this version. True without a journal. */
-    public boolean supports(RecordVersion version) {
-        return journal == null || journal.canWrite(version);
     }
 
     /** Runs {@code task} when this loop's changes so far are durable; immediately if there is no journal. */

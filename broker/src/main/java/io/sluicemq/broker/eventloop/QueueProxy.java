@@ -20,7 +20,6 @@ import io.sluicemq.broker.queue.entry.PromisedMessage;
 import io.sluicemq.broker.queue.entry.QueueConsumer;
 import io.sluicemq.broker.queue.options.QueueOptions;
 import io.sluicemq.broker.routing.DeclaredQueue;
-import io.sluicemq.store.disk.RecordVersion;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
@@ -164,10 +163,6 @@ public record QueueProxy(Queue queue, LoopContext home, @Nullable String declare
             return;
         }
         if (queue.isJournaled() && paused != queue.consumers().isPausedByOperator()) {
-            if (!home.requireJournal().canWrite(RecordVersion.V2)) {
-                response.failed(home.loop, new BrokerError.Unavailable(RecordVersion.V2.refusal("a pause")));
-                return;
-            }
             home.requireJournal().append(new TopologyRecord.QueuePaused(queue.id(), paused));
         }
         queue.consumers().pauseDeliveries(paused);

@@ -15,7 +15,6 @@ import io.sluicemq.store.JournalListener;
 import io.sluicemq.store.JournalOptions;
 import io.sluicemq.store.JournalReadCallback;
 import io.sluicemq.store.JournalState;
-import io.sluicemq.store.disk.RecordVersion;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.ArrayDeque;
@@ -699,11 +698,6 @@ public final class BrokerJournal implements JournalListener {
         return journal.isReplicated();
     }
 
-    /** See {@link Journal#canWrite}. If it is false, the caller writes an older record or refuses the request. */
-    public boolean canWrite(RecordVersion version) {
-        return journal.canWrite(version);
-    }
-
     public JournalState state() {
         return journal.state();
     }
@@ -735,7 +729,6 @@ public final class BrokerJournal implements JournalListener {
     private void endClaim(int type, boolean complete) {
         if (complete) {
             client.commit(type);
-            assert canWrite(JournalRecordType.versionOf(type)) : "a cluster member cannot read record type " + type;
         } else {
             client.abort();
         }

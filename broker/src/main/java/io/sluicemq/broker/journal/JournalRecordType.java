@@ -1,7 +1,5 @@
 package io.sluicemq.broker.journal;
 
-import io.sluicemq.store.disk.RecordVersion;
-
 /** The broker's record types. The values are part of the on-disk format. */
 public final class JournalRecordType {
 
@@ -32,12 +30,4 @@ public final class JournalRecordType {
     public static final int SESSION = 14;
 
     private JournalRecordType() {}
-
-    /** Returns the version that introduced a type. */
-    public static RecordVersion versionOf(int type) {
-        return switch (type) {
-            case MESSAGE, BODY, COMMIT, QUEUE_UPDATE, TOPOLOGY, PAGED, LINK, XA, DUPLICATE_IDS -> RecordVersion.V1;
-            default -> RecordVersion.V2;
-        };
-    }
 }

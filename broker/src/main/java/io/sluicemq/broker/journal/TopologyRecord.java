@@ -46,7 +46,7 @@ public sealed interface TopologyRecord {
 
     /**
      * @param declaredBy the declaring user; null in records from older versions
-     * @param ownership null in records from or for older versions
+     * @param ownership null in records from older versions
      */
     record QueueDeclared(
             String host,
@@ -81,7 +81,7 @@ public sealed interface TopologyRecord {
 
     record QueueDeleted(long id) implements TopologyRecord {}
 
-    /** An operator has paused or resumed delivery. Needs record version 2. */
+    /** An operator has paused or resumed delivery. */
     record QueuePaused(long id, boolean paused) implements TopologyRecord {}
 
     /** @param type the protocol name of the type, such as {@code topic} */

@@ -21,11 +21,9 @@ import io.sluicemq.broker.capacity.CapacityAccount;
 import io.sluicemq.broker.eventloop.LoopContext;
 import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.eventloop.RoutingResult;
-import io.sluicemq.broker.journal.BrokerJournal;
 import io.sluicemq.broker.journal.MalformedRecordException;
 import io.sluicemq.broker.memory.Budget;
 import io.sluicemq.broker.memory.MemoryBudget;
-import io.sluicemq.store.disk.RecordVersion;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -88,7 +86,7 @@ final class PublishSpool {
     /** Whether a further blocked publish of this size would move to the journal. */
     boolean hasCapacity(long bytes) {
         // A record does not identify its publisher, which a no-local consumer needs to know.
-        return context.journal() instanceof BrokerJournal journal && journal.canWrite(RecordVersion.V2)
+        return context.journal() != null
                 && !context.alarms.hasDiskAlarm() && !session.usesNoLocal()
                 && diskBytes + bytes <= allowance().limit() / CONNECTIONS_PER_ALLOWANCE;
     }

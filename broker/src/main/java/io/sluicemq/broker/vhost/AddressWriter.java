@@ -16,7 +16,6 @@ import io.sluicemq.broker.recovery.RecoveredVirtualHost;
 import io.sluicemq.broker.routing.Address;
 import io.sluicemq.broker.routing.HeapSizeEstimator;
 import io.sluicemq.broker.routing.RoutingTable;
-import io.sluicemq.store.disk.RecordVersion;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
@@ -78,9 +77,6 @@ public final class AddressWriter {
             home.whenDurable(() -> response.done(home.loop, null));
         } else if (before.isEmpty() && published.get().clashOf(name) instanceof String clash) {
             response.failed(home.loop, TopologyErrors.clash(Kind.ADDRESS, name, host.name(), clash));
-        } else if (!home.supports(RecordVersion.V2) && !(session instanceof BrokerQueueOwner)) {
-            // Every leader applies the configuration again, but no client repeats its declarations.
-            response.failed(home.loop, new BrokerError.Unavailable(RecordVersion.V2.refusal("declared addresses")));
         } else if (!before.isEmpty() || host.topology().charge(session, bytesOf(name), name, response)) {
             publish(name, types);
             home.whenDurable(() -> response.done(home.loop, null));
@@ -107,7 +103,7 @@ public final class AddressWriter {
     }
 
     private void publish(String name, Set<RoutingType> types) {
-        if (home.journal() != null && home.supports(RecordVersion.V2)) {
+        if (home.journal() != null) {
             home.requireJournal().append(AddressDeclared.of(host.name(), name, types));
         }
         RoutingTable<QueueProxy> before = published.get();
@@ -122,7 +118,7 @@ public final class AddressWriter {
 
     List<TopologyRecord> durableRecords() {
         return published.get().addresses().stream()
-                .filter(address -> address.isDeclared() && home.supports(RecordVersion.V2))
+                .filter(Address::isDeclared)
                 .<TopologyRecord>map(
                         address -> AddressDeclared.of(host.name(), address.name(), address.declaredTypes()))
                 .toList();

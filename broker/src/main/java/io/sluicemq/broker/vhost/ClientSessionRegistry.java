@@ -20,7 +20,6 @@ import io.sluicemq.broker.journal.SessionRecord.State;
 import io.sluicemq.broker.memory.Budget;
 import io.sluicemq.broker.recovery.RecoveredSession;
 import io.sluicemq.broker.settings.SessionQueues;
-import io.sluicemq.store.disk.RecordVersion;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.Collection;
@@ -79,9 +78,7 @@ public final class ClientSessionRegistry {
         ClientSession found = sessions.get(request.clientId());
         String user = request.owner().principal().id();
         boolean own = found != null && found.state.user().equals(user);
-        if (!host.home().supports(RecordVersion.V2)) {
-            request.response().failed(loop(), new BrokerError.Unavailable(RecordVersion.V2.refusal("MQTT")));
-        } else if (found != null && !own && isInUse(found)) {
+        if (found != null && !own && isInUse(found)) {
             String reason = "client ID '" + request.clientId() + "' belongs to another user";
             host.home().metrics.accessDenied("access of user '" + user + "' by " + request.owner() + ": " + reason);
             request.response().failed(loop(), new BrokerError.AccessRefused(

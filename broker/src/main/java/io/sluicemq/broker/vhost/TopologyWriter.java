@@ -35,7 +35,6 @@ import io.sluicemq.broker.routing.RoutingArguments;
 import io.sluicemq.broker.routing.RoutingTable;
 import io.sluicemq.broker.routing.RoutingTableUpdateResult;
 import io.sluicemq.broker.settings.QueueSettings;
-import io.sluicemq.store.disk.RecordVersion;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
@@ -134,12 +133,6 @@ public final class TopologyWriter {
             return;
         }
         var declared = routingSpec(spec).with(ownership);
-        boolean newType = declared.type() == ExchangeType.CONSISTENT_HASH || declared.type() == ExchangeType.DELAYED;
-        if (newType && spec.durable() && !home.supports(RecordVersion.V2)) {
-            String reason = RecordVersion.V2.refusal(spec.type() + " exchanges");
-            response.failed(home.loop, new BrokerError.Unavailable(reason));
-            return;
-        }
         RoutingTableUpdateResult<QueueProxy> outcome = published.get().declareExchange(declared);
         if (outcome instanceof RoutingTableUpdateResult.Applied<QueueProxy> applied) {
             long bytes = HeapSizeEstimator.ofExchange(declared);
@@ -515,7 +508,7 @@ public final class TopologyWriter {
 
     TopologyRecord declared(QueueProxy proxy) {
         return TopologyRecord.QueueDeclared.of(host.name(), proxy.queue().id(), proxy.spec(), proxy.declaredBy(),
-                home.requireJournal().canWrite(RecordVersion.V2) ? proxy.ownership() : null);
+                proxy.ownership());
     }
 
     private LoopContext nextContext() {

@@ -38,7 +38,6 @@ import io.sluicemq.broker.settings.AddressFullPolicy;
 import io.sluicemq.broker.settings.AddressRule;
 import io.sluicemq.broker.settings.AddressSettings;
 import io.sluicemq.store.Journal;
-import io.sluicemq.store.disk.RecordVersion;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
@@ -567,18 +566,6 @@ class ChunkedBodyTest {
         assertThat(loaded.body()).isEqualTo(CONTENT);
         assertThat(loaded.group()).isEqualTo("g");
         assertNothingLeft();
-    }
-
-    @Test
-    void shouldWriteOrdinaryRecordsUntilAllClusterMembersCanReadChunks() {
-        start(new Setup(2, JournaledTestBroker.SMALL.withMaxRecordBytes(1 << 20)));
-        broker.disk.setRecordVersion(RecordVersion.V1);
-        publish(to("q", true)).result();
-        assertThat(count(Counter.CHUNKED_BODIES)).isZero();
-
-        use(broker.crashAndReopen());
-
-        assertThat(client.gets("q").message().body()).isEqualTo(CONTENT);
     }
 
     @Test

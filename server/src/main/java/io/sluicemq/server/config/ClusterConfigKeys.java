@@ -132,8 +132,8 @@ public final class ClusterConfigKeys {
             OptionType.INT,
             "Highest journal record version that this node accepts. Set it before an upgrade to keep a"
                     + " downgrade possible. Defaults to the newest that this release reads.")
-            .between(1, RecordVersion.CURRENT.number())
-            .example("1");
+            .between(RecordVersion.OLDEST_WRITABLE.number(), RecordVersion.CURRENT.number())
+            .example("3");
 
     static final ConfigSection CLUSTER = new ConfigSection(
             "cluster",

@@ -8,8 +8,6 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
-import java.util.Set;
-import java.util.TreeSet;
 import java.util.function.UnaryOperator;
 
 /**
@@ -66,22 +64,6 @@ public record UsersFileContents(byte[] decoySecret, List<StoredUser> users, List
     UsersFileContents map(UnaryOperator<StoredUser> change) {
         return new UsersFileContents(
                 decoySecret, users.stream().map(change).toList(), groups.stream().map(change).toList());
-    }
-
-    /** Returns the features in use that a release with record version 1 cannot read. */
-    public Set<String> version2Settings() {
-        Set<String> used = new TreeSet<>();
-        if (!groups.isEmpty() || users.stream().anyMatch(user -> !user.groups().isEmpty())) {
-            used.add("groups");
-        }
-        if (users.stream().flatMap(user -> user.permissions().values().stream())
-                .anyMatch(grant -> !grant.topics().isEmpty())) {
-            used.add("topic permissions");
-        }
-        if (users.stream().anyMatch(user -> user.password() != null && user.password().isGenerated())) {
-            used.add("generated passwords");
-        }
-        return used;
     }
 
     @Override

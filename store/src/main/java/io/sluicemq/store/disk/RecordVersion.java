@@ -6,18 +6,18 @@ package io.sluicemq.store.disk;
  */
 public enum RecordVersion {
     V1,
-    V2;
+    /** Adds chunked bodies, declared addresses, paused queues, queue ownership and MQTT sessions. */
+    V2,
+    /** Adds the extension fields of a message. This is the version of the first release. */
+    V3;
 
-    public static final RecordVersion CURRENT = V2;
+    public static final RecordVersion CURRENT = V3;
+
+    /** The oldest version that this build can write, and so the oldest that another cluster member must read. */
+    public static final RecordVersion OLDEST_WRITABLE = V3;
 
     /** The number that operators see and nodes exchange, from 1. */
     public int number() {
         return ordinal() + 1;
-    }
-
-    /** Explains to a client why a feature that needs this version is not available yet. */
-    public String refusal(String feature) {
-        return "cannot store " + feature + " until all cluster members can read record version " + number()
-                + "; complete the upgrade";
     }
 }

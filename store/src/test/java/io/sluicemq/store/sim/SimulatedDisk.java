@@ -3,7 +3,6 @@ package io.sluicemq.store.sim;
 import io.sluicemq.store.disk.Disk;
 import io.sluicemq.store.disk.DiskFile;
 import io.sluicemq.store.disk.DiskFullException;
-import io.sluicemq.store.disk.RecordVersion;
 import java.io.FileNotFoundException;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -46,7 +45,6 @@ public final class SimulatedDisk implements Disk {
     private long writes;
     private long failSyncAt = Long.MAX_VALUE;
     private long failWriteAt = Long.MAX_VALUE;
-    private volatile RecordVersion recordVersion = RecordVersion.CURRENT;
     private boolean failReads;
     private boolean corruptNextRead;
     private volatile boolean replicated;
@@ -64,16 +62,6 @@ public final class SimulatedDisk implements Disk {
     /** Makes the broker behave as the leader of a cluster. */
     public void setReplicated() {
         replicated = true;
-    }
-
-    /** Makes this disk behave like that of a cluster whose oldest member reads this version. */
-    public void setRecordVersion(RecordVersion version) {
-        recordVersion = version;
-    }
-
-    @Override
-    public int recordVersion() {
-        return recordVersion.number();
     }
 
     @Override

@@ -10,9 +10,6 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
-import java.util.Set;
-import java.util.SortedSet;
-import java.util.TreeSet;
 import tools.jackson.core.JacksonException;
 import tools.jackson.databind.DeserializationFeature;
 import tools.jackson.databind.JsonNode;
@@ -39,22 +36,6 @@ public record StoredSettings(
 
     private static final int FORMAT = 1;
     private static final String DEFAULT_QUEUE_TYPE = "default-queue-type";
-
-    private static final Set<String> VERSION_2_SETTINGS = Set.of(
-            "diverts",
-            "groups",
-            "generated",
-            "no-password",
-            "virtual-topics",
-            "auto-delete-delay",
-            "default-consumer-window-size",
-            "default-last-value-key",
-            "default-non-destructive",
-            "non-durable-subscription-dead-letters",
-            "non-durable-subscription-limit",
-            "routing-type",
-            "x-consistent-hash",
-            "x-delayed-message");
 
     private static final JsonMapper JSON = JsonMapper.builder()
             .propertyNamingStrategy(PropertyNamingStrategies.KEBAB_CASE)
@@ -105,31 +86,6 @@ public record StoredSettings(
     public boolean hasOverrides() {
         return !virtualHosts.isEmpty() || !addressSettings.isEmpty() || !virtualHostLimits.isEmpty()
                 || !policies.isEmpty();
-    }
-
-    /** Returns the keys and values in use that a release with record version 1 cannot read. */
-    public SortedSet<String> version2Settings() {
-        SortedSet<String> used = new TreeSet<>(configuration.propertyNames());
-        configuration.path("address-settings").forEach(rule -> used.addAll(rule.propertyNames()));
-        addressSettings.values().forEach(values -> used.addAll(values.keySet()));
-        for (JsonNode declared : configuration.path("declarations")) {
-            declared.path("addresses").forEach(address -> used.addAll(address.propertyNames()));
-            declared.path("exchanges").forEach(exchange -> used.add(exchange.path("type").asString("")));
-        }
-        configuration.path("users").forEach(user -> {
-            used.addAll(user.propertyNames());
-            used.add(user.path("hashing-algorithm").asString(""));
-        });
-        used.retainAll(VERSION_2_SETTINGS);
-        if (configuration.path("users").findValue("topics") != null) {
-            used.add("topic permissions");
-        }
-        String key = AddressConfigKeys.UNCOOPERATIVE_PRODUCERS.key();
-        if (configuration.findValuesAsString(key).contains("reject")
-                || addressSettings.values().stream().anyMatch(values -> "reject".equals(values.get(key)))) {
-            used.add(key + ": reject");
-        }
-        return used;
     }
 
     /** Adds overrides. Keys of a nested section replace that section as a whole. */

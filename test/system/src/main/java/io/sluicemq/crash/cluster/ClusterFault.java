@@ -36,6 +36,6 @@ enum ClusterFault {
     SLOW_DISK,
     /** A follower has little space left, and then a node's disk fails for lack of space. */
     FULL_DISK,
-    /** Restarts one node at a time. The first one upgrades the cluster from record version 1. */
-    ROLLING_UPGRADE
+    /** Restarts one node at a time. */
+    ROLLING_RESTART
 }

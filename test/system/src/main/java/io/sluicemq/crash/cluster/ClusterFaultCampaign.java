@@ -37,9 +37,6 @@ public final class ClusterFaultCampaign implements Callable<Integer> {
     /** From this many rounds on, an AOT cache with the cluster's classes saves more time than it costs. */
     private static final int ROUNDS_FOR_TRAINING = 15;
 
-    /** Stops a node that writes a record which the cluster's record version does not allow. */
-    private static final String CHECK_RECORDS = "-ea:io.sluicemq.broker.journal.BrokerJournal";
-
     @Option(names = "--rounds", description = "Number of faults, divided among the layouts.")
     private int rounds = 300;
 
@@ -115,11 +112,7 @@ public final class ClusterFaultCampaign implements Callable<Integer> {
         if (faults.contains(ClusterFault.SLOW_DISK) || faults.contains(ClusterFault.FULL_DISK)) {
             cluster.enableDiskFaults();
         }
-        if (faults.contains(ClusterFault.ROLLING_UPGRADE)) {
-            cluster.oldNodes.addAll(cluster.nodes);
-            cluster.oldNodes.remove("b");
-        }
-        List<String> cached = BrokerJvm.uncachedCommand("-XX:AOTCache=" + cache, CHECK_RECORDS);
+        List<String> cached = BrokerJvm.uncachedCommand("-XX:AOTCache=" + cache);
         boolean train = !Files.exists(cache) && (aotCache != null || rounds >= ROUNDS_FOR_TRAINING);
         if (train) {
             cluster.useCommand(BrokerJvm.uncachedCommand("-XX:AOTCacheOutput=" + cache));
@@ -128,9 +121,7 @@ public final class ClusterFaultCampaign implements Callable<Integer> {
         } else if (Files.exists(cache)) {
             cluster.useCommand(cached);
         } else {
-            List<String> shared = BrokerJvm.command();
-            shared.add(1, CHECK_RECORDS);
-            cluster.useCommand(shared);
+            cluster.useCommand(BrokerJvm.command());
         }
         cluster.startAll();
         cluster.initialize();

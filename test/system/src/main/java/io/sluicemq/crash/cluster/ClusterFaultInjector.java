@@ -3,8 +3,6 @@ package io.sluicemq.crash.cluster;
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
 
 import io.sluicemq.crash.CrashCampaign;
-import io.sluicemq.store.disk.RecordVersion;
-import io.sluicemq.testkit.ClusterHistory;
 import io.sluicemq.testkit.FileTrees;
 import java.io.IOException;
 import java.io.PrintStream;
@@ -53,7 +51,7 @@ final class ClusterFaultInjector {
         follower = followers.removeFirst();
         third = followers.removeFirst();
         others = followers;
-        if (!others.isEmpty() && fault != ClusterFault.ROLLING_UPGRADE && random.nextInt(4) > 0) {
+        if (!others.isEmpty() && fault != ClusterFault.ROLLING_RESTART && random.nextInt(4) > 0) {
             cluster.kill(others.removeFirst());
         }
         switch (fault) {
@@ -117,7 +115,7 @@ final class ClusterFaultInjector {
             }
             case SLOW_DISK -> slowDisks();
             case FULL_DISK -> fullDisk();
-            case ROLLING_UPGRADE -> rollingUpgrade();
+            case ROLLING_RESTART -> rollingRestart();
         }
         if (random.nextInt(4) == 0) {
             network.closeConnections();
@@ -184,7 +182,7 @@ final class ClusterFaultInjector {
         disks.end(full, DiskFaultLibrary.Fault.FULL);
     }
 
-    private void rollingUpgrade() throws Exception {
+    private void rollingRestart() throws Exception {
         List<String> order = new ArrayList<>(cluster.nodes);
         order.remove(leader);
         order.addLast(leader);
@@ -192,16 +190,11 @@ final class ClusterFaultInjector {
             String asked = node.equals(third) ? follower : third;
             cluster.await("node " + node + " can stop",
                     () -> cluster.admin(asked, "can-stop", node).path("can_stop").asBoolean());
-            String version = field(node, "record_version");
-            ClusterHistory.check(cluster.oldNodes.isEmpty() || version.equals("1"), "an early version", version);
             cluster.stop(node);
-            cluster.oldNodes.remove(node);
             workload.awaitConfirm(asked, 0);
             cluster.start(node);
             cluster.await("node " + node + " is back", () -> !field(node, "leader").isEmpty());
         }
-        cluster.await("the cluster writes the current record version",
-                () -> field(third, "record_version").equals(Integer.toString(RecordVersion.CURRENT.number())));
     }
 
     private void lag() throws InterruptedException {

@@ -15,11 +15,9 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
-import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Random;
-import java.util.Set;
 import java.util.concurrent.Callable;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicReference;
@@ -47,8 +45,6 @@ final class ClusterProcesses implements AutoCloseable {
     final PartitionableNetwork network = new PartitionableNetwork();
 
     final List<String> nodes;
-    /** The nodes that behave like a release with record version 1 at their next start. */
-    final Set<String> oldNodes = new HashSet<>();
 
     /** The single brokers other than {@link #REMOTE}, each with an index below {@link #PORTS_PER_NODE}. */
     final Map<String, Integer> singleBrokers = new ConcurrentHashMap<>();
@@ -172,9 +168,6 @@ final class ClusterProcesses implements AutoCloseable {
             List<String> line = new ArrayList<>(command);
             line.addAll(List.of("serve", "--config", config(node).toString()));
             line.addAll(List.of("--data", data(node).toString(), "--port", Integer.toString(port(node))));
-            if (oldNodes.contains(node)) {
-                line.addAll(List.of("--set", "cluster.max-record-version=1"));
-            }
             var output = ProcessBuilder.Redirect.appendTo(log(node).toFile());
             var builder = new ProcessBuilder(line).redirectOutput(output);
             if (diskFaults != null) {
