@@ -66,7 +66,8 @@ class RecordVersionIT {
             d.maxRecordVersion = CURRENT;
             d.start();
             assertThatThrownBy(() -> a.cluster.add("d"))
-                    .hasMessageContaining("record version " + NEXT + ", but node d reads only versions up to " + CURRENT);
+                    .hasMessageContaining(
+                            "record version " + NEXT + ", but node d reads only versions up to " + CURRENT);
             c.crash();
             c.maxRecordVersion = CURRENT;
             assertThatThrownBy(c::start).hasMessageContaining("node c reads only versions up to " + CURRENT);

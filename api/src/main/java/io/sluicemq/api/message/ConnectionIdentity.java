@@ -1,12 +1,13 @@
 package io.sluicemq.api.message;
 
-import java.lang.ref.WeakReference;
-
 /**
- * A client connection as messages, queues and bindings know it: compared by reference, for exclusive queues and no-local
- * consumers. {@code toString} returns its name. Any event loop may compare it.
+ * A client connection as messages, queues and bindings know it: compared by reference for exclusive queues, and by
+ * {@link #connectionId} for no-local. {@code toString} returns its name. Any event loop may compare it.
  */
 public interface ConnectionIdentity {
+
+    /** The {@link #connectionId} of work that has no connection. */
+    long NO_CONNECTION = 0;
 
     /** Returns an identity for work that has no connection. */
     static ConnectionIdentity named(String name) {
@@ -19,11 +20,11 @@ public interface ConnectionIdentity {
     }
 
     /**
-     * Returns the reference for holders that can outlive the connection. A session returns the same one on every call,
-     * because each of its messages needs it.
+     * Returns the number that the connection's messages carry, also in the journal. It is random, so that it differs
+     * from the numbers in records of an earlier start or of another broker.
      */
-    default WeakReference<ConnectionIdentity> weakReference() {
-        return new WeakReference<>(this);
+    default long connectionId() {
+        return NO_CONNECTION;
     }
 
     /** Returns a connection's name with its client ID and user, as in {@code 10.0.0.1:5000 -> … shop (user ann)}. */

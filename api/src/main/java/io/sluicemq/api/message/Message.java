@@ -2,7 +2,6 @@ package io.sluicemq.api.message;
 
 import io.sluicemq.base.PackedStringList;
 import io.sluicemq.base.RefCount;
-import java.lang.ref.WeakReference;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
@@ -46,10 +45,9 @@ public sealed class Message {
     private boolean durable;
     private final byte priority;
     private long ttlMillis;
-    private final @Nullable WeakReference<ConnectionIdentity> publisher;
+    private long publisherId;
     private final List<DeadLetterEvent> deaths;
-    private List<String> hiddenKeys = List.of();
-    private List<String> path = List.of();
+    private RareFields rare = RareFields.NONE;
 
     /** The ordinal of an {@link AddressScope}, which fits in the padding of this object. */
     private byte scope;
@@ -117,7 +115,7 @@ public sealed class Message {
         this.durable = durable;
         this.priority = (byte) Math.min(priority, 0xFF);
         this.ttlMillis = ttlMillis;
-        this.publisher = publisher == null ? null : publisher.weakReference();
+        this.publisherId = publisher == null ? ConnectionIdentity.NO_CONNECTION : publisher.connectionId();
         this.deaths = deaths;
     }
 
@@ -150,7 +148,7 @@ public sealed class Message {
     public Message forwarded(List<String> nodes, List<DeadLetterEvent> history, List<String> keys) {
         Message copy = new Message(
                 format, exchange, routingKey, keys, header, body, durable, priority(), ttlMillis, null, history);
-        copy.path = nodes;
+        copy.rare = new RareFields(List.of(), nodes);
         return copy.group(group).notBefore(notBeforeMillis).withChunksOf(this);
     }
 
@@ -188,20 +186,21 @@ public sealed class Message {
 
     private Message(Message original, @Nullable MessageFormat format, byte[] body) {
         this(format, original.exchange, original.routingKey, original.extraKeys, original.header(), body,
-                original.durable, original.priority(), original.ttlMillis, original.publisher(), original.deaths);
+                original.durable, original.priority(), original.ttlMillis, null, original.deaths);
     }
 
     /** Copies what the setters have set, except the state that belongs to queues. */
     private Message copyTo(Message copy) {
-        copy.path = path;
+        copy.rare = rare;
+        copy.publisherId = publisherId;
         copy.scope = scope;
-        return copy.hiddenKeys(hiddenKeys).notBefore(notBeforeMillis).published(publishedMillis).group(group)
+        return copy.notBefore(notBeforeMillis).published(publishedMillis).group(group)
                 .duplicateId(duplicateId);
     }
 
     /** Returns the IDs of the nodes that the message has left, oldest first; empty if it was published here. */
     public List<String> path() {
-        return path;
+        return rare.path;
     }
 
     public Message notBefore(long millis) {
@@ -284,13 +283,13 @@ public sealed class Message {
     }
 
     public Message hiddenKeys(List<String> keys) {
-        hiddenKeys = keys;
+        rare = keys.isEmpty() && rare.path.isEmpty() ? RareFields.NONE : new RareFields(keys, rare.path);
         return this;
     }
 
     /** Returns the routing keys that are hidden from consumers and the dead-letter history (BCC), until routed. */
     public List<String> hiddenKeys() {
-        return hiddenKeys;
+        return rare.hiddenKeys;
     }
 
     /** Returns the routing keys in addition to {@link #routingKey} (CC). */
@@ -300,7 +299,7 @@ public sealed class Message {
 
     /** Returns whether the CC and BCC keys are too long in total to be authorized and routed. */
     public boolean exceedsKeyLimit() {
-        return length(extraKeys) + length(hiddenKeys) > MAX_OTHER_KEY_CHARACTERS;
+        return length(extraKeys) + length(rare.hiddenKeys) > MAX_OTHER_KEY_CHARACTERS;
     }
 
     private static long length(List<String> keys) {
@@ -369,7 +368,7 @@ public sealed class Message {
      */
     public Message withoutContent() {
         return new PagedOutMessage(this).notBefore(notBeforeMillis).published(publishedMillis).group(group)
-                .charge(charge);
+                .publisherId(publisherId).charge(charge);
     }
 
     /** Like {@link #withoutContent}, for a recovered message whose record has not been read. It has no format. */
@@ -394,9 +393,19 @@ public sealed class Message {
         return ttlMillis;
     }
 
-    /** Returns the publishing session; it may be null once that has closed. */
-    public @Nullable ConnectionIdentity publisher() {
-        return publisher == null ? null : publisher.get();
+    public Message publisherId(long connectionId) {
+        publisherId = connectionId;
+        return this;
+    }
+
+    /** Returns the {@link ConnectionIdentity#connectionId} of the publisher. */
+    public long publisherId() {
+        return publisherId;
+    }
+
+    /** Returns false for {@link ConnectionIdentity#NO_CONNECTION}. */
+    public boolean isPublishedBy(long connectionId) {
+        return connectionId != ConnectionIdentity.NO_CONNECTION && connectionId == publisherId;
     }
 
     /** Returns the dead-letter history, newest first; empty if the message was never dead-lettered. */
@@ -461,6 +470,11 @@ public sealed class Message {
             bytes += deaths.get(i).memoryBytes();
         }
         return bytes;
+    }
+
+    /** Fields that most messages lack share one reference, which keeps a message at 96 bytes. */
+    private record RareFields(List<String> hiddenKeys, List<String> path) {
+        static final RareFields NONE = new RareFields(List.of(), List.of());
     }
 
     /** A subclass, so that ordinary messages need no field for chunks. */

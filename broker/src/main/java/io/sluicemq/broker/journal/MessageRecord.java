@@ -1,5 +1,6 @@
 package io.sluicemq.broker.journal;
 
+import io.sluicemq.api.message.ConnectionIdentity;
 import io.sluicemq.api.message.DeadLetterEvent;
 import io.sluicemq.api.message.DuplicateId;
 import io.sluicemq.api.message.Message;
@@ -40,12 +41,14 @@ import org.jspecify.annotations.Nullable;
  *             [description(text)]
  *  reason     1 rejected, 2 expired, 3 maxlen, 4 delivery_limit
  *  text       bytes(varint) UTF-8
+ *  header     If the sign bit of headerBytes is set, extension flags (u8) and their fields precede the header, in the
+ *             order of their bits. 1: {@link Message#publisherId} (i64)
  *  body       the rest, bodyBytes long. If the sign bit of bodyBytes is set, the other bits are the length of a chunked
  *             body, and the rest is a copy of its first bytes and the ID (i64) of its {@link ChunkSequence}.
  * </pre>
  *
- * <p>The fields that recovery needs are at fixed offsets, so it decodes neither names nor body. The publisher and BCC
-  * keys are not stored, because only routing uses them.
+ * <p>The fields that recovery needs are at fixed offsets, so it decodes neither names nor body. BCC keys are not
+ * stored, because only routing uses them.
  */
 public final class MessageRecord {
 
@@ -67,6 +70,12 @@ public final class MessageRecord {
 
     /** A bit of the body size. */
     private static final int CHUNKED = Integer.MIN_VALUE;
+
+    /** A bit of the header size. */
+    private static final int EXTENDED = Integer.MIN_VALUE;
+
+    private static final int PUBLISHER = 1;
+    private static final int KNOWN_EXTENSIONS = PUBLISHER;
 
     private static final int CLAIMED = 1;
     private static final int EXPIRATION = 2;
@@ -93,7 +102,7 @@ public final class MessageRecord {
 
     /** Returns the payload size in bytes. */
     public static int length(Message message, byte[] names, int queues) {
-        int length = QUEUES_AT + Long.BYTES * queues + names.length + Integer.BYTES;
+        int length = QUEUES_AT + Long.BYTES * queues + names.length + Integer.BYTES + extensionBytes(message);
         if (message.duplicateId() != null) {
             length += DuplicateIdStore.ENCODED_BYTES;
         }
@@ -113,6 +122,22 @@ public final class MessageRecord {
                 ? message.bodyPrefix().length + Long.BYTES
                 : message.bodyBytes();
         return Math.addExact(length, Math.addExact(message.header().length, body));
+    }
+
+    private static int extensionFlags(Message message) {
+        return message.publisherId() == ConnectionIdentity.NO_CONNECTION ? 0 : PUBLISHER;
+    }
+
+    private static int extensionBytes(Message message) {
+        int flags = extensionFlags(message);
+        return (flags == 0 ? 0 : 1) + ((flags & PUBLISHER) == 0 ? 0 : Long.BYTES);
+    }
+
+    private static void putExtensions(ByteBuffer target, int flags, Message message) {
+        target.put((byte) flags);
+        if ((flags & PUBLISHER) != 0) {
+            NumberCodec.putLong(target, message.publisherId());
+        }
     }
 
     private static int textsBytes(List<String> texts) {
@@ -198,7 +223,11 @@ public final class MessageRecord {
         if (!message.path().isEmpty()) {
             putTexts(target, message.path());
         }
-        NumberCodec.putInt(target, message.header().length);
+        int extensions = extensionFlags(message);
+        NumberCodec.putInt(target, message.header().length | (extensions == 0 ? 0 : EXTENDED));
+        if (extensions != 0) {
+            putExtensions(target, extensions, message);
+        }
         target.put(message.header());
         if (message.chunks() instanceof HeapBody heap) {
             heap.writeTo(target);
@@ -381,8 +410,8 @@ public final class MessageRecord {
             if ((flags & FORWARDED) != 0) {
                 skipTexts(p);
             }
-            int bytes = NumberCodec.readInt(p);
-            if (bytes < 0 || bytes > p.remaining()) {
+            int bytes = NumberCodec.readInt(p) & ~EXTENDED;
+            if (bytes > p.remaining()) {
                 throw new MalformedRecordException(
                         "invalid message header size " + bytes + "; " + p.remaining() + " bytes remain");
             }
@@ -399,7 +428,7 @@ public final class MessageRecord {
     }
 
     /**
-     * Decodes the message, which has no publisher.
+     * Decodes the message.
      *
      * @param formats looks up a format by name, returning null if unknown
      * @param sequences looks up a chunked body by ID, returning null if it has been deleted
@@ -438,7 +467,13 @@ public final class MessageRecord {
         List<String> extraKeys = (flags & EXTRA_KEYS) == 0 ? List.of() : readTexts(p);
         List<DeadLetterEvent> deaths = (flags & DEATHS) == 0 ? List.of() : readDeaths(p);
         List<String> path = (flags & FORWARDED) == 0 ? List.of() : readTexts(p);
-        byte[] header = NumberCodec.readBytes(p, NumberCodec.readInt(p));
+        int headerBytes = NumberCodec.readInt(p);
+        int extensions = (headerBytes & EXTENDED) == 0 ? 0 : NumberCodec.readByte(p) & 0xFF;
+        if ((extensions & ~KNOWN_EXTENSIONS) != 0) {
+            throw new MalformedRecordException("unknown message extension flags " + extensions);
+        }
+        long publisherId = (extensions & PUBLISHER) == 0 ? ConnectionIdentity.NO_CONNECTION : NumberCodec.readLong(p);
+        byte[] header = NumberCodec.readBytes(p, headerBytes & ~EXTENDED);
         if (chunked ? p.remaining() < Long.BYTES : p.remaining() != bodyBytes) {
             throw new MalformedRecordException(
                     "invalid message body size " + bodyBytes + "; " + p.remaining() + " bytes remain");
@@ -459,15 +494,15 @@ public final class MessageRecord {
         }
         message.notBefore(notBeforeMillis);
         if (!path.isEmpty()) {
-            return message.forwarded(path, deaths).published(publishedMillis);
+            message = message.forwarded(path, deaths);
+        } else if (!deaths.isEmpty()) {
+            if (ttlMillis != Message.NO_TTL) {
+                throw new MalformedRecordException(
+                        "dead-lettered message has an unexpected TTL of " + ttlMillis + " ms");
+            }
+            message = message.deadLettered(exchange, routingKey, extraKeys, deaths);
         }
-        if (deaths.isEmpty()) {
-            return message.published(publishedMillis);
-        }
-        if (ttlMillis != Message.NO_TTL) {
-            throw new MalformedRecordException("dead-lettered message has an unexpected TTL of " + ttlMillis + " ms");
-        }
-        return message.deadLettered(exchange, routingKey, extraKeys, deaths).published(publishedMillis);
+        return message.published(publishedMillis).publisherId(publisherId);
     }
 
     private static List<String> readTexts(ByteBuffer p) throws MalformedRecordException {

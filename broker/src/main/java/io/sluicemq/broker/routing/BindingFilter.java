@@ -3,7 +3,6 @@ package io.sluicemq.broker.routing;
 import io.sluicemq.api.message.ConnectionIdentity;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.message.MessageFilter;
-import java.lang.ref.WeakReference;
 import java.util.List;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
@@ -12,14 +11,14 @@ import org.jspecify.annotations.Nullable;
  * The conditions of a Qpid binding in addition to its key. Immutable.
  *
  * @param selector the compiled {@value #SELECTOR}, or null
- * @param excluded the connection that last declared the binding with {@value #NO_LOCAL}, or null
+ * @param excluded the ID of the connection that last declared the binding with {@value #NO_LOCAL}, if any
  */
-public record BindingFilter(@Nullable MessageFilter selector, @Nullable WeakReference<ConnectionIdentity> excluded) {
+public record BindingFilter(@Nullable MessageFilter selector, long excluded) {
 
     public static final String SELECTOR = "x-filter-jms-selector";
     public static final String NO_LOCAL = "x-qpid-no-local";
 
-    static final BindingFilter NONE = new BindingFilter(null, null);
+    static final BindingFilter NONE = new BindingFilter(null, ConnectionIdentity.NO_CONNECTION);
 
     /** The work that all binding selectors together may cost the publisher of one message. */
     private static final long MAX_ROUTING_COST = 64 * MessageFilter.INLINE_COST;
@@ -59,8 +58,7 @@ public record BindingFilter(@Nullable MessageFilter selector, @Nullable WeakRefe
     }
 
     private boolean accepts(Message message, long maxCost) {
-        ConnectionIdentity publisher = message.publisher();
-        return (excluded == null || publisher == null || publisher != excluded.get())
+        return !message.isPublishedBy(excluded)
                 && (selector == null || selector.cost(message) > maxCost || selector.matches(message));
     }
 

@@ -85,9 +85,8 @@ final class PublishSpool {
 
     /** Whether a further blocked publish of this size would move to the journal. */
     boolean hasCapacity(long bytes) {
-        // A record does not identify its publisher, which a no-local consumer needs to know.
         return context.journal() != null
-                && !context.alarms.hasDiskAlarm() && !session.usesNoLocal()
+                && !context.alarms.hasDiskAlarm()
                 && diskBytes + bytes <= allowance().limit() / CONNECTIONS_PER_ALLOWANCE;
     }
 

@@ -23,6 +23,7 @@ import io.sluicemq.api.session.SessionListener;
 import io.sluicemq.api.session.XaSession;
 import io.sluicemq.api.shard.ShardNetwork;
 import io.sluicemq.api.topology.AddressOperations;
+import io.sluicemq.base.CryptoFunctions;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.base.Quota;
@@ -43,7 +44,7 @@ import io.sluicemq.broker.transaction.LocalTransaction;
 import io.sluicemq.broker.transaction.ServerXaSession;
 import io.sluicemq.broker.vhost.ClientSessionRegistry;
 import io.sluicemq.broker.vhost.VirtualHost;
-import java.lang.ref.WeakReference;
+import java.nio.ByteBuffer;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
@@ -62,7 +63,9 @@ public final class ServerSession implements BridgeSession, UnsentMessageBudget.R
     /** Marks the listener of an admin session. */
     public interface AdminListener extends SessionListener {}
 
-    private final WeakReference<ConnectionIdentity> weakReference = new WeakReference<>(this);
+    /** Odd, so that it is never {@link #NO_CONNECTION}. */
+    private final long connectionId = ByteBuffer.wrap(CryptoFunctions.randomBytes(Long.BYTES)).getLong() | 1;
+
     private final SessionSpec spec;
     private final VirtualHost host;
     private final LoopContext context;
@@ -115,8 +118,8 @@ public final class ServerSession implements BridgeSession, UnsentMessageBudget.R
     }
 
     @Override
-    public WeakReference<ConnectionIdentity> weakReference() {
-        return weakReference;
+    public long connectionId() {
+        return connectionId;
     }
 
     @Override

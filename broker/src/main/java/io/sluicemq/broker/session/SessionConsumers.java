@@ -41,7 +41,6 @@ public final class SessionConsumers implements ConsumerOperations {
     private final ProtocolCounters protocol;
     private final Set<ConsumerProxy> consumers = new HashSet<>();
     private final Set<DirectReplyAddress> replyAddresses = new HashSet<>();
-    private boolean usesNoLocal;
     private long unwrittenReplyBytes;
 
     SessionConsumers(
@@ -64,13 +63,8 @@ public final class SessionConsumers implements ConsumerOperations {
         return consumers.size();
     }
 
-    boolean usesNoLocal() {
-        return usesNoLocal;
-    }
-
     @Override
     public void subscribe(ConsumerSpec consumerSpec, ConsumerTarget target, Callback<ConsumerHandle> callback) {
-        usesNoLocal |= consumerSpec.noLocal();
         if (rejectIf(authorizer.read(consumerSpec.queue()), callback)
                 || rejectIf(
                         ArgumentValidator.CONSUMER.check(consumerSpec.queue(), host.name(), consumerSpec.arguments()),

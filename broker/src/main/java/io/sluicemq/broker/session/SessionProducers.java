@@ -110,11 +110,6 @@ public final class SessionProducers
     }
 
     @Override
-    public boolean usesNoLocal() {
-        return session.consumers().usesNoLocal();
-    }
-
-    @Override
     public long maxMessageBytes() {
         return Math.min(session.principal().usage().messageBytes().get(), host.usage().messageBytes().get());
     }

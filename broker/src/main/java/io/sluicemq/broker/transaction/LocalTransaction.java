@@ -67,9 +67,6 @@ public final class LocalTransaction implements Transaction {
 
         boolean isAdmin();
 
-        /** Whether the session has created a consumer that must not receive the session's own messages. */
-        boolean usesNoLocal();
-
         /** Whether the message is for a direct reply-to address of this broker, which has no queue. */
         boolean isDirectReply(Message message);
 

@@ -207,9 +207,8 @@ final class TransactionBuffer {
                 here.memory.isTight() ? MAX_RESIDENT_BYTES_WHEN_TIGHT : MAX_RESIDENT_BYTES);
     }
 
-    /** A record does not identify its publisher, which a no-local consumer needs to know. */
     private boolean canPage() {
-        return !sealed && here.journal() != null && !here.alarms.hasDiskAlarm() && !session.usesNoLocal();
+        return !sealed && here.journal() != null && !here.alarms.hasDiskAlarm();
     }
 
     /** Returns false if the rest must wait for journal capacity. */

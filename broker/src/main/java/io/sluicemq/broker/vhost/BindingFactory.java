@@ -2,6 +2,7 @@ package io.sluicemq.broker.vhost;
 
 import static java.util.Objects.requireNonNull;
 
+import io.sluicemq.api.message.ConnectionIdentity;
 import io.sluicemq.api.message.MessageFilter;
 import io.sluicemq.api.topology.TopologyOperations.BindingSpec;
 import io.sluicemq.broker.journal.TopologyRecord;
@@ -57,7 +58,9 @@ final class BindingFactory {
         }
         BindingFilter filter = new BindingFilter(
                 text.isEmpty() ? null : requireNonNull(selectors).apply(text),
-                session != null && BindingFilter.isNoLocal(arguments) ? session.weakReference() : null);
+                session != null && BindingFilter.isNoLocal(arguments)
+                        ? session.connectionId()
+                        : ConnectionIdentity.NO_CONNECTION);
         return of(spec, RoutingArguments.of(arguments).withFilter(filter));
     }
 

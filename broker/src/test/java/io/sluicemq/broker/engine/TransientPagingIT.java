@@ -255,25 +255,29 @@ class TransientPagingIT {
         assertNothingIsLeft();
     }
 
-    /** Paging loses the publisher's identity, which no-local needs. */
-    @Test
-    void shouldNotPageForANoLocalConsumer() {
-        producer.declares("q", Map.of());
-        TestConsumer consumer = new TestConsumer(producer);
-        producer.subscribes(new ConsumerSpec("q", "tag", false, false, true, 0, false, 0, Map.of()), consumer);
-        producer.does(() -> {
-            for (int i = 0; i < 4000; i++) {
-                producer.client.producers()
-                        .publish(new Message(TestBroker.TestFormat.INSTANCE, "", "q", List.of(), new byte[0],
-                                new byte[300], false, 0, Message.NO_TTL, producer.client), null);
-            }
-        });
-        assertThat(producer.lowCalls).isEqualTo(1);
-        assertThat(broker.retainedRecords()).isZero();
-        assertThat(consumer.deliveries).isEmpty();
-        producer.<Void>asks(reply -> consumer.port.cancel(reply)).result();
-        assertThat(drains(taker, "q", 0).deliveries).hasSize(4000);
-        assertNothingIsLeft();
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    void shouldPageForANoLocalConsumerAndSkipOnlyItsOwnMessages(boolean durable) {
+        producer.declaresDurable("q", Map.of());
+        var noLocal = new ConsumerSpec("q", "tag", false, false, true, 0, false, 0, Map.of());
+        TestConsumer early = producer.consumes(noLocal);
+        for (int i = 0; i < 4000; i++) {
+            producer.publishes(message("", "q", PADDING, durable, 0, Message.NO_TTL)
+                    .publisherId(producer.client.connectionId()));
+        }
+        assertThat(producer.lowCalls).isZero();
+        assertThat(broker.queue("q").gauges().residentMessages()).isLessThan(2000);
+        assertThat(early.deliveries).isEmpty();
+
+        producer.<Void>asks(reply -> early.port.cancel(reply)).result();
+        taker.publishes(message("", "q", "other").publisherId(taker.client.connectionId()));
+        assertThat(producer.consumes(noLocal).texts()).containsExactly("other");
+
+        // The first connection after a restart is not the first one before it.
+        if (durable) {
+            reopened(broker.crashAndReopen());
+        }
+        assertThat((durable ? producer : taker).consumes(noLocal).deliveries).isNotEmpty();
     }
 
     // ---- per-queue limit

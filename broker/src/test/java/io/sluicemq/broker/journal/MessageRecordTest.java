@@ -97,8 +97,20 @@ class MessageRecordTest {
         Message read = MessageRecord.decode(within, StubMessageFormat::find, _ -> null);
         assertThat(read.body()).isEqualTo(bytes("body"));
         assertThat(read.durable()).isTrue();
-        assertThat(read.publisher()).isNull();
+        assertThat(read.publisherId()).isZero();
         assertThat(within.position()).isEqualTo(13);
+    }
+
+    @Test
+    void shouldEncodeThePublisherAsAnExtension() throws MalformedRecordException {
+        ByteBuffer payload = encoded(message(60_000, List.of()).publisherId(-3), 7);
+        assertThat(hex(payload)).endsWith("04000080" + "01" + "fdffffffffffffff" + "48454144" + "626f6479");
+        assertThat(MessageRecord.headerBytes(payload)).isEqualTo(4);
+        assertThat(MessageRecord.decode(payload, StubMessageFormat::find, _ -> null).publisherId()).isEqualTo(-3);
+
+        payload.put(payload.limit() - 17, (byte) 0x81);
+        assertThatThrownBy(() -> MessageRecord.decode(payload, StubMessageFormat::find, _ -> null))
+                .hasMessage("unknown message extension flags 129");
     }
 
     @Test

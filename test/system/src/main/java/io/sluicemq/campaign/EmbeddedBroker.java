@@ -7,6 +7,7 @@ import io.sluicemq.server.SluiceMQ;
 import io.sluicemq.server.SluiceMQBuilder;
 import io.sluicemq.server.config.StorageConfigKeys;
 import io.sluicemq.testkit.FileTrees;
+import io.sluicemq.testkit.PagingFault;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Files;
@@ -59,6 +60,11 @@ public final class EmbeddedBroker implements BrokerUnderTest {
     /** Returns the state of an address. Takes 250 ms. */
     public AddressView address(String name) {
         return broker.addressStates().stream().filter(each -> each.address().equals(name)).findFirst().orElseThrow();
+    }
+
+    /** Lets the transient messages of an existing queue raise a memory alarm. */
+    public PagingFault refusePaging(String queue) {
+        return PagingFault.inject(broker, queue);
     }
 
     public long failedTasks() {

@@ -249,6 +249,11 @@ public final class BrokerProcess implements AutoCloseable {
         return Long.parseLong(request(Request.DIRECT_BYTES));
     }
 
+    /** Injects a {@link io.sluicemq.testkit.PagingFault} into all existing queues. */
+    public void refusePaging() throws IOException {
+        request(Request.REFUSE_PAGING);
+    }
+
     /** Creates a cluster from this node's configuration. */
     public void initCluster() throws IOException {
         request(Request.INIT_CLUSTER);

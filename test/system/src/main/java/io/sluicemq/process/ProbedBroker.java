@@ -4,6 +4,7 @@ import io.netty.buffer.PooledByteBufAllocator;
 import io.sluicemq.server.HeapTrimmer;
 import io.sluicemq.server.SluiceMQ;
 import io.sluicemq.server.SluiceMQBuilder;
+import io.sluicemq.testkit.PagingFault;
 import java.lang.management.ManagementFactory;
 import java.nio.file.Path;
 import javax.management.JMException;
@@ -25,6 +26,7 @@ final class ProbedBroker {
         MESSAGE_BYTES,
         LIVE_HEAP_BYTES,
         DIRECT_BYTES,
+        REFUSE_PAGING,
         INIT_CLUSTER,
         LEADER
     }
@@ -61,6 +63,10 @@ final class ProbedBroker {
             case MESSAGE_BYTES -> broker.counters().messageBytes();
             case LIVE_HEAP_BYTES -> liveHeapBytes();
             case DIRECT_BYTES -> PooledByteBufAllocator.DEFAULT.metric().usedDirectMemory();
+            case REFUSE_PAGING -> {
+                PagingFault.inject(broker);
+                yield "";
+            }
             case INIT_CLUSTER -> {
                 broker.cluster().orElseThrow().init();
                 yield "";

@@ -99,9 +99,9 @@ class InputMemoryTest {
         broker = BrokerProcess.probed(128).temporaryData().config("limits: {message-memory: 16MiB}").start();
         Channel consuming = connect().createChannel();
         consuming.queueDeclare("q", true, false, false, Map.of());
-        // The transient messages of a queue with a no-local consumer cannot be paged out.
+        broker.refusePaging();
         BlockingQueue<Integer> received = new LinkedBlockingQueue<>();
-        consuming.basicConsume("q", false, "", true, false, null,
+        consuming.basicConsume("q", false,
                 (_, delivery) -> received.add(ByteBuffer.wrap(delivery.getBody()).getInt()), _ -> {});
         Connection connection = connect();
         CompletableFuture<String> blocked = new CompletableFuture<>();

@@ -36,7 +36,6 @@ public final class QueueConsumers {
     private int local;
     private int ofShards;
     private int sharing;
-    private int noLocal;
 
     public QueueConsumers(boolean singleActive) {
         this.singleActive = singleActive;
@@ -132,9 +131,6 @@ public final class QueueConsumers {
         if (consumer.browses()) {
             browsing++;
         }
-        if (consumer.spec().noLocal()) {
-            noLocal++;
-        }
         if (consumer.spec().sharedCredit()) {
             sharing++;
         }
@@ -160,9 +156,6 @@ public final class QueueConsumers {
         }
         if (consumer.browses()) {
             browsing--;
-        }
-        if (consumer.spec().noLocal()) {
-            noLocal--;
         }
         if (consumer.spec().sharedCredit()) {
             sharing--;
@@ -205,11 +198,6 @@ public final class QueueConsumers {
         if (filtering > 0 || grouped) {
             roundRobinStart = all.indexOf(consumer) + 1;
         }
-    }
-
-    /** Paging loses the publisher's identity, which no-local consumers need. */
-    public boolean allowTransientPaging() {
-        return noLocal == 0;
     }
 
     void addRefusals(QueueConsumer consumer, int delta) {

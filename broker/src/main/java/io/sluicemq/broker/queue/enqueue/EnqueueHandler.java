@@ -121,7 +121,7 @@ public final class EnqueueHandler {
             CommittedMessage.Metadata message, @Nullable MessageCapacityCharge charge, long location, int share,
             boolean reserved) {
         boolean fits = overflow.tryCount(message.sizeBytes(), reserved);
-        if (!fits || queue.isRemoved() || isExcludedByNoLocal(message.publisher())) {
+        if (!fits || queue.isRemoved() || isExcludedByNoLocal(message.publisherId())) {
             if (fits || reserved) {
                 queue.dequeue.releaseAccounts(message.sizeBytes(), charge);
             } else if (charge != null) {
@@ -155,7 +155,7 @@ public final class EnqueueHandler {
             queue.dequeue.releaseRejected(message, position, share, reserved);
             return false;
         }
-        if (queue.isRemoved() || (options.noLocal() && isExcludedByNoLocal(message.publisher()))
+        if (queue.isRemoved() || isExcludedByNoLocal(message.publisherId())
                 || (ofSession && !message.durable() && queue.consumers.isEmpty())) {
             queue.dequeue.releaseRejected(message, position, share, true);
             return false;
@@ -163,8 +163,9 @@ public final class EnqueueHandler {
         return true;
     }
 
-    private boolean isExcludedByNoLocal(@Nullable ConnectionIdentity publisher) {
-        return options.noLocal() && queue.owner != null && publisher == queue.owner;
+    private boolean isExcludedByNoLocal(long publisherId) {
+        return options.noLocal() && queue.owner != null && publisherId != ConnectionIdentity.NO_CONNECTION
+                && publisherId == queue.owner.connectionId();
     }
 
     private void add(Message message, long position, int share) {

@@ -83,7 +83,7 @@ public final class ScheduledDeliveryHandler {
     void add(int level, Message message, long position, int share, long expiresAtMillis) {
         long location = position;
         int bytes = share;
-        if (position == QueueEntry.NOT_JOURNALED && queue.memory.isTight() && canPage()) {
+        if (position == QueueEntry.NOT_JOURNALED && queue.memory.isTight() && queue.canPage()) {
             long written = queue.journal.writeTransient(message);
             if (written >= 0) {
                 location = written + PagedIndex.TRANSIENT;
@@ -103,12 +103,8 @@ public final class ScheduledDeliveryHandler {
         }
     }
 
-    private boolean canPage() {
-        return queue.canPage() && queue.consumers.allowTransientPaging();
-    }
-
     public boolean needsPageOut() {
-        return residentBytes > 0 && queue.memory.isLow() && canPage();
+        return residentBytes > 0 && queue.memory.isLow() && queue.canPage();
     }
 
     /** Pages out the resident messages within the budget; returns whether it finished. */
@@ -116,7 +112,7 @@ public final class ScheduledDeliveryHandler {
         if (pagingOut == null && heap != null && needsPageOut()) {
             pagingOut = new ArrayDeque<>(heap.stream().filter(entry -> entry.message != null).toList());
         }
-        while (pagingOut != null && !pagingOut.isEmpty() && canPage()) {
+        while (pagingOut != null && !pagingOut.isEmpty() && queue.canPage()) {
             if (budget.isExhausted()) {
                 return false;
             }

@@ -1,6 +1,5 @@
 package io.sluicemq.broker.queue.entry;
 
-import io.sluicemq.api.message.ConnectionIdentity;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.message.MessageCapacityCharge;
 import org.jspecify.annotations.Nullable;
@@ -10,13 +9,12 @@ public interface CommittedMessage {
 
     /** The metadata that a queue needs to index a message without reading it; see {@link Message}. */
     record Metadata(
-            int headerBytes, int bodyBytes, int priority, long ttlMillis, long notBeforeMillis,
-            @Nullable ConnectionIdentity publisher) {
+            int headerBytes, int bodyBytes, int priority, long ttlMillis, long notBeforeMillis, long publisherId) {
 
         public static Metadata of(Message message) {
             return new Metadata(
                     message.header().length, message.bodyBytes(), message.priority(), message.ttlMillis(),
-                    message.notBeforeMillis(), message.publisher());
+                    message.notBeforeMillis(), message.publisherId());
         }
 
         public int sizeBytes() {

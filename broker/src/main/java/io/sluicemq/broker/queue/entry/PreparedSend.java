@@ -1,5 +1,6 @@
 package io.sluicemq.broker.queue.entry;
 
+import io.sluicemq.api.message.ConnectionIdentity;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.message.MessageCapacityCharge;
 import io.sluicemq.broker.journal.XaRecord;
@@ -27,7 +28,8 @@ public final class PreparedSend implements CommittedMessage {
     public PreparedSend(XaRecord.Send send) {
         this.message = null;
         this.metadata = new Metadata(
-                send.headerBytes(), send.bodyBytes(), send.priority(), send.ttlMillis(), send.notBeforeMillis(), null);
+                send.headerBytes(), send.bodyBytes(), send.priority(), send.ttlMillis(), send.notBeforeMillis(),
+                ConnectionIdentity.NO_CONNECTION);
         this.share = send.share();
         this.location = send.position();
     }

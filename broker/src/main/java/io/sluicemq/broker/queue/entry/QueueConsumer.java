@@ -249,7 +249,7 @@ public final class QueueConsumer {
     public boolean matches(QueueEntry entry) {
         Message message = entry.message;
         QueueOptions options = entry.queue.options();
-        return (!spec.noLocal() || message.publisher() != client)
+        return !(spec.noLocal() && message.isPublishedBy(client.connectionId()))
                 && filterCost(entry) <= MessageFilter.MAX_COST
                 && (spec.filter() == null || spec.filter().matches(message))
                 && (queueSelectorCost(entry) == 0 || requireNonNull(options.filter()).matches(message))

@@ -211,7 +211,7 @@ public final class QueuePager {
         }
         long location = position;
         int bytes = share;
-        if (!durable && full && queue.consumers.allowTransientPaging()) {
+        if (!durable && full) {
             long written = queue.journal.writeTransient(message);
             if (written >= 0) {
                 location = written + PagedIndex.TRANSIENT;
@@ -274,12 +274,10 @@ public final class QueuePager {
 
     /** Pages out excess messages, newest of the lowest level first; returns whether it finished. */
     public boolean pageOut(PageOutBudget budget) {
-        if (queue.consumers.allowTransientPaging()) {
-            for (int level = 0; level < ready.levels() && hasExcessPinned(); level++) {
-                if (ready.hasPaged(level)) {
-                    ready.paged(level).pageOutPinned(new PinnedMessageWriter(level, budget));
-                    updateMemoryUsage();
-                }
+        for (int level = 0; level < ready.levels() && hasExcessPinned(); level++) {
+            if (ready.hasPaged(level)) {
+                ready.paged(level).pageOutPinned(new PinnedMessageWriter(level, budget));
+                updateMemoryUsage();
             }
         }
         for (int level = 0; level < ready.levels() && !budget.isExhausted(); level++) {
@@ -302,10 +300,7 @@ public final class QueuePager {
             long location = entry.position;
             int share = entry.share;
             if (!entry.hasRecord()) {
-                long position =
-                        queue.consumers.allowTransientPaging()
-                                ? queue.journal.writeTransient(entry.message)
-                                : QueueJournal.TOO_LARGE;
+                long position = queue.journal.writeTransient(entry.message);
                 if (position == QueueJournal.JOURNAL_FULL) {
                     budget.onJournalFull();
                 }
@@ -602,10 +597,7 @@ public final class QueuePager {
         long location = entry.position;
         int share = entry.share;
         if (location == QueueEntry.NOT_JOURNALED) {
-            long written =
-                    queue.consumers.allowTransientPaging()
-                            ? queue.journal.writeTransient(message)
-                            : QueueJournal.TOO_LARGE;
+            long written = queue.journal.writeTransient(message);
             location = written < 0 ? PagedIndex.IN_MEMORY : written + PagedIndex.TRANSIENT;
             share = written < 0 ? 0 : queue.journal.lastRecordBytes();
         }

@@ -95,7 +95,7 @@ final class UnackedMessagePager {
     }
 
     private boolean write(QueueEntry entry) {
-        if (journalFull || !queue.consumers.allowTransientPaging()) {
+        if (journalFull) {
             return false;
         }
         long position = queue.journal.writeTransient(entry.message);

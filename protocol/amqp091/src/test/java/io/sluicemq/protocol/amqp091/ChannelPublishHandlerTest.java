@@ -82,7 +82,7 @@ class ChannelPublishHandlerTest {
         assertThat(message.durable()).isTrue();
         assertThat(message.priority()).isEqualTo(7);
         assertThat(message.ttlMillis()).isEqualTo(Message.NO_TTL);
-        assertThat(message.publisher()).isSameAs(broker);
+        assertThat(message.isPublishedBy(broker.connectionId())).isTrue();
         assertThat(message.format()).isSameAs(Amqp091MessageFormat.INSTANCE);
         assertThat(message.headers()).isEqualTo(java.util.Map.of("k", "v"));
     }

@@ -773,4 +773,9 @@ final class StubBrokerSession
     public XaSession openXa() {
         throw new AssertionError("AMQP 0-9-1 has no XA");
     }
+
+    @Override
+    public long connectionId() {
+        return 1;
+    }
 }

@@ -225,9 +225,9 @@ class SharedConnectionTest {
         broker = EmbeddedBroker.startSmall(builder -> builder.limit(LimitConfigKeys.MESSAGE_MEMORY, 16L << 20));
         lab = InteropFixture.at(broker);
         full = lab.queue();
-        // The transient messages of a queue with a no-local consumer cannot be paged out.
+        var fault = broker.refusePaging(full);
         Channel consuming = lab.channel();
-        String consumer = consuming.basicConsume(full, false, "", true, false, null, new DeliveryRecorder(consuming));
+        String consumer = consuming.basicConsume(full, false, new DeliveryRecorder(consuming));
         Connection filling = connectWithoutFlow();
         CompletableFuture<String> blocked = new CompletableFuture<>();
         filling.addBlockedListener(blocked::complete, () -> {});
@@ -248,6 +248,7 @@ class SharedConnectionTest {
         assertThat(committed).isNotDone();
         consuming.basicCancel(consumer);
         consuming.basicAck(0, true);
+        fault.clear();
         assertThat(committed.get().getMethod()).isInstanceOf(AMQP.Tx.CommitOk.class);
         assertThat(lab.depth(full)).isGreaterThanOrEqualTo(FLOOD);
     }

@@ -42,9 +42,7 @@ class LimitsTest {
             publishing.addBlockedListener(blocked::complete, () -> unblocked.complete(null));
             Channel channel = publishing.createChannel();
             ConfirmRecorder confirms = ConfirmRecorder.on(channel);
-            // The transient messages of a queue with a no-local consumer cannot be paged out.
-            Channel holding = lab.connect().createChannel();
-            holding.basicConsume(queue, false, "", true, false, null, (tag, delivery) -> {}, tag -> {});
+            var fault = broker.refusePaging(queue);
             for (int i = 0; i < 40; i++) {
                 channel.basicPublish("", queue, null, new byte[100_000]);
             }
@@ -52,7 +50,7 @@ class LimitsTest {
             assertThat(unblocked).isNotDone();
             // consuming and declaring are not blocked
             lab.connect().createChannel().queueDeclarePassive(queue);
-            holding.close();
+            fault.clear();
             unblocked.get(10, TimeUnit.SECONDS);
             assertThat(confirms.acked(40)).hasSize(40);
             lab.cleanUp();

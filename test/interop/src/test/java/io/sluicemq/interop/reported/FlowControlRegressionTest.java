@@ -287,11 +287,11 @@ class FlowControlRegressionTest {
             });
             BlockingQueue<String> notifications = new LinkedBlockingQueue<>();
             connection.addBlockedListener(notifications::add, () -> notifications.add("unblocked"));
-            // The transient messages of a queue with a no-local consumer cannot be paged out.
             Channel consuming = lab.channel();
             DeliveryRecorder taken = new DeliveryRecorder(consuming);
             if (memory) {
-                consuming.basicConsume("full", false, "", true, false, null, taken);
+                broker.refusePaging("full");
+                consuming.basicConsume("full", false, taken);
             }
             BackgroundPublisher sender = BackgroundPublisher.start(connection.createChannel(), "full", Mode.CONFIRMED,
                     MessageProperties.MINIMAL_BASIC, messages, 4_096);
