@@ -20,7 +20,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.LongAdder;
-import java.util.function.Predicate;
+import java.util.function.Consumer;
 import javax.net.ssl.SSLHandshakeException;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -229,10 +229,11 @@ final class ListenerConnectionRegistry {
         return allClosed;
     }
 
-    void abortIf(Predicate<NettyConnection> condition) {
+    /** Runs the action for each connection, on that connection's loop. */
+    void forEach(Consumer<NettyConnection> action) {
         for (int i = 0; i < loops.size(); i++) {
             Set<NettyConnection> connections = byLoop.get(i);
-            loops.get(i).execute(() -> connections.stream().filter(condition).toList().forEach(NettyConnection::abort));
+            loops.get(i).execute(() -> List.copyOf(connections).forEach(action));
         }
     }
 

@@ -46,7 +46,11 @@ public final class ListenerService {
 
     /** Aborts the connections that a cluster node relays. Does not block. */
     public void abortRelayedBy(String node) {
-        connections.abortIf(connection -> connection.entryPoint().node().equals(node));
+        connections.forEach(connection -> {
+            if (connection.entryPoint().node().equals(node)) {
+                connection.abort();
+            }
+        });
     }
 
     ListenerConnectionRegistry connections() {

@@ -8,6 +8,7 @@ import io.netty.channel.ChannelFuture;
 import io.netty.channel.ChannelHandlerContext;
 import io.netty.channel.ChannelInboundHandlerAdapter;
 import io.netty.channel.EventLoop;
+import io.netty.channel.WriteBufferWaterMark;
 import io.netty.channel.epoll.EpollSocketChannel;
 import io.netty.channel.socket.ChannelInputShutdownEvent;
 import io.netty.channel.socket.DuplexChannel;
@@ -84,7 +85,7 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Tran
     private boolean registering;
     private boolean relayHeaderExpected;
     private boolean proxied;
-    private @Nullable EntryPoint relay;
+    private @Nullable RelayHeader relay;
 
     private final OutputBuffer output = new OutputBuffer();
     private boolean flushScheduled;
@@ -296,7 +297,19 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Tran
     private void onPeerClosed() {
         if (!inputEnded) {
             inputEnded = true;
-            notifyEngine(open -> draining = open.peerClosed());
+            notifyEngine(open -> draining = draining || open.peerClosed());
+        }
+    }
+
+    /** Handles a notice that has overtaken the client's remaining input; see {@link ByteRelay}. */
+    private void onRelayedClientClosed(RelayHeader notice) {
+        if (relay != null && relay.id() == notice.id() && !closing) {
+            if (!inputEnded) {
+                notifyEngine(open -> draining = draining || open.peerClosed());
+            }
+            if (!draining) {
+                abort();
+            }
         }
     }
 
@@ -349,10 +362,13 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Tran
     private void readRelayHeader(ByteBuf in) {
         try {
             RelayHeader header = RelayHeader.read(in);
-            if (header != null) {
+            if (header != null && header.closed()) {
+                connections.forEach(each -> each.onRelayedClientClosed(header));
+                close();
+            } else if (header != null) {
                 relayHeaderExpected = false;
                 origin = new ConnectionOrigin(header.connection(), header.client());
-                relay = header.entryPoint();
+                relay = header;
                 out().writeByte(RelayHeader.ACCEPTED);
             }
         } catch (IOException e) {
@@ -409,6 +425,18 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Tran
     public boolean isWritable() {
         loop.assertCurrent();
         return output.isWithinIterationLimit() && channel.bytesBeforeUnwritable() > output.bufferedBytes();
+    }
+
+    @Override
+    public void limitOutput(int bytes) {
+        channel.config().setWriteBufferWaterMark(new WriteBufferWaterMark(
+                Math.min(bytes / 4, options.lowWaterBytes()), Math.min(bytes, options.highWaterBytes())));
+    }
+
+    @Override
+    public void endOutput() {
+        transfer();
+        requireNonNull(context).writeAndFlush(Unpooled.EMPTY_BUFFER).addListener(_ -> channel.shutdownOutput());
     }
 
     private void scheduleFlush() {
@@ -698,7 +726,7 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Tran
 
     @Override
     public EntryPoint entryPoint() {
-        return relay == null ? new EntryPoint("", tls != null) : relay;
+        return relay == null ? new EntryPoint("", tls != null) : relay.entryPoint();
     }
 
     @Override

@@ -4,11 +4,13 @@ import io.netty.buffer.ByteBuf;
 import io.netty.buffer.ByteBufUtil;
 import io.sluicemq.api.auth.Authenticator;
 import io.sluicemq.api.auth.LoginPolicy;
+import io.sluicemq.api.transport.TransportConnection;
 import io.sluicemq.api.transport.TransportConnection.EntryPoint;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.util.List;
 import java.util.Objects;
+import java.util.concurrent.ThreadLocalRandom;
 import javax.security.auth.x500.X500Principal;
 import org.jspecify.annotations.Nullable;
 
@@ -16,10 +18,14 @@ import org.jspecify.annotations.Nullable;
  * Identifies a relayed client to the leader, which responds with {@link #ACCEPTED}. The encoding is {@code SMR2}, a
  * 32-bit length, the loopback and TLS flags, and four length-prefixed fields: connection name, address, certificate
  * subject and the relaying node. Two more, which earlier releases omit and skip, hold the listener's {@link LoginPolicy}.
+ * The ID and the flag {@code closed} follow in the same way.
  *
  * @param connection the name of the client's connection to the follower
+ * @param id a random number that identifies the relayed connection
+ * @param closed whether this is no new connection, but the notice that the client with this ID has closed its socket
  */
-record RelayHeader(String connection, Authenticator.Peer client, EntryPoint entryPoint) {
+public record RelayHeader(
+        String connection, Authenticator.Peer client, EntryPoint entryPoint, long id, boolean closed) {
 
     static final byte ACCEPTED = 6;
 
@@ -27,7 +33,17 @@ record RelayHeader(String connection, Authenticator.Peer client, EntryPoint entr
     private static final int PREFIX_BYTES = 2 * Integer.BYTES;
     private static final int MAX_BYTES = 64 * 1024;
 
-    void write(ByteBuf out) {
+    /** Describes a client of the given cluster node or shard, with a new ID. */
+    public static RelayHeader of(TransportConnection client, String node) {
+        return new RelayHeader(client.name(), client.peer(), new EntryPoint(node, client.entryPoint().tls()),
+                ThreadLocalRandom.current().nextLong(), false);
+    }
+
+    public RelayHeader asCloseNotice() {
+        return new RelayHeader(connection, client, entryPoint, id, true);
+    }
+
+    public void write(ByteBuf out) {
         out.writeInt(MAGIC).writeInt(0);
         int start = out.writerIndex();
         out.writeBoolean(client.loopback()).writeBoolean(entryPoint.tls());
@@ -38,15 +54,17 @@ record RelayHeader(String connection, Authenticator.Peer client, EntryPoint entr
         LoginPolicy policy = client.policy();
         writeField(out, Objects.requireNonNullElse(policy.anonymousUser(), "").getBytes(StandardCharsets.UTF_8));
         writeField(out, String.join(" ", policy.mechanisms()).getBytes(StandardCharsets.UTF_8));
+        out.writeLong(id).writeBoolean(closed);
         out.setInt(start - Integer.BYTES, out.writerIndex() - start);
     }
 
-    private static void writeField(ByteBuf out, byte[] field) {
+    /** Writes a 32-bit length and the bytes. */
+    public static void writeField(ByteBuf out, byte[] field) {
         out.writeInt(field.length).writeBytes(field);
     }
 
     /** Returns null, and consumes nothing, if the header is incomplete. */
-    static @Nullable RelayHeader read(ByteBuf in) throws IOException {
+    public static @Nullable RelayHeader read(ByteBuf in) throws IOException {
         if (in.readableBytes() < PREFIX_BYTES) {
             return null;
         }
@@ -68,7 +86,8 @@ record RelayHeader(String connection, Authenticator.Peer client, EntryPoint entr
             var entryPoint = new EntryPoint(readField(fields).toString(StandardCharsets.UTF_8), tls);
             LoginPolicy policy = fields.isReadable() ? readPolicy(fields) : LoginPolicy.DEFAULT;
             return new RelayHeader(
-                    connection, new Authenticator.Peer(address, loopback, certificate, policy), entryPoint);
+                    connection, new Authenticator.Peer(address, loopback, certificate, policy), entryPoint,
+                    fields.isReadable() ? fields.readLong() : 0, fields.isReadable() && fields.readBoolean());
         } catch (IndexOutOfBoundsException | IllegalArgumentException e) {
             throw new IOException("malformed field", e);
         }
@@ -81,7 +100,8 @@ record RelayHeader(String connection, Authenticator.Peer client, EntryPoint entr
                 user.isEmpty() ? null : user, mechanisms.isEmpty() ? List.of() : List.of(mechanisms.split(" ")));
     }
 
-    private static ByteBuf readField(ByteBuf in) {
+    /** Reads what {@link #writeField} has written, without copying it. */
+    public static ByteBuf readField(ByteBuf in) {
         return in.readSlice(in.readInt());
     }
 }

@@ -16,16 +16,16 @@ import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * One client of a {@link ClientRelay}. Each side is read only while the other is writable. The client's input is left
+ * One client of a {@link ClientRelay}. The client's input is left
  * unread until a leader accepts the {@link RelayHeader}, so a client that connects during a failover reaches the next
  * leader.
  */
 @LoopOwned
-final class RelayedConnection implements ProtocolEngine {
+final class RelayedConnection extends ForwardingEngine {
 
     private static final long RETRY_NANOS = TimeUnit.MILLISECONDS.toNanos(250);
 
-    private final String node;
+    private final RelayHeader header;
     private final TransportConnection client;
     private final OutboundConnector connector;
     private final Protocol refusal;
@@ -35,8 +35,8 @@ final class RelayedConnection implements ProtocolEngine {
     /** The current connection or attempt, or null. */
     private @Nullable Upstream upstream;
 
-    private boolean accepted;
-    private @Nullable ProtocolEngine refusing;
+    /** Null until a leader has accepted the client. */
+    private @Nullable ByteRelay relay;
     /** Null unless the client is waiting for a leader. */
     private Loop.@Nullable Timer timeout;
 
@@ -49,7 +49,7 @@ final class RelayedConnection implements ProtocolEngine {
             Protocol refusal,
             Consumer<RelayedConnection> onClosed,
             Consumer<String> onTimeout) {
-        this.node = node;
+        this.header = RelayHeader.of(client, node);
         this.client = client;
         this.connector = connector;
         this.refusal = refusal;
@@ -61,18 +61,18 @@ final class RelayedConnection implements ProtocolEngine {
     void follow(ClientRelay.@Nullable Leader leader) {
         if (leader == null) {
             startWaiting("the cluster has no leader");
-        } else if (!accepted) {
+        } else if (relay == null) {
             connect(leader).awaitLeader("no response");
         } else if (requireNonNull(upstream).leader.node().equals(leader.node())) {
             stopWaiting();
         } else {
-            close();
+            relay.close();
         }
     }
 
     private Upstream connect(ClientRelay.Leader leader) {
         closeUpstream();
-        Upstream attempt = new Upstream(leader);
+        Upstream attempt = new Upstream(leader, false);
         upstream = attempt;
         connector.connect(leader.url(), leader.tls(), client.loop(), attempt);
         return attempt;
@@ -82,15 +82,15 @@ final class RelayedConnection implements ProtocolEngine {
         waitReason = reason;
         if (timeout == null) {
             // An established client reconnects at once. It must find the port closed, or it would wait here again.
-            long margin = accepted ? RETRY_NANOS : 0;
+            long margin = relay != null ? RETRY_NANOS : 0;
             timeout = client.loop().schedule(TcpListener.MAX_WAIT.toNanos() + margin, () -> {
                 onTimeout.accept(waitReason);
-                if (accepted) {
-                    close();
+                if (relay != null) {
+                    relay.close();
                 } else {
                     onClosed.accept(this);
                     closeUpstream();
-                    refusing = refusal.open(client);
+                    forwardTo(refusal.open(client));
                     client.resumeReading();
                 }
             });
@@ -109,7 +109,6 @@ final class RelayedConnection implements ProtocolEngine {
             upstream.transport.close();
         }
         upstream = null;
-        accepted = false;
     }
 
     private void close() {
@@ -119,67 +118,31 @@ final class RelayedConnection implements ProtocolEngine {
         client.close();
     }
 
-    private static void copy(ByteBuf bytes, TransportConnection from, TransportConnection to) {
-        to.out().writeBytes(bytes);
-        if (!to.isWritable()) {
-            from.pauseReading();
-        }
+    @Override
+    protected void handshake(ByteBuf in) {
+        client.pauseReading();
     }
 
     @Override
-    public void input(ByteBuf in) {
-        if (accepted) {
-            copy(in, client, requireNonNull(upstream).transport());
-        } else if (refusing != null) {
-            refusing.input(in);
-        } else {
-            client.pauseReading();
-        }
+    protected void onHandshakeAborted() {
+        close();
     }
 
-    @Override
-    public void writabilityChanged() {
-        flushed();
-    }
-
-    @Override
-    public void flushed() {
-        if (accepted && client.isWritable()) {
-            requireNonNull(upstream).transport().resumeReading();
-        }
-    }
-
-    /**
-     * A STOMP or MQTT client may send its messages and close the socket before a leader has accepted it. A leader that
-     * is not reading must learn of a reset at once, because it would keep delivering.
-     */
+    /** A STOMP or MQTT client may send its messages and close the socket before a leader has accepted it. */
     @Override
     public boolean peerClosed() {
-        return !accepted || requireNonNull(upstream).transport().isWritable();
-    }
-
-    @Override
-    public void inputEnded() {
-        close();
-    }
-
-    @Override
-    public void closed() {
-        close();
-    }
-
-    @Override
-    public void shutdown(String reason) {
-        close();
+        return super.peerClosed() || timeout != null;
     }
 
     /** The connection to one leader. */
-    private final class Upstream implements OutboundConnector.ConnectHandler, ProtocolEngine {
+    private final class Upstream extends ForwardingEngine implements OutboundConnector.ConnectHandler {
 
         private final ClientRelay.Leader leader;
+        private final boolean closeNotice;
         private @Nullable TransportConnection transport;
 
-        Upstream(ClientRelay.Leader leader) {
+        Upstream(ClientRelay.Leader leader, boolean closeNotice) {
+            this.closeNotice = closeNotice;
             this.leader = leader;
         }
 
@@ -208,8 +171,10 @@ final class RelayedConnection implements ProtocolEngine {
         public ProtocolEngine onConnected(TransportConnection connected) {
             transport = connected;
             if (upstream == this) {
-                var entryPoint = new TransportConnection.EntryPoint(node, client.entryPoint().tls());
-                new RelayHeader(client.name(), client.peer(), entryPoint).write(transport.out());
+                header.write(transport.out());
+            } else if (closeNotice) {
+                header.asCloseNotice().write(transport.out());
+                transport.close();
             } else {
                 transport.abort();
             }
@@ -222,11 +187,13 @@ final class RelayedConnection implements ProtocolEngine {
         }
 
         @Override
-        public void input(ByteBuf in) {
-            if (accepted) {
-                copy(in, transport(), client);
-            } else if (in.readByte() == RelayHeader.ACCEPTED) {
-                accepted = true;
+        protected void handshake(ByteBuf in) {
+            if (in.readByte() == RelayHeader.ACCEPTED) {
+                relay = new ByteRelay(client, transport(), ByteRelay.STREAM,
+                        () -> connector.connect(leader.url(), leader.tls(), client.loop(), new Upstream(leader, true)),
+                        RelayedConnection.this::close);
+                forwardTo(relay.serverSide());
+                RelayedConnection.this.forwardTo(relay.clientSide());
                 stopWaiting();
                 client.authenticated(); // the leader now enforces the limits on logins
                 client.resumeReading();
@@ -237,29 +204,9 @@ final class RelayedConnection implements ProtocolEngine {
         }
 
         @Override
-        public void writabilityChanged() {
-            flushed();
-        }
-
-        @Override
-        public void flushed() {
-            if (accepted && transport().isWritable()) {
-                client.resumeReading();
-            }
-        }
-
-        @Override
-        public void closed() {
-            if (upstream == this && accepted) {
-                close();
-            } else {
-                retry(Objects.requireNonNullElse(transport().failure(), "connection closed"));
-            }
-        }
-
-        @Override
-        public void shutdown(String reason) {
-            close();
+        protected void onHandshakeAborted() {
+            transport().close();
+            retry(Objects.requireNonNullElse(transport().failure(), "connection closed"));
         }
     }
 }

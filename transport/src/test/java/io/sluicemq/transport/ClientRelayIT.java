@@ -198,13 +198,13 @@ class ClientRelayIT {
     void shouldIdentifyARemoteClientToTheLeader() throws Exception {
         CompletableFuture<RelayHeader> seen = new CompletableFuture<>();
         TcpListener leader = elect("a", new StubProtocol("ECHO", wire -> {
-            seen.complete(new RelayHeader(wire.name(), wire.peer(), wire.entryPoint()));
+            seen.complete(new RelayHeader(wire.name(), wire.peer(), wire.entryPoint(), 7, false));
             return StubProtocol.echo().open(wire);
         }));
         RelayHeader header =
                 new RelayHeader("name", new Authenticator.Peer("192.0.2.1:1", false, new X500Principal("CN=alice"),
                         new LoginPolicy("public", List.of("PLAIN", "EXTERNAL"))),
-                        new TransportConnection.EntryPoint("b", true));
+                        new TransportConnection.EntryPoint("b", true), 7, false);
         ByteBuf bytes = Unpooled.buffer();
         header.write(bytes);
         assertThat(RelayHeader.read(bytes.slice(0, bytes.readableBytes() - 1))).isNull();

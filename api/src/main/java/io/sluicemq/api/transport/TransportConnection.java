@@ -53,6 +53,14 @@ public interface TransportConnection {
         return false;
     }
 
+    /** Lowers the high-water mark of pending output to at most {@code bytes}, or raises it again. */
+    default void limitOutput(int bytes) {}
+
+    /** Half-closes the socket once pending output is sent, however long that takes. Input continues. */
+    default void endOutput() {
+        close();
+    }
+
     /** Stops input, and closes once pending output is flushed or a timeout expires. */
     void close();
 

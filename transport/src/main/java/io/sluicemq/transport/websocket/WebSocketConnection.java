@@ -176,6 +176,11 @@ final class WebSocketConnection implements TransportConnection {
     }
 
     @Override
+    public void limitOutput(int bytes) {
+        socket.limitOutput(bytes);
+    }
+
+    @Override
     public boolean isReading() {
         return socket.isReading();
     }
