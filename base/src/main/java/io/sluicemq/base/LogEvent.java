@@ -415,6 +415,9 @@ public enum LogEvent {
             "The `shards` section of this node differs from the stored list of shards, which stays in effect.",
             "Correct the file, or apply it with `sluicemq reload` on the owner."),
     SHARD_LIST_CHANGED(8104, Level.INFO, "The list of shards, its owner or the state of a shard has changed.", "None."),
+    HANDOVER_FAILED(8190, Level.WARN,
+            "A client was refused or closed because the shard of its virtual host is unavailable.",
+            "Follow the logged reason, and check the state of the shards."),
 
     // ---- 9: internal errors
 

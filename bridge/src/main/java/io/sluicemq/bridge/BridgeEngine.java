@@ -63,7 +63,7 @@ public final class BridgeEngine implements BridgeAdmin {
         this.environment = environment;
         this.home = environment.broker().homeLoop();
         this.protocol = new Amqp10Protocol(
-                environment.broker(), environment.authenticator(), environment.options(), this::accept);
+                environment.broker(), environment.authenticator(), environment.options(), new PeerAcceptor());
         this.codec = new StoredMessageCodec(environment.formats());
         this.inDoubt = new InDoubtReleaser(environment.broker());
         this.absentPeers = new AbsentPeerMonitor(environment.broker(), environment.absentPeerTimeout());
@@ -220,6 +220,20 @@ public final class BridgeEngine implements BridgeAdmin {
         }
         String address = transport.name().split(" -> ", -1)[0];
         return new BridgedPeer(this, entry, transport.loop(), address, user, new AcceptedPeerListener(user.name()));
+    }
+
+    private final class PeerAcceptor implements PeerConnection.Acceptor {
+
+        @Override
+        public boolean isBroker(Open remote) {
+            return PeerDialect.of(remote) == PeerDialect.SLUICEMQ;
+        }
+
+        @Override
+        public PeerConnection.@Nullable Handler accept(Open remote, UserPrincipal user, TransportConnection transport)
+                throws Amqp10Exception {
+            return BridgeEngine.this.accept(remote, user, transport);
+        }
     }
 
     /** A peer may reconnect before this broker notices that its previous connection is dead. */

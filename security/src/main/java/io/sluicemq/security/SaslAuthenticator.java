@@ -138,6 +138,12 @@ public final class SaslAuthenticator implements Authenticator, AutoCloseable {
     }
 
     @Override
+    public @Nullable UserPrincipal admit(String user, Peer peer) {
+        User found = users.get().find(user);
+        return found == null || found.isShard() || !found.mayConnectFrom(peer) ? null : found.admit(peer);
+    }
+
+    @Override
     public boolean isLinkAccessRevoked(String user) {
         User found = users.get().find(user);
         return found == null || !users.get().accessOf(found).link();

@@ -144,9 +144,13 @@ public final class User {
         quotas.channels().release(quotas.channels().used());
     }
 
+    boolean mayConnectFrom(Peer peer) {
+        return !loopbackOnly || peer.loopback();
+    }
+
     /** Returns the principal after authentication, or throws {@link AuthenticationException} if the peer's address is not allowed. */
     UserPrincipal admit(Peer peer) {
-        if (loopbackOnly && !peer.loopback()) {
+        if (!mayConnectFrom(peer)) {
             throw new AuthenticationException(name, "the user may only connect via loopback");
         }
         return new UserPrincipal(name, false, accessRef, quotas);

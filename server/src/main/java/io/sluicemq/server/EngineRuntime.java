@@ -4,6 +4,7 @@ import io.sluicemq.api.admin.BrokerAdmin;
 import io.sluicemq.api.admin.StorageWarning;
 import io.sluicemq.api.auth.Authenticator;
 import io.sluicemq.api.bridge.BridgeConfig;
+import io.sluicemq.api.shard.ShardDirectory;
 import io.sluicemq.api.transport.Protocol;
 import io.sluicemq.base.LogEvent;
 import io.sluicemq.base.TaskFailureHandler;
@@ -20,15 +21,18 @@ import io.sluicemq.protocol.artemis.CoreClusterView;
 import io.sluicemq.protocol.artemis.CoreProvider;
 import io.sluicemq.security.SaslClients;
 import io.sluicemq.server.config.ServerConfig;
+import io.sluicemq.server.config.ShardsConfig;
 import io.sluicemq.server.config.StorageConfigKeys;
 import io.sluicemq.server.config.declaration.DeclaredTopology;
 import io.sluicemq.server.config.declaration.SelectorFilters;
 import io.sluicemq.server.data.SegmentQuarantine;
+import io.sluicemq.shard.control.ShardMesh;
 import io.sluicemq.store.Journal;
 import io.sluicemq.store.JournalState;
 import io.sluicemq.transport.NettyLoopGroup;
 import io.sluicemq.transport.SocketIoBackend;
 import io.sluicemq.transport.TcpConnector;
+import io.sluicemq.transport.handover.HandoverService;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -43,6 +47,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.function.Consumer;
 import java.util.function.Function;
+import java.util.function.Supplier;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -83,6 +88,8 @@ final class EngineRuntime {
     private final SaslClients linkLogins = new SaslClients();
     private @Nullable TcpConnector linkConnector;
     private @Nullable BridgeEngine links;
+    private @Nullable ProtocolFactory protocolFactory;
+    private List<Protocol> messagingProtocols = List.of();
     private @Nullable List<Protocol> protocols;
 
     /** Null unless the broker is a shard. */
@@ -129,8 +136,9 @@ final class EngineRuntime {
                 engine, operations, authenticator, Amqp10Provider.options(factory.settings()), loops.all(),
                 linkConnector, linkLogins, factory.formats(), System.nanoTime(),
                 config.limits().absentPeerTimeout()));
-        links.protocol().setShards(engine.shardDirectory());
-        protocols = factory.create(engine, authenticator, engine.shardDirectory());
+        protocolFactory = factory;
+        messagingProtocols = factory.create(engine, authenticator);
+        protocols = factory.withWebSocket(messagingProtocols);
     }
 
     /** A transaction that filled the journal would block its own producer and could never end. */
@@ -173,6 +181,17 @@ final class EngineRuntime {
         shards = joined;
         protocols = Stream.concat(protocols().stream(), Stream.of(joined.network())).toList();
         joined.start();
+    }
+
+    /** Lets clients reach the virtual hosts of other shards. Call before the network starts. */
+    void startHandover(
+            ShardDirectory directory, ShardMesh network, Authenticator authenticator, Supplier<ShardsConfig> config) {
+        HandoverService handover = new HandoverService(loops().all(), directory, network, authenticator,
+                linkConnector(), () -> config.get().secret(), () -> config.get().tls());
+        network.addListener(handover);
+        List<Protocol> routed = Objects.requireNonNull(protocolFactory)
+                .withWebSocket(messagingProtocols.stream().map(handover::wrap).toList());
+        protocols = Stream.concat(routed.stream(), Stream.of(network, handover)).toList();
     }
 
     /** Empty unless the broker is a shard. */

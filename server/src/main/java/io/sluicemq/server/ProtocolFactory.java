@@ -4,7 +4,6 @@ import io.sluicemq.api.auth.Authenticator;
 import io.sluicemq.api.message.MessageFilter;
 import io.sluicemq.api.message.MessageFormat;
 import io.sluicemq.api.session.Broker;
-import io.sluicemq.api.shard.ShardDirectory;
 import io.sluicemq.api.transport.Protocol;
 import io.sluicemq.bridge.BridgeEngine;
 import io.sluicemq.broker.queue.options.Conventions;
@@ -79,11 +78,15 @@ final class ProtocolFactory {
         return providers.stream().map(ProtocolProvider::format).toList();
     }
 
-    /** Returns all protocols. The first is offered to a peer that sends an unknown protocol header. */
-    List<Protocol> create(Broker broker, Authenticator authenticator, ShardDirectory shards) {
-        List<Protocol> protocols = providers.stream()
-                .map(provider -> provider.create(new ProtocolContext(broker, authenticator, settings, shards)))
+    /** Returns the messaging protocols. The first is offered to a peer that sends an unknown protocol header. */
+    List<Protocol> create(Broker broker, Authenticator authenticator) {
+        return providers.stream()
+                .map(provider -> provider.create(new ProtocolContext(broker, authenticator, settings)))
                 .toList();
+    }
+
+    /** Returns the protocols, followed by a WebSocket that can carry each of them. */
+    List<Protocol> withWebSocket(List<Protocol> protocols) {
         Protocol webSocket = new WebSocketProtocol(protocols, webSocketOrigins, settings.handshakeTimeout());
         return Stream.concat(protocols.stream(), Stream.of(webSocket)).toList();
     }

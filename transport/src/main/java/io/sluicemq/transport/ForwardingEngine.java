@@ -17,10 +17,10 @@ public abstract class ForwardingEngine implements ProtocolEngine {
     protected ForwardingEngine() {}
 
     /** Consumes input. If it calls {@link #forwardTo}, the successor receives the rest. */
-    protected abstract void handshake(ByteBuf in);
+    protected void handshake(ByteBuf in) {}
 
     /** Called if the socket closes, or the broker stops, before there is a successor. */
-    protected abstract void onHandshakeAborted();
+    protected void onHandshakeAborted() {}
 
     /** Sets or replaces the successor, which learns at once if the peer has already closed its socket. */
     protected final void forwardTo(ProtocolEngine next) {

@@ -18,6 +18,11 @@ public interface Authenticator {
     /** Verifies a new secret for an authenticated user. */
     void renew(UserPrincipal user, byte[] secret, Peer peer, Loop loop, Callback<UserPrincipal> callback);
 
+    /** Returns the local user whom another shard has authenticated, or null if that user may not log in here. */
+    default @Nullable UserPrincipal admit(String user, Peer peer) {
+        return null;
+    }
+
     /** Returns whether the user is known to exist no longer, or to lack the permission to link brokers. */
     default boolean isLinkAccessRevoked(String user) {
         return false;

@@ -36,6 +36,16 @@ public interface TransportConnection {
     /** Reports whether the output ends within a frame, for a transport that sends each frame as one message. */
     default void setFrameIncomplete(boolean incomplete) {}
 
+    /** Returns whether each call of {@link #out} starts a new message; see {@link Protocol#hasTextFrames}. */
+    default boolean preservesFrames() {
+        return false;
+    }
+
+    /** Returns null unless the broker is a shard and has accepted this connection. */
+    default @Nullable ConnectionHandover handover() {
+        return null;
+    }
+
     /** Stops reading. Unconsumed input is retained. */
     void pauseReading();
 

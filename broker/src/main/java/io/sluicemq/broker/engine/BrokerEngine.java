@@ -16,7 +16,6 @@ import io.sluicemq.api.bridge.InDoubtMessages;
 import io.sluicemq.api.message.DuplicateId;
 import io.sluicemq.api.message.MessageEncoder;
 import io.sluicemq.api.session.BrokerSession;
-import io.sluicemq.api.shard.ShardDirectory;
 import io.sluicemq.api.shard.ShardList;
 import io.sluicemq.api.shard.ShardNetwork;
 import io.sluicemq.api.topology.TopologyOperations;
@@ -87,7 +86,6 @@ public final class BrokerEngine implements BridgeBroker {
 
     private final Map<VirtualHost, BridgeQueueRegistry> linkQueues = new CopyOnWriteMap<>();
     private final SnapshotRef<@Nullable ShardNetwork> shards = new SnapshotRef<>(null);
-    private final ShardDirectory shardDirectory = new ShardDirectory();
     private final UUID secret;
     private final String brokerId;
     private @Nullable CheckpointCoordinator checkpoints;
@@ -121,7 +119,7 @@ public final class BrokerEngine implements BridgeBroker {
             contexts[i] = new LoopContext(loops.get(i), loops, memory, duplicateIds,
                     recorder, recorder);
             credits[i] = new CreditRegistry();
-            sessions[i] = new SessionRegistry(contexts[i], credits[i], sessions, shardDirectory);
+            sessions[i] = new SessionRegistry(contexts[i], credits[i], sessions);
         }
         queueIds.add(1 + (store == null ? 0 : store.recovery().highestQueueId()));
         for (String name : config.virtualHosts()) {
@@ -156,23 +154,13 @@ public final class BrokerEngine implements BridgeBroker {
     /** Makes the broker a shard. Call once, before the network starts and before clients connect. */
     public void joinShards(ShardNetwork network) {
         shards.publish(network);
-        shardDirectory.join(network);
         hosts.values().forEach(host -> join(host, network));
         network.addListener(new ShardNetwork.Listener() {
             @Override
             public void onListChanged(ShardList list) {
                 linkQueues.forEach((host, queues) -> host.home().loop.execute(queues.partitions()::update));
-                if (shardDirectory.refusal() instanceof String reason) {
-                    for (LoopContext context : contexts) {
-                        context.loop.execute(() -> sessions[context.loop.index()].closeClients(reason));
-                    }
-                }
             }
         });
-    }
-
-    public ShardDirectory shardDirectory() {
-        return shardDirectory;
     }
 
     private void join(VirtualHost host, ShardNetwork network) {

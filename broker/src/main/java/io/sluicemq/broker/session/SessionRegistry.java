@@ -8,7 +8,6 @@ import io.sluicemq.api.admin.ManagementService;
 import io.sluicemq.api.message.MessageEncoder;
 import io.sluicemq.api.session.Broker.SessionSpec;
 import io.sluicemq.api.session.BrokerSession;
-import io.sluicemq.api.shard.ShardDirectory;
 import io.sluicemq.api.shard.ShardNetwork;
 import io.sluicemq.base.LogEvent;
 import io.sluicemq.base.LogRateLimiter;
@@ -55,12 +54,10 @@ public final class SessionRegistry {
     @Nullable
     Function<ServerSession, ManagementRequests> management;
     private final CreditRegistry credits;
-    private final ShardDirectory shards;
     private final LogRateLimiter droppedLines = new LogRateLimiter(TimeUnit.SECONDS.toNanos(30));
 
     public SessionRegistry(
-            LoopContext context, CreditRegistry credits, SessionRegistry[] peers, ShardDirectory shards) {
-        this.shards = shards;
+            LoopContext context, CreditRegistry credits, SessionRegistry[] peers) {
         this.context = context;
         this.spoolReader = new SpoolReader(context);
         this.credits = credits;
@@ -121,10 +118,6 @@ public final class SessionRegistry {
                     spec.virtualHost(),
                     spec.virtualHost(),
                     "access to vhost '" + spec.virtualHost() + "' refused for user '" + spec.user().name() + "'"));
-            return;
-        }
-        if (shards.refusal() instanceof String reason && isClient(spec)) {
-            callback.onFailure(new BrokerError.Unavailable(reason));
             return;
         }
         Quota userQuota = spec.user().usage().connections();
@@ -188,22 +181,6 @@ public final class SessionRegistry {
         budget.onOpened();
         session.producers().alarm().refresh();
         session.accessChanged(); // permissions may have changed while the client ID was acquired
-        if (shards.refusal() instanceof String reason && isClient(spec)) { // and a drain may have begun
-            session.requestClose(reason);
-        }
-    }
-
-    private static boolean isClient(SessionSpec spec) {
-        return spec.listener().isInbound() && !spec.user().name().equals(ShardNetwork.USER);
-    }
-
-    /** Asks all connections to close, except those of other shards and those that this broker has opened. */
-    public void closeClients(String reason) {
-        for (ServerSession session : sessions.toArray(ServerSession[]::new)) {
-            if (isClient(session.spec())) {
-                session.requestClose(reason);
-            }
-        }
     }
 
     private void refreshAlarms() {

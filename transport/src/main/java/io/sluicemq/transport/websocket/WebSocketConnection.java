@@ -66,6 +66,11 @@ final class WebSocketConnection implements TransportConnection {
         frameIncomplete = incomplete;
     }
 
+    @Override
+    public boolean preservesFrames() {
+        return textFrames;
+    }
+
     boolean acceptsInput() {
         return !paused && !inputEnded && !closed;
     }

@@ -71,7 +71,9 @@ final class Amqp010Connection extends ProtocolConnection {
     protected int decode(ByteBuf in) {
         if (!started) {
             started = true;
+            int start = in.readerIndex();
             in.skipBytes(Amqp010Provider.PROTOCOL_HEADER.length());
+            retainFrame(0, in, start, in.readerIndex());
             handshake.start();
         }
         int commands = 0;
@@ -121,7 +123,7 @@ final class Amqp010Connection extends ProtocolConnection {
             if (running() && type.code() >= StructType.SESSION_ATTACH.code()) {
                 onSessionControl(channel, control);
             } else {
-                handshake.process(control);
+                handshake.process(control, segment);
             }
         }
     }

@@ -2,9 +2,12 @@ package io.sluicemq.protocol.amqp010;
 
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
 
+import io.netty.buffer.ByteBuf;
+import io.netty.buffer.Unpooled;
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.auth.UserPrincipal;
 import io.sluicemq.api.session.Broker;
+import io.sluicemq.api.transport.ConnectionHandover;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.protocol.amqp010.codec.EncodedStruct;
 import io.sluicemq.protocol.amqp010.codec.MalformedInputException;
@@ -29,7 +32,6 @@ final class Amqp010Handshake implements LoginSequence.Listener {
     private final Amqp010Connection connection;
     private final ProtocolSettings settings;
     private final LoginSequence login;
-    private final String brokerId;
 
     private @Nullable StructType expected;
     private String product = "";
@@ -41,7 +43,6 @@ final class Amqp010Handshake implements LoginSequence.Listener {
     Amqp010Handshake(Amqp010Connection connection, ProtocolContext context) {
         this.connection = connection;
         this.settings = context.settings();
-        this.brokerId = context.broker().brokerId();
         this.login = new LoginSequence(connection, context.broker(), context.authenticator());
         this.frameMax = Math.clamp(settings.frameMax(), SegmentFrames.MIN_FRAME_MAX, SegmentFrames.MAX_FRAME_MAX);
         this.channelMax = lower(settings.channelMax(), MAX_UINT16);
@@ -70,7 +71,7 @@ final class Amqp010Handshake implements LoginSequence.Listener {
                 "product", "SluiceMQ",
                 "version", settings.version(),
                 "platform", "Java",
-                "qpid.federation_tag", brokerId,
+                "qpid.federation_tag", login.brokerId(),
                 "qpid.features", List.of("qpid.jms-selector"),
                 "qpid.queue_lifetime_supported", "true");
         connection.out().writeCharSequence(Amqp010Provider.PROTOCOL_HEADER, ISO_8859_1);
@@ -82,11 +83,17 @@ final class Amqp010Handshake implements LoginSequence.Listener {
                 .set("locales", List.of("en_US")));
     }
 
-    void process(EncodedStruct control) {
+    void process(EncodedStruct control, byte[] segment) {
         if (control.type() != expected) {
             throw new MalformedInputException("unexpected " + control.type());
         }
         expected = null;
+        if (control.type() != StructType.CONNECTION_SECURE_OK) {
+            ByteBuf frames = Unpooled.buffer();
+            new SegmentFrames(0, SegmentFrames.MIN_FRAME_MAX)
+                    .write(frames, SegmentFrames.CONTROL, SegmentFrames.ONLY_SEGMENT, segment);
+            connection.retainFrame(control.type().code(), frames, 0, frames.writerIndex());
+        }
         switch (control.type()) {
             case CONNECTION_START_OK -> onStartOk(control);
             case CONNECTION_SECURE_OK -> login.respond(control.binary("response"));
@@ -128,6 +135,10 @@ final class Amqp010Handshake implements LoginSequence.Listener {
     }
 
     private void onTuneOk(EncodedStruct control) {
+        if (login.replayed() instanceof ConnectionHandover.Login agreed) {
+            frameMax = agreed.frameMax();
+            channelMax = agreed.channelMax();
+        }
         int requested = lower(control.number("max-frame-size"), frameMax);
         if (requested < SegmentFrames.MIN_FRAME_MAX) {
             throw new MalformedInputException("max-frame-size " + requested + " is below the minimum of 4096");

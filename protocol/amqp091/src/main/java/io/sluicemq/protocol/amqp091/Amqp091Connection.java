@@ -147,6 +147,13 @@ final class Amqp091Connection extends ProtocolConnection implements FrameHandler
     // ---- connection methods
 
     @Override
+    public void onConnectionFrame(int method, ByteBuf in, int start, int end) {
+        if (method != MethodId.CONNECTION_SECURE_OK) {
+            retainFrame(method, in, start, end);
+        }
+    }
+
+    @Override
     public void onConnectionMethod(ConnectionMethod method) {
         switch (phase()) {
             case HANDSHAKE -> {

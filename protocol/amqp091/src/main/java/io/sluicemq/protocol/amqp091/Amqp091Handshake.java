@@ -6,6 +6,7 @@ import io.netty.buffer.ByteBuf;
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.auth.UserPrincipal;
 import io.sluicemq.api.session.Broker;
+import io.sluicemq.api.transport.ConnectionHandover;
 import io.sluicemq.api.transport.TransportConnection;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.protocol.amqp091.codec.ConnectionMethod;
@@ -75,6 +76,7 @@ final class Amqp091Handshake {
             case NEED_MORE -> {}
             case SUPPORTED -> {
                 connection.version(requireNonNull(WireVersion.of(ProtocolHeader.version(in))));
+                connection.retainFrame(0, in, in.readerIndex(), in.readerIndex() + ProtocolHeader.LENGTH);
                 in.skipBytes(ProtocolHeader.LENGTH);
                 step = Step.STARTING;
                 FrameEncoder.connectionStart(
@@ -142,6 +144,11 @@ final class Amqp091Handshake {
     }
 
     private void tuneOk(ConnectionMethod.TuneOk method) {
+        if (login.replayed() instanceof ConnectionHandover.Login agreed) {
+            step = Step.OPENING;
+            connection.onTuned(agreed.channelMax(), agreed.frameMax(), method.heartbeat());
+            return;
+        }
         String error = validateLimit("frame_max", method.frameMax(), FrameFormat.MIN_FRAME_MAX,
                 options.frameMax());
         if (error == null) {

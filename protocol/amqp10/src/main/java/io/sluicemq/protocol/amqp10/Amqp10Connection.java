@@ -121,10 +121,6 @@ final class Amqp10Connection extends ProtocolConnection {
         return handshake.user();
     }
 
-    boolean isOnShard() {
-        return handshake instanceof Amqp10Handshake incoming && incoming.isOnShard();
-    }
-
     /** Returns null unless the peer is another broker. */
     @Nullable
     PeerLinkInitiator initiator() {
@@ -204,6 +200,10 @@ final class Amqp10Connection extends ProtocolConnection {
         }
         if (body.isReadable()) {
             commands++;
+            if (phase() == Phase.HANDSHAKE) {
+                ByteBuf open = Amqp10FrameReader.copyOf(frames.bodyBytes(), body.getReadableBytes());
+                retainFrame(1, open, 0, open.writerIndex());
+            }
             performative(channel, performatives.read(body, frames.bodyBytes()), body);
         }
         return canRead();

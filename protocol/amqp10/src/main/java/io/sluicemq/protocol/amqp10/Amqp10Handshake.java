@@ -6,9 +6,10 @@ import io.sluicemq.api.auth.Authenticator;
 import io.sluicemq.api.auth.UserPrincipal;
 import io.sluicemq.api.bridge.BridgeUrl;
 import io.sluicemq.api.session.Broker;
-import io.sluicemq.api.shard.ShardDirectory;
+import io.sluicemq.api.transport.ConnectionHandover;
 import io.sluicemq.api.transport.TransportConnection;
 import io.sluicemq.base.LoopOwned;
+import io.sluicemq.base.option.HostPort;
 import io.sluicemq.protocol.amqp10.codec.Amqp10Exception;
 import io.sluicemq.protocol.amqp10.codec.Amqp10FrameReader;
 import io.sluicemq.protocol.amqp10.peer.PeerConnection;
@@ -94,25 +95,19 @@ final class Amqp10Handshake implements ConnectionHandshake {
     private final Amqp10Options options;
     private final PeerConnection.Acceptor acceptor;
     private final Supplier<List<BridgeUrl>> failoverServers;
-    private final ShardDirectory shards;
     private Step step = Step.HEADER;
     private boolean headerSent;
     private boolean openSent;
 
     Amqp10Handshake(
             Amqp10Connection connection, TransportConnection transport, Broker broker, Authenticator authenticator,
-            PeerConnection.Acceptor acceptor, Supplier<List<BridgeUrl>> failoverServers, ShardDirectory shards) {
-        this.shards = shards;
+            PeerConnection.Acceptor acceptor, Supplier<List<BridgeUrl>> failoverServers) {
         this.failoverServers = failoverServers;
         this.acceptor = acceptor;
         this.connection = connection;
         this.transport = transport;
         this.login = new LoginSequence(connection, broker, authenticator);
         this.options = connection.options();
-    }
-
-    boolean isOnShard() {
-        return !shards.isEmpty();
     }
 
     @Override
@@ -156,6 +151,9 @@ final class Amqp10Handshake implements ConnectionHandshake {
             return;
         }
         boolean first = step == Step.HEADER;
+        // Another shard replays only the last header, as if the client had skipped SASL.
+        connection.retainFrame(0, in, in.readerIndex(),
+                Math.min(in.writerIndex(), in.readerIndex() + Amqp10ProtocolHeader.LENGTH));
         if (found == Amqp10ProtocolHeader.SASL && first) {
             in.skipBytes(Amqp10ProtocolHeader.LENGTH);
             connection.out().writeBytes(Amqp10ProtocolHeader.SASL_BYTES);
@@ -165,7 +163,8 @@ final class Amqp10Handshake implements ConnectionHandshake {
             in.skipBytes(Amqp10ProtocolHeader.LENGTH);
             sendHeader();
             step = Step.OPENING;
-        } else if (found == Amqp10ProtocolHeader.AMQP && login.mechanisms().contains("ANONYMOUS")) {
+        } else if (found == Amqp10ProtocolHeader.AMQP
+                && (login.replayed() != null || login.mechanisms().contains("ANONYMOUS"))) {
             in.skipBytes(Amqp10ProtocolHeader.LENGTH);
             sendHeader();
             step = Step.AUTHENTICATING;
@@ -269,21 +268,31 @@ final class Amqp10Handshake implements ConnectionHandshake {
             throw Amqp10Exception.connection(AmqpError.ILLEGAL_STATE, "duplicate open frame");
         }
         negotiate(connection, open);
-        PeerConnection.Handler peer = acceptor.accept(open, login.user(), transport);
         step = Step.CONNECTING;
+        String host = virtualHost(open.getHostname());
+        login.route(host, acceptor.isBroker(open), () -> {
+            try {
+                connect(open, host, acceptor.accept(open, login.user(), transport));
+            } catch (Amqp10Exception e) {
+                connection.fail(e);
+            }
+        }, this::connectRefused);
+    }
+
+    private void connect(Open open, String host, PeerConnection.@Nullable Handler peer) {
         boolean sole = has(open.getDesiredCapabilities(), SOLE_CONNECTION);
         Broker.SessionSpec spec = new Broker.SessionSpec(
-                virtualHost(open.getHostname()), login.user(), transport.name() + " " + open.getContainerId(),
+                host, login.user(), transport.name() + " " + open.getContainerId(),
                 Amqp10Protocol.NAME,
                 product(open), open.getContainerId(), sole, connection);
-        login.connect(spec, client -> {
+        login.openSession(spec, client -> {
             step = Step.DONE;
             if (peer != null) {
                 connection.setPeerHandler(peer);
             }
             sendOpen(open, peer == null ? rabbitMqProperties(open) : peer.onSession(client));
             connection.opened(client, open);
-        }, error -> connectRefused(error, open.getHostname()));
+        }, this::connectRefused);
     }
 
     /** Validates the peer's open frame and applies its frame size. */
@@ -346,9 +355,11 @@ final class Amqp10Handshake implements ConnectionHandshake {
                 CAPABILITIES.stream().filter(each -> has(remote.getDesiredCapabilities(), each)).toArray(Symbol[]::new);
         Map<Symbol, Object> properties = new LinkedHashMap<>(more);
         // The list replaces the client's own and is sent only once, so it includes the shards that are down.
+        List<HostPort> shards =
+                transport.handover() instanceof ConnectionHandover handover ? handover.clientAddresses() : List.of();
         List<BridgeUrl> servers = Stream.concat(
                 failoverServers.get().stream(),
-                shards.entries(transport.entryPoint().tls()).stream().flatMap(shard -> shard.urls().stream()))
+                shards.stream().map(each -> new BridgeUrl(transport.entryPoint().tls(), each.host(), each.port())))
                 .distinct()
                 .limit(remote.getMaxFrameSize() / SERVER_BYTES)
                 .toList();
@@ -379,16 +390,14 @@ final class Amqp10Handshake implements ConnectionHandshake {
         return open;
     }
 
-    private void connectRefused(BrokerError error, @Nullable String hostname) {
+    private void connectRefused(BrokerError error) {
         if (error instanceof BrokerError.IdentityInUse inUse) {
             refuse(new ErrorCondition(
                     AmqpError.INVALID_FIELD,
                     "container-id '" + inUse.identity() + "' is in use in vhost '" + inUse.virtualHost() + "'",
                     Map.of(INVALID_FIELD_INFO, CONTAINER_ID)));
-        } else if (error instanceof BrokerError.Unavailable && shards.refusal() instanceof String reason) {
-            refuse(shards.alternative(transport.entryPoint().tls())
-                    .map(url -> Amqp10Redirect.to(url, hostname, reason).error())
-                    .orElseGet(() -> new ErrorCondition(ConnectionError.CONNECTION_FORCED, reason)));
+        } else if (error instanceof BrokerError.Unavailable(String reason)) {
+            refuse(new ErrorCondition(ConnectionError.CONNECTION_FORCED, reason)); // the client may try again
         } else {
             refuse(Amqp10Error.of(error).toCondition());
         }

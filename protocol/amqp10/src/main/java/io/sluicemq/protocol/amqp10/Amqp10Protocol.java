@@ -4,7 +4,6 @@ import io.netty.buffer.ByteBuf;
 import io.sluicemq.api.auth.Authenticator;
 import io.sluicemq.api.bridge.BridgeUrl;
 import io.sluicemq.api.session.Broker;
-import io.sluicemq.api.shard.ShardDirectory;
 import io.sluicemq.api.transport.Protocol;
 import io.sluicemq.api.transport.ProtocolEngine;
 import io.sluicemq.api.transport.TransportConnection;
@@ -32,7 +31,6 @@ public final class Amqp10Protocol implements Protocol {
     private final ResumableLinkRegistry links;
     private final PeerConnection.Acceptor acceptor;
     private Supplier<List<BridgeUrl>> failoverServers = List::of;
-    private ShardDirectory shards = new ShardDirectory();
     /** Rate-limits log lines caused by peers that have not completed the handshake. */
     private final LogRateLimiter handshakeLogLimiter = new LogRateLimiter(TimeUnit.SECONDS.toNanos(10), 10);
 
@@ -63,11 +61,6 @@ public final class Amqp10Protocol implements Protocol {
         failoverServers = servers;
     }
 
-    /** Advertises the shards too. Call before accepting connections. */
-    public void setShards(ShardDirectory directory) {
-        shards = directory;
-    }
-
     @Override
     public String name() {
         return NAME;
@@ -87,7 +80,7 @@ public final class Amqp10Protocol implements Protocol {
         ConnectionLogger log = new ConnectionLogger(transport.loop(), transport.name(), handshakeLogLimiter, LOG);
         return new Amqp10Connection(transport, options, links, log, limits,
                 connection -> new Amqp10Handshake(connection, transport, broker, authenticator, acceptor,
-                        failoverServers, shards));
+                        failoverServers));
     }
 
     /** Starts the handshake on a connection that this broker has opened to another one. */

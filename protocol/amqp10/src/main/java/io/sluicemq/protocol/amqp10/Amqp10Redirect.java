@@ -47,7 +47,7 @@ public final class Amqp10Redirect implements Protocol {
         return to(target.get(), open.getHostname(), "the cluster leader is " + target.get());
     }
 
-    static Amqp10Exception to(BridgeUrl target, @Nullable String hostname, String reason) {
+    private static Amqp10Exception to(BridgeUrl target, @Nullable String hostname, String reason) {
         Map<Symbol, Object> info = describe(target);
         if (hostname != null) {
             info.put(Symbol.valueOf("hostname"), hostname); // selects the virtual host

@@ -136,9 +136,7 @@ sealed class ConsumerLink extends TerminusLink implements ConsumerTarget, Output
 
     @Override
     long retentionSeconds() {
-        long seconds = remoteAttach().getSource() == null ? 0 : LinkRetention.seconds(remoteAttach().getSource());
-        // The client may return to another shard, and would never receive the deliveries that are retained here.
-        return seconds == LinkRetention.FOREVER && connection().isOnShard() ? 0 : seconds;
+        return remoteAttach().getSource() == null ? 0 : LinkRetention.seconds(remoteAttach().getSource());
     }
 
     @Override

@@ -113,6 +113,7 @@ final class CoreConnection extends ProtocolConnection {
     protected int decode(ByteBuf in) {
         if (dialect == null) {
             dialect = in.getByte(in.readerIndex()) == 'H' ? CoreDialect.HORNETQ : CoreDialect.ARTEMIS;
+            retainFrame(0, in, in.readerIndex(), in.readerIndex() + dialect.name().length());
             in.skipBytes(dialect.name().length());
         }
         int packets = 0;
@@ -144,11 +145,25 @@ final class CoreConnection extends ProtocolConnection {
             in.readerIndex(start + LargePacket.PREFIX_BYTES);
         } else if (in.writerIndex() - start >= length) {
             in.readerIndex(start + length);
+            if (!running() && length > 0) {
+                retainPacket(in.getByte(start), in, start - Integer.BYTES);
+            }
             onPacket(new PacketReader(in, start, length));
         } else {
             return false;
         }
         return true;
+    }
+
+    /** Only the latest login is replayed, because the earlier ones have failed. */
+    private void retainPacket(byte type, ByteBuf in, int start) {
+        switch (type) {
+            case PacketType.PING, PacketType.SUBSCRIBE_TOPOLOGY_V2, PacketType.REATTACH_SESSION ->
+                retainFrame(type, in, start, in.readerIndex());
+            case PacketType.CREATE_SESSION, PacketType.CREATE_SESSION_V2 ->
+                retainFrame(PacketType.CREATE_SESSION, in, start, in.readerIndex());
+            default -> {}
+        }
     }
 
     /** The input buffer cannot move to the journal, so it does not collect the bodies that are going there anyway. */
@@ -239,7 +254,7 @@ final class CoreConnection extends ProtocolConnection {
         in.bool(); // whether the peer is a broker
         int version = Math.min(VERSION, in.int32());
         if (announcer == null) {
-            announcer = new CoreClusterAnnouncer(this, cluster, context, version);
+            announcer = new CoreClusterAnnouncer(this, cluster, login.brokerId(), version);
         }
         announcer.announce();
     }
@@ -295,9 +310,15 @@ final class CoreConnection extends ProtocolConnection {
 
     /** Closing the socket at once would make the client report a lost connection instead of the refusal. */
     private void onLoginRefused(BrokerError error) {
-        CoreError refusal = CoreError.of(error);
-        boolean redirected = error instanceof BrokerError.Unavailable && announcer != null && announcer.redirect();
-        refuse(redirected ? new CoreError(CoreError.REDIRECTED, refusal.text()) : refusal);
+        refuse(CoreError.of(error));
+        if (error instanceof BrokerError.Unavailable && !running()) {
+            // A client that is reconnecting tries again only after its connection has closed.
+            loop().schedule(CoreRefusal.LINGER_NANOS, () -> {
+                if (phase() == Phase.HANDSHAKE) {
+                    close();
+                }
+            });
+        }
         if (++failedLogins > MAX_FAILED_LOGINS) {
             fail("too many failed logins");
         }
@@ -361,10 +382,8 @@ final class CoreConnection extends ProtocolConnection {
 
     @Override
     protected void closeForced(String reason) {
-        if (announcer == null || !announcer.redirect()) {
-            // The client needs an ID. That of a cluster node would remove the node, and its backup, from the topology.
-            packet(PacketType.DISCONNECT, PING_CHANNEL).nullableSimpleString(context.broker().brokerId()).end();
-        }
+        // The client needs an ID. That of a cluster node would remove the node, and its backup, from the topology.
+        packet(PacketType.DISCONNECT, PING_CHANNEL).nullableSimpleString(context.broker().brokerId()).end();
         close();
     }
 

@@ -17,7 +17,6 @@ record CoreError(int code, String text) {
     static final int DUPLICATE_ID_REJECTED = 113;
     static final int DUPLICATE_METADATA = 114;
     static final int ADDRESS_FULL = 210;
-    static final int REDIRECTED = 222;
 
     static CoreError of(BrokerError error) {
         int code = switch (error) {

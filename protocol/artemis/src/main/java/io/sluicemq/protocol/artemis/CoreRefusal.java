@@ -17,7 +17,7 @@ import java.util.concurrent.TimeUnit;
  */
 public final class CoreRefusal implements Protocol {
     /** HornetQ sends one request for each session, and then waits for the broker to close the connection. */
-    private static final long LINGER_NANOS = TimeUnit.SECONDS.toNanos(1);
+    static final long LINGER_NANOS = TimeUnit.SECONDS.toNanos(1);
 
     private static final int SIGNATURE_BYTES = CoreDialect.ARTEMIS.name().length();
 

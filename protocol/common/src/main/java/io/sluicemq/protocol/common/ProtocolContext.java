@@ -2,7 +2,6 @@ package io.sluicemq.protocol.common;
 
 import io.sluicemq.api.auth.Authenticator;
 import io.sluicemq.api.session.Broker;
-import io.sluicemq.api.shard.ShardDirectory;
 import io.sluicemq.base.LogRateLimiter;
 import java.util.concurrent.TimeUnit;
 
@@ -16,23 +15,16 @@ public record ProtocolContext(
         Broker broker,
         Authenticator authenticator,
         ProtocolSettings settings,
-        ShardDirectory shards,
         LogRateLimiter handshakeLog,
         LogRateLimiter fullAddressLog) {
 
     private static final long LOG_PERIOD_NANOS = TimeUnit.SECONDS.toNanos(10);
 
     public ProtocolContext(Broker broker, Authenticator authenticator, ProtocolSettings settings) {
-        this(broker, authenticator, settings, new ShardDirectory());
-    }
-
-    public ProtocolContext(
-            Broker broker, Authenticator authenticator, ProtocolSettings settings, ShardDirectory shards) {
         this(
                 broker,
                 authenticator,
                 settings,
-                shards,
                 new LogRateLimiter(LOG_PERIOD_NANOS, 10),
                 new LogRateLimiter(LOG_PERIOD_NANOS));
     }

@@ -70,6 +70,7 @@ final class MqttDecoder implements BodyAssembler.Listener {
             if (publish) {
                 readPublish(first, packet, in, length - needed);
             } else {
+                connection.retainFrame(Packet.CONNECT, in, start, in.readerIndex());
                 readPacket(first >> 4, first & 0x0F, packet);
             }
         } catch (IndexOutOfBoundsException e) {

@@ -183,7 +183,7 @@ final class OpenWireConnection extends ProtocolConnection {
         if (phase() == Phase.CLOSING_BY_PEER) {
             sendCloseResponse();
             if (Objects.requireNonNull(closeRequest).command() instanceof RemoveResource) {
-                handOver(() -> reopen.accept(handshake.format())); // ShutdownInfo or another login follows
+                releaseSocket(() -> reopen.accept(handshake.format())); // ShutdownInfo or another login follows
             } else {
                 awaitCloseResponse();
             }

@@ -6,9 +6,7 @@ import io.sluicemq.api.auth.Permission;
 import io.sluicemq.api.auth.UserPrincipal;
 import io.sluicemq.api.session.Broker;
 import io.sluicemq.api.session.WaitReason;
-import io.sluicemq.api.shard.ShardDirectory;
 import io.sluicemq.base.LoopOwned;
-import io.sluicemq.base.option.HostPort;
 import io.sluicemq.protocol.common.ProtocolContext;
 import io.sluicemq.protocol.common.ProtocolSettings;
 import io.sluicemq.protocol.common.connection.LoginSequence;
@@ -17,7 +15,6 @@ import io.sluicemq.protocol.openwire.codec.OpenWireCommand.NegotiateWireFormat;
 import io.sluicemq.protocol.openwire.codec.OpenWireCommand.OpenConnection;
 import io.sluicemq.protocol.openwire.codec.OpenWireFormatException;
 import io.sluicemq.protocol.openwire.codec.OpenWireFrames;
-import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.TimeUnit;
@@ -36,17 +33,11 @@ final class OpenWireHandshake {
     private static final long MAX_INACTIVITY_MILLIS = TimeUnit.DAYS.toMillis(1);
     private static final long MIN_HEARTBEAT_MILLIS = 100;
 
-    /** A client moves on another thread and gives no sign if it stays, so its first login waits this long. */
-    private static final long REBALANCE_NANOS = TimeUnit.MILLISECONDS.toNanos(100);
-
     private final OpenWireConnection connection;
     private final ProtocolSettings settings;
     private final FailoverRegistry registry;
     private final LoginSequence login;
     private final Broker broker;
-    private final ShardDirectory shards;
-    private Runnable unsubscribe = () -> {};
-    private boolean reconnected;
     private @Nullable NegotiateWireFormat format;
     private boolean resumed;
     private boolean legacy;
@@ -62,7 +53,6 @@ final class OpenWireHandshake {
         this.connection = connection;
         this.settings = context.settings();
         this.broker = context.broker();
-        this.shards = context.shards();
         this.registry = registry;
         this.login = new LoginSequence(connection, context.broker(), context.authenticator());
     }
@@ -175,54 +165,14 @@ final class OpenWireHandshake {
                 claim = new FailoverRegistry.Key(host, login.user().id(), connectionId);
                 FailoverRegistry.Key key = claim;
                 connection.pauses().add(WaitReason.HANDSHAKE);
-                reconnected = connect.reconnected();
-                registry.claim(key, connection, () -> spread(request));
+                registry.claim(key, connection, () -> open(request));
             } else {
                 open(request);
             }
         };
-        login.withQualifiedName(
-                connect.user(), connect.password(), settings.virtualHosts(),
-                Callback.of(authenticated, error -> refuse(request, error)));
-    }
-
-    /** Only a new connection is asked to move, because a client that moves repeats its unconfirmed sends. */
-    private void spread(CommandEnvelope request) {
-        if (!shards.isEmpty() && !connection.isClosing()) {
-            unsubscribe = shards.subscribe(() -> connection.loop().execute(this::announceChange));
-        }
-        boolean first = !reconnected && !resumed;
-        if (announceShards(first) && first) {
-            connection.loop().schedule(REBALANCE_NANOS, () -> open(request));
-        } else {
-            open(request);
-        }
-    }
-
-    /**
-     * Sends one address of each shard, and returns whether there is a choice. An update replaces the previous one, so it
-     * includes the shards that seem to be down: this shard may be the one that is stopping or cut off.
-     */
-    private boolean announceShards(boolean rebalance) {
-        List<String> urls = shards.entries(connection.transport().entryPoint().tls()).stream()
-                .filter(shard -> rebalance ? shard.available() : !shard.draining())
-                .flatMap(shard -> shard.urls().stream().limit(1))
-                .map(url -> (url.tls() ? "ssl://" : "tcp://") + new HostPort(url.host(), url.port()))
-                .toList();
-        if (!urls.isEmpty()) {
-            connection.send(OpenWireFrames.connectionControl(String.join(",", urls), rebalance && urls.size() > 1));
-        }
-        return urls.size() > 1;
-    }
-
-    /**
-     * A draining shard is about to close the connection. A new list wakes the client's reconnect thread, which can then
-     * reconnect without discarding the messages of this connection, and pass them to the application twice.
-     */
-    private void announceChange() {
-        if (shards.refusal() == null) {
-            announceShards(false);
-        }
+        Consumer<BrokerError> refused = error -> refuse(request, error);
+        login.withQualifiedName(connect.user(), connect.password(), settings.virtualHosts(),
+                Callback.of(host -> login.route(host, false, () -> authenticated.accept(host), refused), refused));
     }
 
     private void open(CommandEnvelope request) {
@@ -231,7 +181,7 @@ final class OpenWireHandshake {
         }
         String name = connection.transport().name();
         boolean sole = !clientId.equals(connectionId);
-        login.connect(
+        login.openSession(
                 new Broker.SessionSpec(
                         virtualHost, login.user(), name, OpenWireProvider.NAME, product, clientId, sole, connection),
                 session -> {
@@ -247,8 +197,9 @@ final class OpenWireHandshake {
 
     /** The application may try another client ID on the same connection. */
     private void refuse(CommandEnvelope request, BrokerError error) {
-        if (isFaultTolerant() && shards.refusal() != null) {
-            connection.close(); // the client then tries another shard, while an error would reach the application
+        if (error instanceof BrokerError.Unavailable && login.isAuthenticated()
+                && request.command() instanceof OpenConnection connect && connect.faultTolerant()) {
+            connection.close(); // the client then tries again, while an error would reach the application
             return;
         }
         connection.respond(request, OpenWireError.of(error));
@@ -258,7 +209,6 @@ final class OpenWireHandshake {
     }
 
     void release() {
-        unsubscribe.run();
         if (claim != null) {
             registry.release(claim, connection);
         }

@@ -75,6 +75,9 @@ final class OpenWireInput implements BodyAssembler.Listener {
             readMessage(in, frame, length);
         } else {
             OpenWireHandshake handshake = connection.handshake();
+            if (frame[0] == OpenWireType.WIRE_FORMAT_INFO || frame[0] == OpenWireType.CONNECTION_INFO) {
+                connection.retainFrame(frame[0], in, start - Integer.BYTES, start + length);
+            }
             connection.onRequest(OpenWireDecoder.decode(frame, handshake.isFaultTolerant(), handshake.isLegacy()));
         }
         return true;

@@ -3,8 +3,10 @@ package io.sluicemq.protocol.stomp;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import io.netty.buffer.ByteBuf;
+import io.netty.buffer.Unpooled;
 import io.sluicemq.api.message.BodyStore;
 import io.sluicemq.base.LoopOwned;
+import io.sluicemq.protocol.common.connection.ProtocolConnection;
 import io.sluicemq.protocol.common.producer.BodyAssembler;
 import io.sluicemq.protocol.common.producer.StoredBody;
 import java.util.Objects;
@@ -70,6 +72,7 @@ final class StompInput implements BodyAssembler.Listener {
             scannedBytes = at + 1 - start;
             int lineEnd = in.getByte(at - 1) == '\r' ? at - 1 : at;
             if (in.getByte(lineEnd - 1) == '\n') {
+                connection.retainFrame(0, in, start, at + 1);
                 parseHead(in.toString(start, lineEnd - start, UTF_8));
                 in.readerIndex(at + 1);
                 return true;
@@ -142,6 +145,10 @@ final class StompInput implements BodyAssembler.Listener {
         if (hasContent()) {
             body.finish();
         } else {
+            if (connection.phase() == ProtocolConnection.Phase.HANDSHAKE) {
+                int length = (int) Math.max(0, declaredBytes) + 1; // only the length of this body matters
+                connection.retainFrame(1, Unpooled.wrappedBuffer(new byte[length]), 0, length);
+            }
             onComplete(new byte[0], StoredBody.NONE);
         }
         return true;

@@ -272,7 +272,10 @@ public final class FrameDecoder {
             throw e.locatedAt(method);
         }
         switch (decoded) {
-            case ConnectionMethod connectionMethod -> handler.onConnectionMethod(connectionMethod);
+            case ConnectionMethod connectionMethod -> {
+                handler.onConnectionFrame(method, in, index - FrameFormat.PREFIX, index + size + 1);
+                handler.onConnectionMethod(connectionMethod);
+            }
             case ChannelMethod channelMethod -> handler.onChannelMethod(channel, channelMethod);
         }
     }

@@ -14,6 +14,9 @@ public interface FrameHandler {
     /** A method of class connection, on channel 0. */
     void onConnectionMethod(ConnectionMethod method);
 
+    /** Precedes {@link #onConnectionMethod} with the method's whole frame, which is {@code in[start, end)}. */
+    default void onConnectionFrame(int method, ByteBuf in, int start, int end) {}
+
     /** Any channel method without a dedicated callback. */
     void onChannelMethod(int channel, ChannelMethod method);
 

@@ -3,6 +3,7 @@ package io.sluicemq.protocol.amqp10.codec;
 import static java.util.Objects.requireNonNull;
 
 import io.netty.buffer.ByteBuf;
+import io.netty.buffer.Unpooled;
 import org.apache.qpid.protonj2.buffer.ProtonBuffer;
 import org.apache.qpid.protonj2.buffer.impl.ProtonByteArrayBufferAllocator;
 import org.apache.qpid.protonj2.types.transport.ConnectionError;
@@ -102,6 +103,12 @@ public final class Amqp10FrameReader {
             body.setWriteOffset(length);
             more = handler.onFrame(type, channel, body);
         }
+    }
+
+    /** Returns an AMQP frame for channel 0 that has the first {@code length} bytes of the array as its body. */
+    public static ByteBuf copyOf(byte[] body, int length) {
+        return Unpooled.buffer().writeInt(HEADER_BYTES + length).writeByte(HEADER_BYTES / WORD).writeByte(TYPE_AMQP)
+                .writeShort(0).writeBytes(body, 0, length);
     }
 
     private static Amqp10Exception framing(String description) {

@@ -66,5 +66,10 @@ public interface PeerConnection {
         /** Returns null for an ordinary client, or throws to refuse the connection. */
         @Nullable
         Handler accept(Open remote, UserPrincipal user, TransportConnection transport) throws Amqp10Exception;
+
+        /** Returns whether the peer is a broker whose links keep state here. Has no side effects. */
+        default boolean isBroker(Open remote) {
+            return false;
+        }
     }
 }

@@ -1,9 +1,11 @@
 package io.sluicemq.protocol.common.connection;
 
+import io.sluicemq.api.auth.UserPrincipal;
 import io.sluicemq.api.producer.BlockedReason;
 import io.sluicemq.api.producer.Producer;
 import io.sluicemq.api.session.ConnectionDetails;
 import io.sluicemq.api.session.WaitReason;
+import io.sluicemq.api.transport.ConnectionHandover;
 import io.sluicemq.api.transport.TransportConnection;
 import io.sluicemq.api.value.Array;
 import io.sluicemq.api.value.Binary;
@@ -71,6 +73,10 @@ public final class ConnectionReport {
         channelMax = maxChannels;
         frameMax = maxFrameBytes;
         heartbeatSeconds = heartbeatIntervalSeconds;
+    }
+
+    ConnectionHandover.Login loginOf(UserPrincipal user) {
+        return new ConnectionHandover.Login(user, channelMax, (int) frameMax);
     }
 
     /** Records the start (true) or the end of a wait that withholds credit or a confirm without pausing reads. */

@@ -10,6 +10,7 @@ import io.sluicemq.api.auth.UserPrincipal;
 import io.sluicemq.api.session.Broker;
 import io.sluicemq.api.session.BrokerSession;
 import io.sluicemq.api.session.WaitReason;
+import io.sluicemq.api.transport.ConnectionHandover;
 import io.sluicemq.base.LoopOwned;
 import java.nio.charset.StandardCharsets;
 import java.util.List;
@@ -49,6 +50,7 @@ public final class LoginSequence {
 
     private @Nullable Consumer<byte[]> onResponse;
     private @Nullable UserPrincipal user;
+    private String mechanism = "";
 
     public LoginSequence(ProtocolConnection connection, Broker broker, Authenticator authenticator) {
         this.connection = connection;
@@ -70,8 +72,27 @@ public final class LoginSequence {
         return Objects.requireNonNull(user);
     }
 
+    /** Returns the login at the client's first shard while this shard replays the handshake, or else null. */
+    public ConnectionHandover.@Nullable Login replayed() {
+        return connection.transport().handover() instanceof ConnectionHandover handover
+                ? handover.replayedLogin()
+                : null;
+    }
+
+    /** Returns the ID to report before the virtual host is known. {@code XAResource.isSameRM} compares it. */
+    public String brokerId() {
+        return connection.transport().handover() instanceof ConnectionHandover handover
+                ? handover.brokerId()
+                : broker.brokerId();
+    }
+
     /** Starts a SASL exchange. On a connection that is already authenticated, only the same user succeeds. */
     public void begin(String mechanism, byte @Nullable [] initialResponse, Listener listener) {
+        if (replayed() instanceof ConnectionHandover.Login login) {
+            succeed(login.user(), null, listener);
+            return;
+        }
+        this.mechanism = mechanism;
         evaluate(
                 authenticator.begin(mechanism, connection.transport().peer(), connection.loop()),
                 initialResponse,
@@ -89,6 +110,9 @@ public final class LoginSequence {
         Runnable resumeTimeout = connection.suspendHandshakeTimeout();
         exchange.respond(response, pausing(step -> {
             resumeTimeout.run();
+            if (response != null && connection.transport().handover() instanceof ConnectionHandover handover) {
+                handover.retainCredentials(mechanism, response);
+            }
             onStep(exchange, step, listener);
         }, late -> {}, error -> {
             resumeTimeout.run();
@@ -186,8 +210,38 @@ public final class LoginSequence {
                 user(), secret, connection.transport().peer(), connection.loop(), guarded(renewed, late -> {}, failed));
     }
 
-    /** Connects to a virtual host. {@code connected} must pass the session to {@link ProtocolConnection#open}. */
+    /**
+     * Runs {@code here} if this broker serves the virtual host. If another shard does, the connection moves there and
+     * closes here without a further frame. A protocol calls this itself if it has side effects before it connects.
+     *
+     * @param link whether the client is another broker
+     */
+    public void route(String virtualHost, boolean link, Runnable here, Consumer<BrokerError> failed) {
+        if (!(connection.transport().handover() instanceof ConnectionHandover handover)) {
+            here.run();
+            return;
+        }
+        Runnable resumeTimeout = connection.suspendHandshakeTimeout();
+        Callback<Runnable> resume = pausing(Runnable::run, late -> {}, failed);
+        handover.route(virtualHost, link, connection.report().loginOf(user()), Callback.then(() -> {
+            resumeTimeout.run();
+            resume.onSuccess(here);
+        }, error -> {
+            resumeTimeout.run();
+            resume.onFailure(error);
+        }));
+    }
+
+    /**
+     * Connects to a virtual host, unless {@link #route} moves the connection. {@code connected} must pass the session
+     * to {@link ProtocolConnection#open}.
+     */
     public void connect(Broker.SessionSpec spec, Consumer<BrokerSession> connected, Consumer<BrokerError> failed) {
+        route(spec.virtualHost(), false, () -> openSession(spec, connected, failed), failed);
+    }
+
+    /** Like {@link #connect}, for a caller that has used {@link #route}. */
+    public void openSession(Broker.SessionSpec spec, Consumer<BrokerSession> connected, Consumer<BrokerError> failed) {
         connection.beginCleanup(); // a connection that closes meanwhile still holds its client ID
         Callback<BrokerSession> callback = pausing(
                 connected.andThen(_ -> connection.endCleanup()),

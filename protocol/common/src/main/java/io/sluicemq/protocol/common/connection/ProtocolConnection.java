@@ -11,6 +11,7 @@ import io.sluicemq.api.session.BrokerSession;
 import io.sluicemq.api.session.ConnectionDetails;
 import io.sluicemq.api.session.SessionListener;
 import io.sluicemq.api.session.WaitReason;
+import io.sluicemq.api.transport.ConnectionHandover;
 import io.sluicemq.api.transport.ProtocolEngine;
 import io.sluicemq.api.transport.TransportConnection;
 import io.sluicemq.base.LogEvent;
@@ -276,6 +277,13 @@ public abstract class ProtocolConnection implements ProtocolEngine, SessionListe
     }
 
     // ---- opening
+
+    /** Keeps a frame of the handshake for another shard; see {@link ConnectionHandover#retainFrame}. */
+    public final void retainFrame(int kind, ByteBuf in, int start, int end) {
+        if (phase == Phase.HANDSHAKE && transport.handover() instanceof ConnectionHandover handover) {
+            handover.retainFrame(kind, in, start, end);
+        }
+    }
 
     /** Ends the handshake. If the connection is already closing, closes the session instead and returns false. */
     public final boolean open(BrokerSession connected) {
@@ -561,7 +569,7 @@ public abstract class ProtocolConnection implements ProtocolEngine, SessionListe
     }
 
     /** Ends a connection whose session is closed, and lets {@code next} use the socket once all output is on it. */
-    protected final void handOver(Runnable next) {
+    protected final void releaseSocket(Runnable next) {
         pauses.end(true);
         markClosed();
         if (framed.isHeld()) {

@@ -45,8 +45,7 @@ public sealed interface OpenWireCommand {
     record NegotiateWireFormat(int version, Map<String, @Nullable Object> options) implements OpenWireCommand {}
 
     record OpenConnection(
-            String connectionId, String clientId, String password, String user, boolean faultTolerant,
-            boolean reconnected)
+            String connectionId, String clientId, String password, String user, boolean faultTolerant)
             implements OpenWireCommand {}
 
     record AddSession(long session) implements OpenWireCommand {}

@@ -57,21 +57,6 @@ public final class OpenWireFrames {
                 .zeros(5 + Long.BYTES + 2); // the fields for networks of brokers
     }
 
-    /**
-     * Sends a {@code failover:} client the addresses of other brokers.
-     *
-     * @param brokers URLs, separated by commas
-     * @param rebalance whether the client should now choose among them again
-     */
-    public static Frame connectionControl(String brokers, boolean rebalance) {
-        return out -> out.command(OpenWireType.CONNECTION_CONTROL)
-                .zeros(5) // close, exit, faultTolerant, resume, suspend
-                .string(brokers)
-                .string(null) // reconnectTo would discard the URLs that the application gave
-                .bool(rebalance)
-                .bool(false); // token
-    }
-
     public static Frame keepAlive() {
         return out -> out.command(OpenWireType.KEEP_ALIVE_INFO);
     }

@@ -1,0 +1,324 @@
+package io.sluicemq.transport.handover;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static java.util.Objects.requireNonNull;
+
+import io.netty.buffer.ByteBuf;
+import io.netty.buffer.ByteBufAllocator;
+import io.netty.buffer.ByteBufUtil;
+import io.netty.buffer.Unpooled;
+import io.sluicemq.api.BrokerError;
+import io.sluicemq.api.Callback;
+import io.sluicemq.api.auth.Authenticator;
+import io.sluicemq.api.auth.SaslStep;
+import io.sluicemq.api.auth.UserPrincipal;
+import io.sluicemq.api.shard.ShardDirectory.Location;
+import io.sluicemq.api.transport.Protocol;
+import io.sluicemq.api.transport.TransportConnection;
+import io.sluicemq.base.CryptoFunctions;
+import io.sluicemq.base.Loop;
+import io.sluicemq.base.LoopOwned;
+import io.sluicemq.transport.RelayHeader;
+import io.sluicemq.transport.handover.HandoverFrames.Frame;
+import java.io.IOException;
+import java.security.MessageDigest;
+import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * A connection that another shard hands over. It verifies that shard and the user, replays the client's handshake, and
+ * then presents the client's own name and address to the protocol. It never passes to a third shard.
+ */
+@LoopOwned
+final class TargetConnection extends ShardConnection implements HandoverService.RelayEnd {
+
+    private enum Step {
+        HEADER,
+        NONCE,
+        PROOF,
+        REQUEST,
+        LOGIN,
+        ACCEPTED,
+        ENDED
+    }
+
+    private record Replay(String virtualHost, Login login) {}
+
+    private final byte[] nonce = CryptoFunctions.randomBytes(HandoverFrames.NONCE_BYTES);
+    private final Loop.Timer timeout;
+    private byte[] entryNonce = {};
+    private Step step = Step.HEADER;
+    private @Nullable RelayHeader client;
+    private @Nullable Replay replay;
+    private boolean draining;
+    private boolean preservesFrames;
+    private boolean frameIncomplete;
+
+    /** The protocol's current frame, if frames are preserved. Not null only while a flush is scheduled. */
+    private @Nullable ByteBuf frame;
+
+    TargetConnection(HandoverService service, TransportConnection socket) {
+        super(service, socket);
+        timeout = loop().schedule(TimeUnit.SECONDS.toNanos(HandoverAttempt.TIMEOUT_SECONDS), this::onHandshakeAborted);
+    }
+
+    // ---- the handshake between the shards
+
+    @Override
+    protected void handshake(ByteBuf in) {
+        if (step == Step.HEADER) {
+            in.skipBytes(HandoverFrames.HEADER.length());
+            step = Step.NONCE;
+        }
+        HandoverRequest request = null;
+        try {
+            while (step != Step.ENDED && HandoverFrames.read(in, maxFrameBytes()) instanceof Frame next) {
+                request = onFrame(next.type(), next.body());
+            }
+        } catch (IOException | IndexOutOfBoundsException | IllegalArgumentException e) {
+            reject("protocol error: " + e.getMessage());
+        }
+        if (request != null && step == Step.LOGIN) {
+            authenticate(request);
+        }
+    }
+
+    private int maxFrameBytes() {
+        return step == Step.REQUEST ? HandoverFrames.MAX_REQUEST_BYTES : HandoverFrames.NONCE_BYTES;
+    }
+
+    private @Nullable HandoverRequest onFrame(int type, ByteBuf body) throws IOException {
+        if (step == Step.NONCE && type == HandoverFrames.NONCE && body.readableBytes() == nonce.length) {
+            step = Step.PROOF;
+            entryNonce = ByteBufUtil.getBytes(body);
+            HandoverFrames.write(socket, HandoverFrames.NONCE, nonce);
+        } else if (step == Step.PROOF && type == HandoverFrames.PROOF) {
+            verify(ByteBufUtil.getBytes(body));
+        } else if (step == Step.REQUEST && type == HandoverFrames.REQUEST
+                && RelayHeader.read(body) instanceof RelayHeader header) {
+            if (!header.closed()) {
+                step = Step.LOGIN;
+                client = header;
+                return HandoverRequest.read(body);
+            }
+            service.onCloseNotice(header.id());
+            end(HandoverFrames.ACCEPTED, new byte[1]);
+        } else {
+            throw new IOException("unexpected frame of type " + type);
+        }
+        return null;
+    }
+
+    private void verify(byte[] proof) {
+        if (MessageDigest.isEqual(proof, proof(true))) {
+            step = Step.REQUEST;
+            socket.authenticated();
+            HandoverFrames.write(socket, HandoverFrames.PROOF, proof(false));
+        } else {
+            reject("the URL leads to another shard, or the shards have different values of shards.secret");
+        }
+    }
+
+    private byte[] proof(boolean ofEntry) {
+        return HandoverFrames.proof(service.secret.get(), service.self(), ofEntry, entryNonce, nonce);
+    }
+
+    private void authenticate(HandoverRequest request) {
+        if (request.mechanism().isEmpty()) {
+            replay(request, service.authenticator.admit(request.user(), peer()));
+            return;
+        }
+        service.authenticator.begin(request.mechanism(), peer(), loop()).respond(
+                ByteBufUtil.getBytes(request.response()),
+                Callback.of(
+                        result -> replay(request, result instanceof SaslStep.Success success ? success.user() : null),
+                        error -> {
+                            if (error instanceof BrokerError.Unavailable(String reason)) {
+                                reject(reason);
+                            } else {
+                                replay(request, null);
+                            }
+                        }));
+    }
+
+    private void replay(HandoverRequest request, @Nullable UserPrincipal user) {
+        if (user == null || !user.id().equals(request.user())) {
+            end(HandoverFrames.REFUSED, ("shard " + service.self() + " does not accept this login").getBytes(UTF_8));
+        } else if (service.network.unavailable(shard()) instanceof String reason) {
+            reject("it is not connected to shard " + shard() + ": " + reason);
+        } else if (step == Step.LOGIN && service.protocol(request.protocol()) instanceof Protocol protocol) {
+            preservesFrames = request.preservesFrames();
+            replay = new Replay(request.virtualHost(), new Login(user, request.channelMax(), request.frameMax()));
+            forwardTo(protocol.open(this));
+            input(request.frames());
+        }
+        reject("it cannot continue the client's handshake");
+    }
+
+    /** Does nothing if the entry shard already has its response. */
+    private void reject(String reason) {
+        end(HandoverFrames.UNAVAILABLE, reason.getBytes(UTF_8));
+    }
+
+    private void end(int type, byte[] body) {
+        if (step != Step.ACCEPTED && step != Step.ENDED) {
+            HandoverFrames.write(socket, type, body);
+            onHandshakeAborted();
+        }
+    }
+
+    @Override
+    protected void onHandshakeAborted() {
+        step = Step.ENDED;
+        timeout.cancel();
+        socket.close();
+    }
+
+    // ---- the protocol's login
+
+    @Override
+    public void retainFrame(int kind, ByteBuf in, int start, int end) {
+        // The connection is not handed over again.
+    }
+
+    @Override
+    public void retainCredentials(String mechanism, byte[] response) {
+        // The connection is not handed over again.
+    }
+
+    @Override
+    public @Nullable Login replayedLogin() {
+        return replay == null ? null : replay.login();
+    }
+
+    @Override
+    public void route(String virtualHost, boolean link, Login login, Callback<@Nullable Void> callback) {
+        if (replay == null) {
+            routeAgain(virtualHost, link, callback);
+        } else if (!virtualHost.equals(replay.virtualHost())) {
+            // The protocol may try another spelling. Otherwise the shards have resolved the client's name differently.
+            callback.onFailure(notFound(virtualHost));
+        } else {
+            switch (service.directory.locate(virtualHost, link)) {
+                case Location.Here _ -> {
+                    accept();
+                    callback.onSuccess(null);
+                }
+                case Location.Unavailable(String reason) -> reject(reason);
+                case Location.Elsewhere _,Location.Unknown _ -> reject("it does not hold the virtual host");
+            }
+        }
+    }
+
+    private void accept() {
+        step = Step.ACCEPTED;
+        replay = null;
+        timeout.cancel();
+        service.relaysOf(loop()).put(client().id(), this);
+        HandoverFrames.write(
+                socket, HandoverFrames.ACCEPTED, Unpooled.copyBoolean(!socket.entryPoint().node().isEmpty()));
+    }
+
+    @Override
+    public boolean isRelayed() {
+        return true;
+    }
+
+    // ---- the client's connection
+
+    private RelayHeader client() {
+        return requireNonNull(client);
+    }
+
+    @Override
+    public String shard() {
+        return client().entryPoint().node();
+    }
+
+    @Override
+    public String name() {
+        return client().connection();
+    }
+
+    @Override
+    public Authenticator.Peer peer() {
+        return client().client();
+    }
+
+    @Override
+    public EntryPoint entryPoint() {
+        return new EntryPoint(socket.entryPoint().node(), client().entryPoint().tls());
+    }
+
+    @Override
+    public ByteBuf out() {
+        if (step != Step.ACCEPTED) {
+            return Unpooled.buffer(0); // the entry shard has already sent these frames
+        } else if (!preservesFrames) {
+            return socket.out();
+        } else if (frame == null) {
+            frame = ByteBufAllocator.DEFAULT.heapBuffer();
+            loop().atIterationEnd(this::flushFrame);
+        } else {
+            send(frame);
+        }
+        return frame;
+    }
+
+    @Override
+    public void setFrameIncomplete(boolean incomplete) {
+        frameIncomplete = incomplete;
+    }
+
+    private void send(ByteBuf bytes) {
+        HandoverFrames.write(socket, frameIncomplete ? HandoverFrames.PARTIAL_OUTPUT : HandoverFrames.OUTPUT, bytes);
+        bytes.clear();
+    }
+
+    private void flushFrame() {
+        if (frame != null) {
+            send(frame);
+            frame.release();
+            frame = null;
+        }
+    }
+
+    @Override
+    public void close() {
+        reject("it cannot continue the client's handshake");
+        flushFrame();
+        super.close();
+    }
+
+    /** Both a close notice and the end of the socket's input lead here, but the protocol expects one call. */
+    @Override
+    public boolean peerClosed() {
+        if (!isPeerClosed()) {
+            draining = super.peerClosed();
+        }
+        return draining;
+    }
+
+    @Override
+    public void onCloseNotice() {
+        if (!peerClosed()) {
+            abort();
+        }
+    }
+
+    @Override
+    public void onShardLost() {
+        if (!draining) {
+            abort();
+        }
+    }
+
+    @Override
+    public void closed() {
+        timeout.cancel();
+        if (step == Step.ACCEPTED) {
+            service.relaysOf(loop()).remove(client().id());
+        }
+        super.closed();
+    }
+}
