@@ -56,6 +56,7 @@ public final class Journal {
     private final CheckpointWriter checkpointer;
     private final List<JournalReader> readers = new ArrayList<>();
     private final List<JournalClient> clients = new CopyOnWriteArrayList<>();
+    private final List<SegmentPin> pins = new CopyOnWriteArrayList<>();
     private final Map<LogEvent, LogRateLimiter> logLimiters = new ConcurrentHashMap<>();
     private final AtomicReference<JournalState> state = new AtomicReference<>(JournalState.OPEN);
     private final ChunkIndex chunks = new ChunkIndex(this);
@@ -292,6 +293,22 @@ public final class Journal {
             wakeHousekeeper();
         }
         return reclaimable;
+    }
+
+    /** Protects the selected segments that have a retained record now, or receive a record later. */
+    public SegmentPin pin(SegmentPin.Filter filter) {
+        SegmentPin pin = new SegmentPin(this, filter);
+        pins.add(pin);
+        return pin;
+    }
+
+    void unpin(SegmentPin pin) {
+        pins.remove(pin);
+        wakeHousekeeper();
+    }
+
+    boolean isPinned(JournalSegment segment) {
+        return pins.stream().anyMatch(pin -> pin.covers(segment));
     }
 
     public ChunkIndex chunks() {

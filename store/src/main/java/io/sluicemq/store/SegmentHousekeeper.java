@@ -294,7 +294,7 @@ final class SegmentHousekeeper implements JournalWorkerScheduler.Step {
             if (!segment.isIdle() || compactor != null && compactor.isCompacting(segment)) {
                 continue;
             }
-            if (!areRemovalsSynced(segment)) {
+            if (journal.isPinned(segment) || !areRemovalsSynced(segment)) {
                 continue;
             }
             segment.deleted = true;

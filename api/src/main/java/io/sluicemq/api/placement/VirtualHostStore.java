@@ -5,21 +5,20 @@ import java.util.concurrent.CompletableFuture;
 
 /**
  * Freezes, exports, imports, activates and deletes the virtual hosts of a running broker. Thread-safe, but the caller
- * runs one operation per virtual host at a time, except that {@link #activate} may interrupt {@link #freeze}. A future
- * completes on any thread, when the change is durable. It fails with {@link IllegalStateException} if the copy is
- * missing or in another state, or if the journal cannot be written.
+ * runs one operation per virtual host at a time. A future completes on any thread, when the change is durable. It fails
+ * with {@link IllegalStateException} if the copy is missing or in another state, or if the journal cannot be written.
  */
 public interface VirtualHostStore {
     /** The maximum size of one piece of an export. */
     int MAX_PIECE_BYTES = 512 << 10;
 
-    /** Returns the copies by the name of their virtual host. Recovery restores each placed one, configured or not. */
+    /** Returns the durable state of each copy, by name. Recovery restores each placed one, configured or not. */
     Map<String, VirtualHostCopy> copies();
 
     /** Records the epoch of an active or frozen copy, and lets it serve clients. */
     CompletableFuture<Void> activate(String name, long epoch);
 
-    /** Refuses new clients, stops expiry, and completes when all clients and links are closed. Idempotent. */
+    /** Refuses new clients, stops expiry, and asks all clients and links to close. Idempotent. */
     CompletableFuture<Void> freeze(String name, long move);
 
     /** Counts the contents. The result for an active copy is not an atomic snapshot. */
@@ -36,7 +35,7 @@ public interface VirtualHostStore {
 
     /** A stream of pieces. The caller must close it, because it keeps journal segments from being deleted. */
     interface Export {
-        /** Completes when the contents are fixed. Call the other methods, except {@link #close}, only afterwards. */
+        /** Completes when all clients have closed and the contents are fixed. Call {@link #next} only afterwards. */
         CompletableFuture<VirtualHostSize> size();
 
         /** Returns the next piece, which is empty at the end. One call at a time. */

@@ -26,6 +26,16 @@ public interface Broker {
     /** Returns 16 hexadecimal digits that a client cannot compute from the text. They do not change with a restart. */
     String sign(String text);
 
+    /** Like {@link #sign(String)}, with a secret that moves to another broker together with the virtual host. */
+    default String sign(String virtualHost, String text) {
+        return sign(text);
+    }
+
+    /** Identifies a virtual host of this broker. The ID moves to another broker together with the virtual host. */
+    default String nodeId(String virtualHost) {
+        return brokerId() + ":" + virtualHost;
+    }
+
     /** Reports that a client's authentication failed. Call on {@code loop}. */
     default void onLoginFailed(Loop loop, String connection) {}
 

@@ -432,7 +432,8 @@ public final class EngineAdmin implements BrokerAdmin {
     @Override
     public CompletableFuture<List<TopologyDeclarations.Rejection>> declare(TopologyDeclarations declarations) {
         VirtualHost host = host(declarations.virtualHost());
-        return new DeclarationPlan(declarations, host, host.policies().defaultQueueType(), filters).apply();
+        return host.placement().whileActive(
+                new DeclarationPlan(declarations, host, host.policies().defaultQueueType(), filters)::apply);
     }
 
     @Override
@@ -627,6 +628,7 @@ public final class EngineAdmin implements BrokerAdmin {
 
     @Override
     public CompletableFuture<XaResult> resolveXaBranch(String virtualHost, XaId xid, XaBranchView.Action action) {
-        return host(virtualHost).xa().resolve(xid, action);
+        VirtualHost host = host(virtualHost);
+        return host.placement().whileActive(() -> host.xa().resolve(xid, action));
     }
 }

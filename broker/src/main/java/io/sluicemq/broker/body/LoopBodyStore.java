@@ -92,7 +92,7 @@ public final class LoopBodyStore implements BodyStore {
         }));
     }
 
-    void onIndexChanged(int sequences, long bytes, long heapBytes) {
+    public void onIndexChanged(int sequences, long bytes, long heapBytes) {
         counters.add(Counter.CHUNKED_BODIES, sequences);
         counters.add(Counter.CHUNKED_BYTES, bytes);
         memory.adjustLater(heapBytes);

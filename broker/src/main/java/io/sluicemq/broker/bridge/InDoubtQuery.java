@@ -28,7 +28,7 @@ public record InDoubtQuery(
         LoopContext context = contexts.get(index);
         here.send(context.loop, () -> {
             for (Queue queue : context.queues.stream().filter(Queue::hasBridges).toList()) {
-                queue.bridges().inDoubt(release, found::add);
+                queue.bridges().inDoubt(queue.isFrozen() ? _ -> false : release, found::add);
             }
             visit(context.loop, index + 1, found);
         });

@@ -1,15 +1,14 @@
 package io.sluicemq.broker.checkpoint;
 
+import static io.sluicemq.broker.checkpoint.CheckpointChunks.CHUNK_BYTES;
+import static io.sluicemq.broker.checkpoint.CheckpointChunks.chunk;
 import static java.util.Objects.requireNonNull;
 
-import io.sluicemq.api.message.DuplicateId;
 import io.sluicemq.base.LogEvent;
 import io.sluicemq.base.LogRateLimiter;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.eventloop.LoopContext;
-import io.sluicemq.broker.journal.DuplicateIdStore;
-import io.sluicemq.broker.journal.TopologyRecord;
 import io.sluicemq.broker.queue.Queue;
 import io.sluicemq.broker.queue.checkpoint.QueueSnapshot;
 import io.sluicemq.broker.recovery.CheckpointChunkType;
@@ -20,12 +19,12 @@ import io.sluicemq.store.Journal;
 import io.sluicemq.store.JournalState;
 import java.io.IOException;
 import java.nio.ByteBuffer;
-import java.nio.ByteOrder;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.Deque;
 import java.util.List;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -50,7 +49,6 @@ public final class CheckpointCoordinator {
 
     private static final Logger LOG = LoggerFactory.getLogger(CheckpointCoordinator.class);
 
-    private static final int CHUNK_BYTES = 64 << 10;
     private static final int MAX_PENDING_BYTES = 8 << 20;
     private static final long BACKOFF_NANOS = TimeUnit.MILLISECONDS.toNanos(2);
     private static final long RETRY_BYTES = 16L << 20;
@@ -196,6 +194,22 @@ public final class CheckpointCoordinator {
         }
     }
 
+    /** Writes a checkpoint at a new position, and fails if it was not written. May be called from any thread. */
+    public CompletableFuture<Void> checkpoint() {
+        CompletableFuture<Void> done = new CompletableFuture<>();
+        home.execute(() -> {
+            contexts[0].requireJournal().appendPadding(); // the last checkpoint may be at the end of the journal
+            checkpointNow(() -> {
+                if (lastFailed || journal.state().isFinal()) {
+                    done.completeExceptionally(new IllegalStateException("cannot write a checkpoint"));
+                } else {
+                    done.complete(null);
+                }
+            });
+        });
+        return done;
+    }
+
     private void begin() {
         written = 0;
         current = journal.beginCheckpoint(journal.end());
@@ -222,7 +236,7 @@ public final class CheckpointCoordinator {
 
     private void collect() {
         compaction.encode(home, this::append);
-        appendDuplicateIds();
+        CheckpointChunks.duplicateIds(contexts[0].duplicateIds.durableIds(), this::append);
         collectBodies(journal.chunks().snapshot());
     }
 
@@ -239,16 +253,6 @@ public final class CheckpointCoordinator {
         }
     }
 
-    private void appendDuplicateIds() {
-        List<DuplicateId> all = contexts[0].duplicateIds.durableIds();
-        int perChunk = CHUNK_BYTES / DuplicateIdStore.ENCODED_BYTES;
-        for (int from = 0; from < all.size(); from += perChunk) {
-            ByteBuffer chunk = chunk(1 + CHUNK_BYTES).put(CheckpointChunkType.DUPLICATE_IDS);
-            all.subList(from, Math.min(all.size(), from + perChunk)).forEach(id -> DuplicateIdStore.encode(chunk, id));
-            append(chunk.flip());
-        }
-    }
-
     private void append(ByteBuffer chunk) {
         written += chunk.remaining();
         requireNonNull(current).append(chunk);
@@ -261,51 +265,12 @@ public final class CheckpointCoordinator {
         }
         VirtualHost host = all.get(next);
         home.send(host.home().loop, () -> {
-            List<ByteBuffer> chunks = topology(host);
+            List<ByteBuffer> chunks = CheckpointChunks.topology(host);
             host.home().loop.send(home, () -> {
                 chunks.forEach(this::append);
                 collectHosts(all, next + 1);
             });
         });
-    }
-
-    private static List<ByteBuffer> topology(VirtualHost host) {
-        List<ByteBuffer> chunks = new ArrayList<>();
-        chunks.add(chunk(1 + Long.BYTES).put(CheckpointChunkType.HIGHEST_QUEUE).putLong(host.highestQueueId()).flip());
-        ByteBuffer chunk = null;
-        for (TopologyRecord record : host.persistence().durableRecords()) {
-            byte[] bytes = record.encode();
-            if (chunk != null && chunk.remaining() < Integer.BYTES + bytes.length) {
-                chunks.add(chunk.flip());
-                chunk = null;
-            }
-            if (chunk == null) {
-                chunk = chunk(Math.max(CHUNK_BYTES, 1 + Integer.BYTES + bytes.length))
-                        .put(CheckpointChunkType.TOPOLOGY);
-            }
-            chunk.putInt(bytes.length).put(bytes);
-        }
-        if (chunk != null) {
-            chunks.add(chunk.flip());
-        }
-        host.xa().records().forEach(branch -> chunks.add(chunk(CheckpointChunkType.XA, branch.encode())));
-        host.clientSessions().forEachRecord(each -> chunks.add(chunk(CheckpointChunkType.SESSION, each.encode())));
-        host.streamMarks().records().forEach(mark -> chunks.add(chunk(CheckpointChunkType.LINK, mark.encode())));
-        return chunks;
-    }
-
-    private static ByteBuffer chunk(byte type, byte[] record) {
-        return chunk(1 + record.length).put(type).put(record).flip();
-    }
-
-    private static ByteBuffer chunk(TopologyRecord record) {
-        byte[] bytes = record.encode();
-        return chunk(1 + Integer.BYTES + bytes.length)
-                .put(CheckpointChunkType.TOPOLOGY).putInt(bytes.length).put(bytes).flip();
-    }
-
-    private static ByteBuffer chunk(int bytes) {
-        return ByteBuffer.allocate(bytes).order(ByteOrder.LITTLE_ENDIAN);
     }
 
     private void collectQueues(int index) {
@@ -346,19 +311,7 @@ public final class CheckpointCoordinator {
                     if (queue == null) {
                         break;
                     }
-                    snapshot = queue.persistence().snapshot();
-                    if (snapshot != null && queue.hasPrepared()) {
-                        queue.prepared().snapshot(held -> chunks.add(chunk(CheckpointChunkType.XA, held.encode())));
-                    }
-                    if (snapshot != null && queue.consumers().isPausedByOperator()) {
-                        chunks.add(chunk(new TopologyRecord.QueuePaused(queue.id(), true)));
-                    }
-                    if (snapshot != null && queue.persistence().needsTombstone()) {
-                        chunks.add(chunk(queue.persistence().tombstone()));
-                    } else if (snapshot != null && queue.hasBridges()) {
-                        queue.bridges().snapshot(
-                                transfers -> chunks.add(chunk(CheckpointChunkType.LINK, transfers.encode())));
-                    }
+                    snapshot = CheckpointChunks.beginQueue(queue, chunks::add);
                     continue;
                 }
                 buffer.clear();

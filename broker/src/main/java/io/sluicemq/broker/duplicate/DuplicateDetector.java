@@ -60,7 +60,7 @@ public final class DuplicateDetector {
 
     /** Queues have no IDs in a broker without a journal. */
     private static long incarnation(QueueProxy target) {
-        return target.queue().id() == 0 ? System.identityHashCode(target) : target.queue().id();
+        return target.queue().id() == 0 ? System.identityHashCode(target) : target.queue().persistence().originalId();
     }
 
     /**

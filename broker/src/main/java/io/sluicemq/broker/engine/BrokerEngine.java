@@ -15,6 +15,8 @@ import io.sluicemq.api.bridge.BridgeOperations;
 import io.sluicemq.api.bridge.InDoubtMessages;
 import io.sluicemq.api.message.DuplicateId;
 import io.sluicemq.api.message.MessageEncoder;
+import io.sluicemq.api.placement.VirtualHostCopy;
+import io.sluicemq.api.placement.VirtualHostStore;
 import io.sluicemq.api.session.BrokerSession;
 import io.sluicemq.api.shard.ShardList;
 import io.sluicemq.api.shard.ShardNetwork;
@@ -42,21 +44,24 @@ import io.sluicemq.broker.eventloop.LoopContext;
 import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.journal.BrokerJournal;
 import io.sluicemq.broker.journal.DuplicateIdStore;
+import io.sluicemq.broker.journal.TopologyRecord;
 import io.sluicemq.broker.memory.Budget;
 import io.sluicemq.broker.memory.MemoryBudget;
 import io.sluicemq.broker.metrics.BrokerCounters;
 import io.sluicemq.broker.notification.EventPublisher;
+import io.sluicemq.broker.recovery.JournalReplayer;
 import io.sluicemq.broker.recovery.RecoveredBrokerState;
 import io.sluicemq.broker.session.ServerSession;
 import io.sluicemq.broker.session.SessionRegistry;
 import io.sluicemq.broker.session.WillPublisher;
 import io.sluicemq.broker.settings.AddressLimits;
 import io.sluicemq.broker.settings.AddressSettings;
+import io.sluicemq.broker.vhost.HostPlacement;
 import io.sluicemq.broker.vhost.MulticastAccountRecovery;
 import io.sluicemq.broker.vhost.VirtualHost;
 import io.sluicemq.broker.vhost.VirtualHostDeletion;
+import io.sluicemq.store.Journal;
 import io.sluicemq.store.JournalState;
-import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.HexFormat;
@@ -66,6 +71,7 @@ import java.util.Map;
 import java.util.Set;
 import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Executor;
 import java.util.function.BiPredicate;
 import java.util.function.Consumer;
 import java.util.function.Predicate;
@@ -78,6 +84,10 @@ public final class BrokerEngine implements BridgeBroker {
     private final SessionRegistry[] sessions;
     private final CreditRegistry[] credits;
     private final BrokerConfig config;
+    /** The latest settings and quotas, for a virtual host that is imported later. */
+    private final SnapshotRef<BrokerConfig> settings;
+    private final SnapshotRef<Map<String, VirtualHostQuotas>> quotas = new SnapshotRef<>(Map.of());
+    private final @Nullable Journal journal;
     private final ConcurrentCounter queueIds = new ConcurrentCounter();
     private final PerNameCounter queuesByUser = new PerNameCounter();
 
@@ -105,10 +115,12 @@ public final class BrokerEngine implements BridgeBroker {
         MemoryBudget memory = new MemoryBudget(config.memoryBudgetBytes(), store != null, loops.get(0));
         DuplicateIdStore duplicateIds = new DuplicateIdStore();
         this.secret = store == null ? UUID.randomUUID() : store.journal().id();
-        this.brokerId = brokerId(secret);
+        this.brokerId = HostPlacement.publicId(secret);
         this.contexts = new LoopContext[loops.size()];
         this.sessions = new SessionRegistry[loops.size()];
         this.config = config;
+        this.settings = new SnapshotRef<>(config);
+        this.journal = store == null ? null : store.journal();
         this.credits = new CreditRegistry[loops.size()];
         BlockingEpisodeRecorder recorder = new BlockingEpisodeRecorder(hosts, contexts, sessions);
         for (int i = 0; i < contexts.length; i++) {
@@ -122,8 +134,11 @@ public final class BrokerEngine implements BridgeBroker {
             sessions[i] = new SessionRegistry(contexts[i], credits[i], sessions);
         }
         queueIds.add(1 + (store == null ? 0 : store.recovery().highestQueueId()));
-        for (String name : config.virtualHosts()) {
-            VirtualHost host = newHost(name, config);
+        Map<String, TopologyRecord.HostPlaced> initial = new LinkedHashMap<>();
+        config.virtualHosts().forEach(name -> initial.put(name, unplaced(name)));
+        initial.putAll(store == null ? Map.of() : store.recovery().placements());
+        for (TopologyRecord.HostPlaced placed : initial.values()) {
+            VirtualHost host = newHost(placed, config);
             loops.forEach(loop -> host.queueHost(loop.index()).open());
             register(host);
         }
@@ -134,9 +149,13 @@ public final class BrokerEngine implements BridgeBroker {
         }
     }
 
-    private VirtualHost newHost(String name, BrokerConfig settings) {
+    private TopologyRecord.HostPlaced unplaced(String name) {
+        return new TopologyRecord.HostPlaced(name, VirtualHostCopy.UNPLACED, secret);
+    }
+
+    private VirtualHost newHost(TopologyRecord.HostPlaced placed, BrokerConfig settings) {
         LoopContext home = contexts[hosts.size() % contexts.length];
-        VirtualHost host = new VirtualHost(brokerId, name, home, contexts, credits, settings, queueIds, queuesByUser);
+        VirtualHost host = new VirtualHost(placed, home, contexts, credits, settings, queueIds, queuesByUser);
         host.clientSessions().publishWillsWith(new WillPublisher(sessions[home.loop.index()], host));
         return host;
     }
@@ -183,7 +202,8 @@ public final class BrokerEngine implements BridgeBroker {
             String name, AddressSettings settings, Map<String, AddressLimits> limits) {
         return onLoop(homeLoop(), () -> {
             if (!hosts.containsKey(name)) {
-                VirtualHost host = newHost(name, config.withAddressSettings(settings).withVirtualHostLimits(limits));
+                VirtualHost host =
+                        newHost(unplaced(name), config.withAddressSettings(settings).withVirtualHostLimits(limits));
                 for (LoopContext context : contexts) {
                     context.loop.execute(host.queueHost(context.loop.index())::open);
                 }
@@ -199,8 +219,16 @@ public final class BrokerEngine implements BridgeBroker {
         if (host == null) {
             return CompletableFuture.completedFuture(null);
         }
+        // A second deletion could outlast the first, and affect a new host with this name.
+        return BatchedLoopQuery.query(homeLoop(), () -> host.placement().deleteOnce(() -> delete(host)))
+                .thenCompose(deleted -> deleted);
+    }
+
+    private CompletableFuture<Void> delete(VirtualHost host) {
+        String name = host.name();
         return VirtualHostDeletion.run(host, List.of(contexts), this::accessChanged)
                 .thenCompose(_ -> removeDuplicateIds(name))
+                .thenCompose(_ -> host.placement().endDeletion())
                 .thenCompose(_ -> CompletableFuture.allOf(Arrays.stream(contexts)
                         .map(context -> onLoop(context.loop, () -> context.metrics.removeVirtualHost(name)))
                         .toArray(CompletableFuture<?>[]::new)))
@@ -209,6 +237,42 @@ public final class BrokerEngine implements BridgeBroker {
                     linkQueues.remove(host);
                     host.shares().close();
                 }));
+    }
+
+    /** @param worker runs the steps of an import that would delay an event loop; they do not block */
+    public VirtualHostStore virtualHostStore(Executor worker) {
+        return new EngineHostStore(
+                this, hosts, contexts, requireNonNull(journal), queueIds, requireNonNull(checkpoints), worker);
+    }
+
+    BrokerConfig settings() {
+        return settings.get();
+    }
+
+    /** Adds an imported virtual host with the steps of {@link #recover}. The calling thread builds its topology. */
+    CompletableFuture<VirtualHost> install(TopologyRecord.HostPlaced placed, JournalReplayer state) {
+        String name = placed.host();
+        VirtualHost host = newHost(placed, settings());
+        for (LoopContext context : contexts) {
+            context.loop.execute(host.queueHost(context.loop.index())::open);
+        }
+        List<QueueProxy> queues = host.persistence().restore(state.of(name), null);
+        state.marks(name).forEach(host.streamMarks()::restore);
+        host.clientSessions().restore(state.sessions(name));
+        List<DuplicateId> duplicateIds = state.duplicateIds();
+        return onLoop(homeLoop(), () -> {
+            if (hosts.containsKey(name)) {
+                throw new IllegalStateException("vhost '" + name + "' was created during its import");
+            }
+            register(host);
+            applyQuotas(host);
+            duplicateIds.forEach(contexts[0].duplicateIds::restore);
+        }).thenCompose(_ -> host.placement().update(partial -> partial)).thenCompose(_ -> {
+            host.start(queues);
+            host.xa().restore(state, queues);
+            host.home().loop.execute(host.clientSessions()::start);
+            return applyAddressSettings(host); // they may have changed before the host was registered
+        }).thenApply(_ -> host);
     }
 
     /** A later virtual host with this name must accept the same IDs. The checkpoint prevents their recovery. */
@@ -332,12 +396,6 @@ public final class BrokerEngine implements BridgeBroker {
         return contexts[0].memory.budget().of(Budget.TOPOLOGY);
     }
 
-    /** The journal's ID masks its checksums and must not reach clients, so the broker's ID is a hash of it. */
-    private static String brokerId(UUID journalId) {
-        UUID hash = UUID.nameUUIDFromBytes(journalId.toString().getBytes(StandardCharsets.UTF_8));
-        return HexFormat.of().toHexDigits(hash.getLeastSignificantBits() ^ hash.getMostSignificantBits());
-    }
-
     @Override
     public String brokerId() {
         return brokerId;
@@ -345,7 +403,25 @@ public final class BrokerEngine implements BridgeBroker {
 
     @Override
     public String sign(String text) {
-        return HexFormat.of().toHexDigits(DuplicateId.of(secret + text).high());
+        return signWith(secret, text);
+    }
+
+    @Override
+    public String sign(String virtualHost, String text) {
+        return signWith(secretOf(virtualHost), text);
+    }
+
+    private static String signWith(UUID key, String text) {
+        return HexFormat.of().toHexDigits(DuplicateId.of(key + text).high());
+    }
+
+    @Override
+    public String nodeId(String virtualHost) {
+        return HostPlacement.publicId(secretOf(virtualHost)) + ":" + virtualHost;
+    }
+
+    private UUID secretOf(String virtualHost) {
+        return hosts.get(virtualHost) instanceof VirtualHost host ? host.placement().secret() : secret;
     }
 
     @Override
@@ -373,7 +449,7 @@ public final class BrokerEngine implements BridgeBroker {
     @Override
     public void retireLinkQueues(Loop loop, BiPredicate<String, TopologyOperations.QueueSpec> obsolete) {
         linkQueues.forEach((host, queues) -> host.change(loop,
-                topology -> queues.retire(queue -> obsolete.test(host.name(), queue))));
+                topology -> queues.retire(queue -> !host.placement().isFrozen() && obsolete.test(host.name(), queue))));
     }
 
     @Override
@@ -427,17 +503,18 @@ public final class BrokerEngine implements BridgeBroker {
     }
 
     /** Applies the settings to existing and future addresses. May be called from any thread. */
-    public CompletableFuture<Void> addressSettings(AddressSettings settings) {
-        List<CompletableFuture<Void>> all = new ArrayList<>();
-        for (VirtualHost host : hosts.values()) {
-            List<CompletableFuture<Void>> ofHost = new ArrayList<>();
-            for (int i = 0; i < contexts.length; i++) {
-                ofHost.add(new CompletableFuture<>());
-            }
-            all.addAll(ofHost);
-            host.home().loop.execute(() -> host.addressSettings(settings, ofHost));
-        }
-        return CompletableFuture.allOf(all.toArray(CompletableFuture<?>[]::new));
+    public CompletableFuture<Void> addressSettings(AddressSettings next) {
+        settings.publish(settings().withAddressSettings(next));
+        return CompletableFuture.allOf(
+                List.copyOf(hosts.values()).stream().map(this::applyAddressSettings)
+                        .toArray(CompletableFuture<?>[]::new));
+    }
+
+    private CompletableFuture<Void> applyAddressSettings(VirtualHost host) {
+        List<CompletableFuture<Void>> applied =
+                Arrays.stream(contexts).map(_ -> new CompletableFuture<Void>()).toList();
+        host.home().loop.execute(() -> host.addressSettings(settings().addressSettings(), applied));
+        return CompletableFuture.allOf(applied.toArray(CompletableFuture<?>[]::new));
     }
 
     /**
@@ -446,6 +523,7 @@ public final class BrokerEngine implements BridgeBroker {
      * @return hosts that started without limits and need a restart for the new ones to apply
      */
     public List<String> virtualHostLimits(Map<String, AddressLimits> limits) {
+        settings.publish(settings().withVirtualHostLimits(limits));
         List<String> needRestart = new ArrayList<>();
         hosts.forEach((name, host) -> {
             if (host.account() != null) {
@@ -463,12 +541,15 @@ public final class BrokerEngine implements BridgeBroker {
      * unaffected. May be called from any thread.
      */
     public void hostLimits(Map<String, VirtualHostQuotas> limits) {
-        hosts.forEach((name, host) -> {
-            VirtualHostQuotas next = limits.getOrDefault(name, VirtualHostQuotas.NONE);
-            host.usage().connections().limit(next.maxConnections());
-            host.usage().queues().limit(next.maxQueues());
-            host.usage().messageBytes().set(next.maxMessageBytes());
-        });
+        quotas.publish(limits);
+        hosts.values().forEach(this::applyQuotas);
+    }
+
+    private void applyQuotas(VirtualHost host) {
+        VirtualHostQuotas next = quotas.get().getOrDefault(host.name(), VirtualHostQuotas.NONE);
+        host.usage().connections().limit(next.maxConnections());
+        host.usage().queues().limit(next.maxQueues());
+        host.usage().messageBytes().set(next.maxMessageBytes());
     }
 
     /**

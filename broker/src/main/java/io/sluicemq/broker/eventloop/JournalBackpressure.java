@@ -66,8 +66,12 @@ public final class JournalBackpressure {
         stillFull = true;
     }
 
-    void retry() {
+    void notifyListeners() {
         capacityListeners.forEach(Runnable::run);
+    }
+
+    void retry() {
+        notifyListeners();
         stillFull = false;
         while (!waiting.isEmpty() && !stillFull) {
             WaitingWrite next = waiting.pollFirst();

@@ -150,6 +150,7 @@ public final class LoopContext {
             memory.budget().logDiskHolders();
         }
         bodies.onJournalState(state);
+        journalBackpressure.notifyListeners(); // an import must fail on a full disk, because it occupies the space
         if (state.isFinal()) {
             onJournalCapacity(); // capacity will never return, so let waiting operations fail
         }

@@ -197,6 +197,11 @@ public final class BrokerJournal implements JournalListener {
         return journal.tryRetain(position, lastShare());
     }
 
+    /** Reports that segments whose records were never retained may now be reclaimed. */
+    public void onUnpinned() {
+        listener.onSegmentEmptied();
+    }
+
     /** See {@link Journal#onMovable}. */
     public void onMovable(long position) {
         journal.onMovable(position);
@@ -240,6 +245,22 @@ public final class BrokerJournal implements JournalListener {
         if (message.chunks() instanceof JournalBody body) {
             journal.chunks().link(position, body.sequence(), queues);
         }
+        checkEnd(position);
+        return position;
+    }
+
+    /**
+     * Appends a message record from another journal without retaining it. Only a checkpoint can make it take effect.
+     *
+     * @return the position, or {@link #NONE} if there is no capacity, in which case {@link Listener#onCapacity} follows
+     */
+    public long appendImported(ByteBuffer record) {
+        long position = client.claim(record.remaining());
+        if (position == JournalClient.NO_CAPACITY) {
+            return NONE;
+        }
+        client.payload().put(record.duplicate());
+        endClaim(JournalRecordType.BODY, true);
         checkEnd(position);
         return position;
     }

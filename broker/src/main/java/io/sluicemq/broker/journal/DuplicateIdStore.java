@@ -7,6 +7,7 @@ import io.sluicemq.base.SharedBudget;
 import io.sluicemq.base.SharedBudget.Share;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
+import java.util.Collection;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
@@ -86,8 +87,16 @@ public final class DuplicateIdStore {
     }
 
     public List<DuplicateId> durableIds() {
+        return durableIds(hosts.values());
+    }
+
+    public List<DuplicateId> durableIds(String virtualHost) {
+        return durableIds(List.of(hosts.getOrDefault(DuplicateId.hashOfVirtualHost(virtualHost), none)));
+    }
+
+    private static List<DuplicateId> durableIds(Collection<Caches> selected) {
         List<DuplicateId> all = new ArrayList<>();
-        for (Caches caches : hosts.values()) {
+        for (Caches caches : selected) {
             all.addAll(caches.applicationIds.durableIds());
             all.addAll(caches.sequences.durableIds());
         }

@@ -1,9 +1,11 @@
 package io.sluicemq.broker.journal;
 
+import io.sluicemq.api.placement.VirtualHostCopy;
 import java.nio.ByteBuffer;
 import java.time.Instant;
 import java.util.Arrays;
 import java.util.LinkedHashMap;
+import java.util.Locale;
 import java.util.Map;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
@@ -111,6 +113,11 @@ public final class JournalRecordFormatter {
             case TopologyRecord.QueueDeclared queue -> "queue '" + queue.name() + "' in vhost '" + queue.host()
                     + "' declared" + (queue.declaredBy() == null ? "" : " by '" + queue.declaredBy() + "'")
                     + ", id " + queue.id() + arguments(queue.arguments());
+            case TopologyRecord.QueueImported queue -> "queue " + queue.id() + " imported";
+            case TopologyRecord.HostPlaced placed -> "vhost '" + placed.host() + "' "
+                    + (placed.copy() instanceof VirtualHostCopy copy
+                            ? copy.state().name().toLowerCase(Locale.ROOT) + ", epoch " + copy.epoch()
+                            : "deleted");
             case TopologyRecord.QueueDeleted queue -> "queue " + queue.id() + " deleted";
             case TopologyRecord.QueuePaused queue -> "queue " + queue.id() + (queue.paused() ? " paused" : " resumed");
             case TopologyRecord.ExchangeDeclared exchange -> exchange.type() + " exchange '" + exchange.name()

@@ -11,6 +11,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.function.Function;
 import java.util.function.LongFunction;
+import java.util.function.LongUnaryOperator;
 import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 
@@ -324,6 +325,16 @@ public final class MessageRecord {
     /** The ID of the body's {@link ChunkSequence}, for a complete payload that {@link #isChunked}. */
     public static long sequenceId(ByteBuffer p) {
         return NumberCodec.longAt(p, p.limit() - Long.BYTES);
+    }
+
+    /** Replaces the IDs that are specific to one journal, in a complete little-endian payload. */
+    public static void renumber(ByteBuffer p, LongUnaryOperator queueIds, LongUnaryOperator sequenceIds) {
+        for (int i = 0; i < queueCount(p); i++) {
+            p.putLong(p.position() + QUEUES_AT + Long.BYTES * i, queueIds.applyAsLong(queueId(p, i)));
+        }
+        if (isChunked(p)) {
+            p.putLong(p.limit() - Long.BYTES, sequenceIds.applyAsLong(sequenceId(p)));
+        }
     }
 
     public static int priority(ByteBuffer p) {

@@ -1,5 +1,6 @@
 package io.sluicemq.broker.journal;
 
+import io.sluicemq.api.placement.VirtualHostCopy;
 import io.sluicemq.api.topology.AddressSpec;
 import io.sluicemq.api.topology.Ownership;
 import io.sluicemq.api.topology.RoutingType;
@@ -8,8 +9,10 @@ import io.sluicemq.api.topology.TopologyOperations.ExchangeSpec;
 import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
 import java.nio.ByteBuffer;
 import java.util.EnumSet;
+import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.UUID;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -28,6 +31,8 @@ import org.jspecify.annotations.Nullable;
  *  7 AddressDeclared   types(u8; 1 anycast, 2 multicast; 0 deletes the declaration) host(text) name(text)
  *  9 QueuePaused       id(i64) paused(u8)
  * 10 and 11 are reserved
+ * 12 HostPlaced        host(text) state(u8; 0 none, 1 active, 2 frozen, 3 partial) [epoch(i64) move(i64)] secret(2 i64)
+ * 13 QueueImported     id(i64) originalId(i64)
  *
  *  ownership  0 not recorded, 16 ordinary, 32 internal, 48 queue of an address, 64 subscription of declaredBy
  *  text       bytes(varint) UTF-8
@@ -80,6 +85,15 @@ public sealed interface TopologyRecord {
     }
 
     record QueueDeleted(long id) implements TopologyRecord {}
+
+    /** Keeps the ID that a queue had on its first broker, because duplicate IDs depend on it. Only in checkpoints. */
+    record QueueImported(long id, long originalId) implements TopologyRecord {}
+
+    /**
+     * @param copy null once the virtual host is deleted
+     * @param secret the source of the virtual host's node ID and signatures
+     */
+    record HostPlaced(String host, @Nullable VirtualHostCopy copy, UUID secret) implements TopologyRecord {}
 
     /** An operator has paused or resumed delivery. */
     record QueuePaused(long id, boolean paused) implements TopologyRecord {}
@@ -161,6 +175,8 @@ public sealed interface TopologyRecord {
                 ArgumentCodec.write(out, queue.arguments);
             }
             case QueueDeleted queue -> out.octet(2).fixed(queue.id, Long.BYTES);
+            case QueueImported queue -> out.octet(13).fixed(queue.id, Long.BYTES).fixed(queue.originalId, Long.BYTES);
+            case HostPlaced placed -> writePlacement(out.octet(12).text(placed.host), placed);
             case QueuePaused queue -> out.octet(9).fixed(queue.id, Long.BYTES).octet(queue.paused ? 1 : 0);
             case ExchangeDeclared exchange -> {
                 out.octet(3).octet(flags(exchange.durable, exchange.autoDelete, exchange.internal));
@@ -201,6 +217,8 @@ public sealed interface TopologyRecord {
         TopologyRecord record = switch (kind) {
             case 1 -> readQueue(in);
             case 2 -> new QueueDeleted(NumberCodec.readLong(in));
+            case 12 -> readPlacement(in);
+            case 13 -> new QueueImported(NumberCodec.readLong(in), NumberCodec.readLong(in));
             case 3 -> readExchange(in);
             case 4 -> {
                 String host = NumberCodec.readText(in);
@@ -266,5 +284,26 @@ public sealed interface TopologyRecord {
             throw new MalformedRecordException("unknown topology record flags " + (flags & 0xFF));
         }
         return flags;
+    }
+
+    private static void writePlacement(ArgumentCodec.Output out, HostPlaced placed) {
+        if (placed.copy instanceof VirtualHostCopy copy) {
+            out.octet(1 + List.of(VirtualHostCopy.State.values()).indexOf(copy.state()));
+            out.fixed(copy.epoch(), Long.BYTES).fixed(copy.move(), Long.BYTES);
+        } else {
+            out.octet(0);
+        }
+        out.fixed(placed.secret.getMostSignificantBits(), Long.BYTES);
+        out.fixed(placed.secret.getLeastSignificantBits(), Long.BYTES);
+    }
+
+    private static HostPlaced readPlacement(ByteBuffer in) throws MalformedRecordException {
+        String host = NumberCodec.readText(in);
+        int state = readFlags(in, 3);
+        VirtualHostCopy copy = state == 0
+                ? null
+                : new VirtualHostCopy(
+                        VirtualHostCopy.State.values()[state - 1], NumberCodec.readLong(in), NumberCodec.readLong(in));
+        return new HostPlaced(host, copy, new UUID(NumberCodec.readLong(in), NumberCodec.readLong(in)));
     }
 }

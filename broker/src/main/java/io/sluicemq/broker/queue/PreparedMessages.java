@@ -137,11 +137,11 @@ public final class PreparedMessages {
     }
 
     /** Reports the records that a checkpoint needs. */
-    public void snapshot(Consumer<XaRecord> out) {
+    public void snapshot(Consumer<? super XaRecord.Held> out) {
         byBranch.forEach((branch, holds) -> holds.forEach(hold -> encode(branch, hold, out)));
     }
 
-    private void encode(long branch, Hold hold, Consumer<XaRecord> out) {
+    private void encode(long branch, Hold hold, Consumer<? super XaRecord.Held> out) {
         List<XaRecord.Send> sends = hold.sends.stream()
                 .filter(send -> send.location >= 0 && !PagedIndex.isTransient(send.location))
                 .map(PreparedSend::toRecord)

@@ -204,7 +204,21 @@ public final class Queue {
     /** Detects slow consumers and applies the policy. Call once per check period. */
     public void checkSlowConsumers() {
         parts.loop().assertCurrent();
-        parts.slowConsumers.check();
+        if (!isFrozen()) {
+            parts.slowConsumers.check();
+        }
+    }
+
+    /** Returns whether the queue's virtual host is frozen. */
+    public boolean isFrozen() {
+        return parts.isFrozen();
+    }
+
+    /** Restarts the timers that a freeze has stopped. */
+    public void onUnfrozen() {
+        markUsed();
+        parts.scheduled.startTimer();
+        onDeadLettersUnblocked();
     }
 
     /** Returns the slow-consumer settings, or null. */

@@ -129,8 +129,9 @@ public final class QueueConsumerOperations {
         if (!queue.consumers.hasLocal()) {
             queue.throttle.release();
         }
+        // A freeze closes consumers that will return for their messages.
         if (delete || !queue.consumers.hasLocal() && consumer.isLocal() && queue.options().autoDelete()
-                && hadConsumers) {
+                && hadConsumers && !(queue.durable && queue.isFrozen())) {
             queue.remove();
             return;
         }

@@ -27,9 +27,21 @@ public final class QueuePersistence {
     private final QueueCoordinator queue;
     /** Whether it was recovered from a tombstone, so that {@link Queue#start} removes it again. */
     private boolean recoveredAsDeleted;
+    private long originalId;
 
     QueuePersistence(QueueCoordinator queue) {
         this.queue = queue;
+        this.originalId = queue.id();
+    }
+
+    /** Returns the ID that the queue had on the broker where it was declared. May be called on any loop. */
+    public long originalId() {
+        return originalId;
+    }
+
+    /** Call before the queue is routable. */
+    public void setOriginalId(long id) {
+        originalId = id;
     }
 
     /** Adds the recovered messages. Call before {@link Queue#start}. */

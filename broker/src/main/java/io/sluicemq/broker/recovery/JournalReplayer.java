@@ -42,6 +42,7 @@ public final class JournalReplayer implements JournalReplayVisitor {
     private static final long MISSING = -1;
 
     private final Map<String, RecoveredVirtualHost> hosts = new LinkedHashMap<>();
+    private final Map<String, TopologyRecord.HostPlaced> placements = new LinkedHashMap<>();
     private final Map<Long, RecoveredQueue> queues = new HashMap<>();
     private final Long2LongHashMap moves = new Long2LongHashMap(MISSING);
     private final QueueUpdateVisitor updates = new QueueUpdateVisitor();
@@ -63,7 +64,7 @@ public final class JournalReplayer implements JournalReplayVisitor {
     }
 
     /** @param settings supply the message TTL of policies, which the journal does not record */
-    JournalReplayer(AddressSettings settings) {
+    public JournalReplayer(AddressSettings settings) {
         this.settings = settings;
     }
 
@@ -348,6 +349,13 @@ public final class JournalReplayer implements JournalReplayVisitor {
                     host(queue.host()).deleted(queue);
                 }
             }
+            case TopologyRecord.HostPlaced placed ->
+                placements.compute(placed.host(), (_, _) -> placed.copy() == null ? null : placed);
+            case TopologyRecord.QueueImported(long id, long originalId) -> {
+                if (queues.get(id) instanceof RecoveredQueue queue) {
+                    host(queue.host()).originalQueueIds().put(id, originalId);
+                }
+            }
             case TopologyRecord.QueuePaused(long id, boolean paused) -> {
                 if (queues.get(id) instanceof RecoveredQueue queue) {
                     queue.messages().setPaused(paused);
@@ -390,8 +398,14 @@ public final class JournalReplayer implements JournalReplayVisitor {
 
     Collection<String> hosts() {
         return hosts.entrySet().stream()
+                .filter(each -> !placements.containsKey(each.getKey()))
                 .filter(each -> !each.getValue().queues().isEmpty() || !each.getValue().exchanges().isEmpty())
                 .map(Map.Entry::getKey).toList();
+    }
+
+    /** Returns the latest record of each placed virtual host, by name. */
+    public Map<String, TopologyRecord.HostPlaced> placements() {
+        return placements;
     }
 
     public RecoveredVirtualHost of(String virtualHost) {

@@ -53,7 +53,7 @@ public record RecoveredBrokerState(Journal journal, JournalReplayer recovery) im
         return journal.recovery();
     }
 
-    /** Names of the virtual hosts with recovered queues or exchanges. */
+    /** Names of the virtual hosts that must be configured: those with queues or exchanges, but no placement. */
     public Collection<String> virtualHosts() {
         return recovery.hosts();
     }

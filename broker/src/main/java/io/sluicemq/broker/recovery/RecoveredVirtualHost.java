@@ -5,6 +5,7 @@ import io.sluicemq.broker.journal.TopologyRecord.Bound;
 import io.sluicemq.broker.journal.TopologyRecord.ExchangeDeclared;
 import io.sluicemq.broker.routing.RoutingArguments;
 import java.util.Collection;
+import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
@@ -21,6 +22,7 @@ public final class RecoveredVirtualHost {
     private final Map<String, TopologyRecord.AddressDeclared> addresses = new LinkedHashMap<>();
     private final Map<String, ExchangeDeclared> exchanges = new LinkedHashMap<>();
     private final Map<String, RecoveredQueue> queues = new LinkedHashMap<>();
+    private final Map<Long, Long> originalQueueIds = new HashMap<>();
     private final Map<Long, RecoveredQueue> tombstones = new LinkedHashMap<>();
     private final Map<BindingKey, RecoveredBinding> bindings = new LinkedHashMap<>();
 
@@ -102,5 +104,10 @@ public final class RecoveredVirtualHost {
                 .filter(binding -> binding.queueId() == destinationQueueId(binding.record()))
                 .map(RecoveredBinding::record)
                 .toList();
+    }
+
+    /** See {@link TopologyRecord.QueueImported}. */
+    public Map<Long, Long> originalQueueIds() {
+        return originalQueueIds;
     }
 }

@@ -278,6 +278,10 @@ public final class ServerSession implements BridgeSession, UnsentMessageBudget.R
             requestClose("vhost '" + host.name() + "' was deleted");
             return null;
         }
+        if (host.placement().isFrozen()) {
+            requestClose(host.placement().refusal().reason());
+            return null;
+        }
         if (!authorizer.mayUseVirtualHost()) {
             spec.listener().onCloseRequested(
                     "access to vhost '" + host.name() + "' refused for user '" + spec.user().name() + "'");
@@ -358,6 +362,7 @@ public final class ServerSession implements BridgeSession, UnsentMessageBudget.R
         spec.user().usage().channels().release(openChannels);
         spec.user().usage().connections().release(1);
         SessionRegistry.connectionQuota(spec, host).release(1);
+        host.placement().leave();
         releaseClientId(callback);
     }
 

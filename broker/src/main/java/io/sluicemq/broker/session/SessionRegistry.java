@@ -135,12 +135,14 @@ public final class SessionRegistry {
         }
         SessionBudget budget = new SessionBudget(this, spec, host.shares().of(Budget.CONNECTIONS));
         Callback<@Nullable Void> acquired = Callback.then(() -> openSession(spec, host, budget, callback), error -> {
+            host.placement().leave();
             budget.close();
             userQuota.release(1);
             hostQuota.release(1);
             callback.onFailure(error);
         });
-        BrokerError refusal = budget.open();
+        host.placement().enter();
+        BrokerError refusal = host.placement().isFrozen() ? host.placement().refusal() : budget.open();
         if (refusal != null) {
             acquired.onFailure(refusal);
         } else if (spec.identity().isEmpty()) {
@@ -158,6 +160,7 @@ public final class SessionRegistry {
 
     /** Opens a session of the broker itself, which no quota refuses. */
     ServerSession openUnlimited(SessionSpec spec, VirtualHost host) {
+        host.placement().enter();
         connectionQuota(spec, host).acquire();
         spec.user().usage().connections().acquire();
         SessionBudget budget = new SessionBudget(this, spec, host.shares().of(Budget.CONNECTIONS));

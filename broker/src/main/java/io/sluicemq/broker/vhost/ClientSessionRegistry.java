@@ -168,6 +168,11 @@ public final class ClientSessionRegistry {
         schedule(session);
     }
 
+    /** Restarts the timers that a freeze has stopped. */
+    void onUnfrozen() {
+        sessions.values().forEach(this::schedule);
+    }
+
     private void schedule(ClientSession session) {
         State state = session.state;
         if (session.timer != null) {
@@ -179,7 +184,9 @@ public final class ClientSessionRegistry {
         if (state.closedMillis() != 0 && millis != ResumableSession.NEVER) {
             long remaining = Math.max(0, state.closedMillis() + millis - loop().currentTimeMillis());
             session.timer = loop().schedule(TimeUnit.MILLISECONDS.toNanos(remaining), () -> {
-                if (willFirst) {
+                if (host.placement().isFrozen()) {
+                    session.timer = null;
+                } else if (willFirst) {
                     publishWill(state);
                     update(session, state.with(state.expiryMillis(), state.closedMillis()));
                 } else {

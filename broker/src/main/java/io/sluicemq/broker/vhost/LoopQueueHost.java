@@ -43,7 +43,8 @@ public final class LoopQueueHost implements QueueHost {
         this.services = new QueueServices(
                 context.loop, context.memory, context.counters, context.metrics.history, context.metrics::limitExceeded,
                 new LogRateLimiter(TimeUnit.SECONDS.toNanos(10)), context.matching, host.shares().of(Budget.TOPOLOGY),
-                host.shares().of(Budget.UNACKNOWLEDGED), context.metrics.events, host.topicConsumers);
+                host.shares().of(Budget.UNACKNOWLEDGED), context.metrics.events, host.topicConsumers,
+                () -> host.placement().isFrozen() && !host.isDeleted());
         this.deadLetters =
                 new DeadLetterPublisher(host, context, host::addRouteWatchers, host.deadLetterQueues::createOnDemand);
     }

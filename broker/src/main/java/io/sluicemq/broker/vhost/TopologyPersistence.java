@@ -3,6 +3,7 @@ package io.sluicemq.broker.vhost;
 import static java.util.Objects.requireNonNull;
 
 import io.sluicemq.api.admin.Counter;
+import io.sluicemq.api.placement.VirtualHostCopy;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.base.SnapshotRef;
 import io.sluicemq.broker.eventloop.LoopContext;
@@ -20,6 +21,7 @@ import io.sluicemq.broker.routing.RoutingTable;
 import io.sluicemq.broker.routing.RoutingTableUpdateResult;
 import java.util.ArrayList;
 import java.util.List;
+import org.jspecify.annotations.Nullable;
 
 /** Converts a virtual host's topology into the records of a checkpoint, and rebuilds it after recovery. */
 @LoopOwned
@@ -51,6 +53,10 @@ public final class TopologyPersistence {
         for (QueueProxy proxy : table.queues()) {
             if (proxy.queue().isJournaled()) {
                 records.add(writer.declared(proxy));
+                long originalId = proxy.queue().persistence().originalId();
+                if (originalId != proxy.queue().id()) {
+                    records.add(new TopologyRecord.QueueImported(proxy.queue().id(), originalId));
+                }
             }
         }
         for (Exchange<QueueProxy> exchange : table.exchanges()) {
@@ -60,11 +66,18 @@ public final class TopologyPersistence {
                 }
             }
         }
+        if (!host.placement().copy().equals(VirtualHostCopy.UNPLACED)) {
+            records.add(host.placement().toRecord());
+        }
         return records;
     }
 
-    /** Restores the topology on the start-up thread, before the loops have work. Returns the unstarted queues. */
-    public List<QueueProxy> restore(RecoveredVirtualHost recovered, MulticastAccountRecovery accounts) {
+    /**
+     * Restores the topology before any loop uses the host. Returns the unstarted queues.
+     *
+     * @param accounts null if the journal has started; {@link VirtualHost#recountImported} must then follow
+     */
+    public List<QueueProxy> restore(RecoveredVirtualHost recovered, @Nullable MulticastAccountRecovery accounts) {
         RoutingTable<QueueProxy> table = published.get();
         int exchanges = 0;
         int bindings = 0;
@@ -82,6 +95,7 @@ public final class TopologyPersistence {
         for (RecoveredQueue each : recovered.queues()) {
             QueueProxy proxy = writer.recreate(each);
             Queue queue = proxy.queue();
+            queue.persistence().setOriginalId(recovered.originalQueueIds().getOrDefault(each.id(), each.id()));
             if (table.addQueue(queue.name(), proxy) instanceof RoutingTableUpdateResult.Applied<QueueProxy> applied) {
                 table = applied.table();
                 restored.add(proxy);
@@ -103,7 +117,9 @@ public final class TopologyPersistence {
             }
         }
         published.publish(table);
-        accounts.rebuild(host, recovered.queues());
+        if (accounts != null) {
+            accounts.rebuild(host, recovered.queues());
+        }
         for (RecoveredQueue each : recovered.queues()) {
             QueueProxy proxy = requireNonNull(table.queue(each.spec().name()));
             proxy.home().loop.execute(() -> proxy.restore(each.messages()));

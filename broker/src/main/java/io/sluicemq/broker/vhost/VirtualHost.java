@@ -20,6 +20,7 @@ import io.sluicemq.broker.config.BrokerConfig;
 import io.sluicemq.broker.eventloop.CrossLoopCallback;
 import io.sluicemq.broker.eventloop.LoopContext;
 import io.sluicemq.broker.eventloop.QueueProxy;
+import io.sluicemq.broker.journal.TopologyRecord;
 import io.sluicemq.broker.memory.Budget;
 import io.sluicemq.broker.memory.HostShares;
 import io.sluicemq.broker.queue.Queue;
@@ -58,6 +59,7 @@ public final class VirtualHost implements RoutingView {
     private final HostShares shares;
     private final String name;
     private final String nodeId;
+    private final HostPlacement placement;
     private final ReplyRoutes replyRoutes;
     private final XaBranchRegistry xa;
     private final SnapshotRef<RoutingTable<QueueProxy>> table = new SnapshotRef<>(RoutingTable.withDefaults());
@@ -104,13 +106,14 @@ public final class VirtualHost implements RoutingView {
      * @param queuesByUser queue counts by user name, shared by all virtual hosts
      */
     public VirtualHost(
-            String brokerId,
-            String name, LoopContext home, LoopContext[] contexts, CreditRegistry[] credits, BrokerConfig config,
+            TopologyRecord.HostPlaced placed, LoopContext home, LoopContext[] contexts, CreditRegistry[] credits,
+            BrokerConfig config,
             ConcurrentCounter queueIds, PerNameCounter queuesByUser) {
         this.shares = new HostShares(home.memory.budget());
         this.queuesByUser = queuesByUser;
-        this.name = name;
-        this.nodeId = brokerId + ":" + name;
+        this.name = placed.host();
+        this.placement = new HostPlacement(this, contexts, placed);
+        this.nodeId = HostPlacement.publicId(placed.secret()) + ":" + name;
         this.replyRoutes = new ReplyRoutes(this);
         this.home = home;
         topologyListeners.add(events);
@@ -160,6 +163,10 @@ public final class VirtualHost implements RoutingView {
 
     BrokerError notFound() {
         return new BrokerError.NotFound(BrokerError.Kind.VIRTUAL_HOST, name, name);
+    }
+
+    public HostPlacement placement() {
+        return placement;
     }
 
     public HostShares shares() {
@@ -281,6 +288,16 @@ public final class VirtualHost implements RoutingView {
     void onUnbound(List<Binding> bindings, RoutingTable<QueueProxy> before) {
         slowConsumerSettings.unbound(bindings, before, table.get());
         bindings.forEach(binding -> events.onAddressChanged(binding.routingKey(), before));
+    }
+
+    /** Charges imported messages to their topics and exchanges. May be called from any thread. */
+    public CompletableFuture<Void> recountImported() {
+        if (!mayLimitMulticastAddresses()) {
+            return CompletableFuture.completedFuture(null);
+        }
+        CompletableFuture<Void> done = new CompletableFuture<>();
+        home.loop.execute(() -> recount.start(false, () -> done.complete(null)));
+        return done;
     }
 
     MulticastRecount recount() {

@@ -40,6 +40,7 @@ public final class VirtualHostDeletion {
         VirtualHostDeletion deletion = new VirtualHostDeletion(host, contexts);
         return deletion.forEach(() -> List.of(host), VirtualHost::markDeleted)
                 .thenCompose(_ -> closeSessions.get())
+                .thenCompose(_ -> host.placement().beginDeletion())
                 .thenCompose(_ -> deletion.removeAll());
     }
 
@@ -75,10 +76,11 @@ public final class VirtualHostDeletion {
 
     /** Follows the tasks that the home loop has sent to each loop, and their responses. */
     private CompletableFuture<Void> awaitDurable() {
-        return CompletableFuture.allOf(contexts.stream().map(this::awaitDurable).toArray(CompletableFuture<?>[]::new));
+        return CompletableFuture.allOf(
+                contexts.stream().map(context -> awaitDurable(home, context)).toArray(CompletableFuture<?>[]::new));
     }
 
-    private CompletableFuture<Void> awaitDurable(LoopContext context) {
+    static CompletableFuture<Void> awaitDurable(Loop home, LoopContext context) {
         CompletableFuture<Void> done = new CompletableFuture<>();
         home.execute(() -> home.send(context.loop, () -> context.whenDurable(() -> {
             if (context.journal() != null && context.journal().state().isFinal()) {

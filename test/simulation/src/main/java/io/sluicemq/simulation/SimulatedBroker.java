@@ -48,6 +48,7 @@ public final class SimulatedBroker {
     public final BrokerEngine engine;
     private final RandomGenerator random;
     private int names;
+    private boolean frozen;
 
     /** @param view wraps each loop to inject bugs; normally the identity */
     public SimulatedBroker(
@@ -74,8 +75,13 @@ public final class SimulatedBroker {
         engine.blockedPublishDisk().limit(1L << 30);
     }
 
+    /** Makes the broker count as failed for its clients, because a freeze is about to close them. */
+    public void expectClientFailures() {
+        frozen = true;
+    }
+
     public boolean hasFailed() {
-        return store.journal().state().kind() == JournalState.Kind.FAILED;
+        return frozen || store.journal().state().kind() == JournalState.Kind.FAILED;
     }
 
     public void stepLoop() {

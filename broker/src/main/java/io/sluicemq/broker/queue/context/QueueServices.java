@@ -8,6 +8,7 @@ import io.sluicemq.base.WorkScheduler;
 import io.sluicemq.broker.event.EventSource;
 import io.sluicemq.broker.history.TrafficHistory;
 import io.sluicemq.broker.queue.entry.UnackedAllowance;
+import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 
 /**
@@ -19,11 +20,12 @@ import java.util.function.Consumer;
  * @param topologyMemory the virtual host's memory for definitions
  * @param unackedMemory the virtual host's memory for the entries of unacknowledged messages
  * @param topicConsumers the consumers of all subscriptions of each topic
+ * @param frozen whether the virtual host is frozen, so that no timer may change its queues
  */
 public record QueueServices(
         Loop loop, QueueMemoryAccounting memory, QueueCounters counters, TrafficHistory history,
         Consumer<String> limitAudit, LogRateLimiter skipLog, WorkScheduler matching, Share topologyMemory,
-        Share unackedMemory, EventSource events, PerNameCounter topicConsumers) {
+        Share unackedMemory, EventSource events, PerNameCounter topicConsumers, BooleanSupplier frozen) {
 
     /** @param onAvailable runs whenever the allowance is no longer exhausted */
     public UnackedAllowance newAllowance(Runnable onAvailable) {

@@ -243,6 +243,9 @@ public final class ScheduledDeliveryHandler {
     private void enqueueDue() {
         timer = null;
         timerMillis = QueueEntry.NEVER;
+        if (queue.isFrozen()) {
+            return;
+        }
         release(MAX_DUE_PER_ITERATION, queue.loop().currentTimeMillis());
     }
 

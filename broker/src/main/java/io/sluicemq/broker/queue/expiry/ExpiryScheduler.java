@@ -100,7 +100,7 @@ public final class ExpiryScheduler {
 
     /** Expired messages stay ready while the backlog is full, because the paged index needs far less memory. */
     private boolean mustSuspend() {
-        boolean full = queue.dequeue.mustDeferEviction();
+        boolean full = queue.dequeue.mustDeferEviction() || queue.isFrozen();
         suspended |= full;
         return full;
     }
@@ -121,7 +121,7 @@ public final class ExpiryScheduler {
     private void expireDue() {
         timer = null;
         timerMillis = QueueEntry.NEVER;
-        if (queue.isRemoved()) {
+        if (queue.isRemoved() || queue.isFrozen() && mustSuspend()) {
             return;
         }
         long now = queue.loop().currentTimeMillis();

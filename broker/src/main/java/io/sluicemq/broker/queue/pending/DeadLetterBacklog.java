@@ -133,7 +133,7 @@ public final class DeadLetterBacklog {
 
     /** Continues asynchronously if the sink can take more dead letters. */
     public void resume() {
-        if (!busy && !recovering && !waiting.isEmpty() && freeBytes() > 0) {
+        if (!busy && !recovering && !waiting.isEmpty() && freeBytes() > 0 && !queue.isFrozen()) {
             busy = true;
             queue.loop().execute(() -> new DeadLetterBatch().start());
         }

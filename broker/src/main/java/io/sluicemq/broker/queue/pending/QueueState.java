@@ -131,6 +131,11 @@ public abstract class QueueState implements QueueEntryOwner, TopicRing.Member {
         return id != 0;
     }
 
+    /** See {@link QueueServices#frozen}. */
+    public final boolean isFrozen() {
+        return services.frozen().getAsBoolean();
+    }
+
     public final boolean isRemoved() {
         return removed;
     }

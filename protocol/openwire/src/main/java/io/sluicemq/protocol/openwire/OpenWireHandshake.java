@@ -89,7 +89,7 @@ final class OpenWireHandshake {
 
     /** Returns a signature that differs for each user. */
     String sign(String text) {
-        return broker.sign(login.user().id() + '\0' + text);
+        return broker.sign(virtualHost, login.user().id() + '\0' + text);
     }
 
     boolean isGranted(Permission permission, String name) {
@@ -188,7 +188,7 @@ final class OpenWireHandshake {
                     if (connection.open(session)) {
                         connection.onOpened();
                         // XAResource.isSameRM compares this ID, and each virtual host has its own branches.
-                        connection.send(OpenWireFrames.brokerInfo(broker.brokerId() + ":" + virtualHost));
+                        connection.send(OpenWireFrames.brokerInfo(broker.nodeId(virtualHost)));
                         connection.respond(request, null);
                     }
                 },

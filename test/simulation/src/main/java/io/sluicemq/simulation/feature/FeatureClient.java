@@ -22,7 +22,10 @@ final class FeatureClient implements SessionListener {
 
     final ManualLoop loop;
     final BrokerSession session;
+    /** Releases what a protocol releases before it closes its session. */
+    Runnable beforeClose = () -> {};
     private final SimulatedBroker broker;
+    private boolean closed;
 
     FeatureClient(SimulatedBroker broker, ManualLoop loop) {
         this.broker = broker;
@@ -74,6 +77,13 @@ final class FeatureClient implements SessionListener {
     @Override
     public void onCloseRequested(String reason) {
         unless(broker.hasFailed(), "the broker closed a session: %s", reason);
+        if (!closed) {
+            closed = true;
+            loop.execute(() -> {
+                beforeClose.run();
+                session.close(Callback.always(() -> {}));
+            });
+        }
     }
 
     @Override

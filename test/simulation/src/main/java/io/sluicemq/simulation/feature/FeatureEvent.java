@@ -3,6 +3,7 @@ package io.sluicemq.simulation.feature;
 /** What the runs count, to show that they exercise each feature. */
 enum FeatureEvent {
     CRASHES,
+    MESSAGES_EXPORTED,
     CHUNKED_BODIES_RECOVERED,
     ADDRESS_CHANGES,
     XA_COMMITS,

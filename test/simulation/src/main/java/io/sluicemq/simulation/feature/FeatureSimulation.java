@@ -2,6 +2,7 @@ package io.sluicemq.simulation.feature;
 
 import static io.sluicemq.simulation.InvariantViolationError.unless;
 
+import io.sluicemq.api.placement.VirtualHostStore;
 import io.sluicemq.broker.settings.AddressRule;
 import io.sluicemq.broker.settings.AddressSettings;
 import io.sluicemq.broker.settings.SlowConsumerTopicRules;
@@ -11,18 +12,20 @@ import io.sluicemq.store.sim.SimulatedDisk;
 import io.sluicemq.store.sim.SimulatedDisk.Loss;
 import java.io.IOException;
 import java.io.UncheckedIOException;
+import java.util.Arrays;
 import java.util.EnumMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.SplittableRandom;
+import java.util.concurrent.CompletableFuture;
 import java.util.random.RandomGenerator;
 import org.jspecify.annotations.Nullable;
 
 /**
  * One deterministic run of addresses, XA, last-value queues, duplicate IDs, deferral, consumer timeouts and policies.
  * Each feature has a {@link FeatureWorkload} with its own queues and oracle. They share a broker, and the seed
- * chooses its profile, the schedule, checkpoints, disk faults and crashes.
+ * chooses its profile, the schedule, checkpoints, disk faults, crashes and moves to another broker.
  */
 public final class FeatureSimulation {
 
@@ -33,10 +36,10 @@ public final class FeatureSimulation {
     final SimulationProfile profile;
     private final long seed;
     private final Map<FeatureEvent, Long> events;
-    private final SimulatedDisk disk = new SimulatedDisk();
     private final PolicyWorkload policies;
     private final List<FeatureWorkload> workloads;
     private @Nullable SimulatedBroker broker;
+    private SimulatedDisk disk = new SimulatedDisk();
     private long generation;
     private long step;
 
@@ -134,13 +137,14 @@ public final class FeatureSimulation {
     }
 
     private void injectFault() {
-        switch (broker().hasFailed() ? 0 : random.nextInt(16)) {
+        switch (broker().hasFailed() ? 0 : random.nextInt(18)) {
             case 0, 1, 2, 3 -> crash();
             case 4 -> disk.failSync(1 + random.nextInt(3));
             case 5 -> disk.failWrite(1 + random.nextInt(5));
             case 6 -> disk.setCapacityBytes(disk.usedBytes() + random.nextInt(80_000));
             case 7, 8 -> disk.setCapacityBytes(Long.MAX_VALUE);
             case 9, 10, 11 -> verify();
+            case 16, 17 -> move();
             default -> broker().engine.finalCheckpoint();
         }
     }
@@ -169,6 +173,40 @@ public final class FeatureSimulation {
         if (random.nextInt(3) == 0) {
             verify();
         }
+    }
+
+    /** Moves the virtual host to a new broker. For the oracles this is a crash, so it must keep all that a crash does. */
+    private void move() {
+        repairDisk();
+        SimulatedBroker source = broker();
+        VirtualHostStore from = source.engine.virtualHostStore(Runnable::run);
+        long epoch = generation + 1;
+        source.expectClientFailures();
+        await(source, from.freeze("/", epoch));
+        VirtualHostStore.Export export = from.export("/");
+        count(FeatureEvent.MESSAGES_EXPORTED, await(source, export.size()).messages());
+        // Meanwhile, compaction moves the records and the timers become due.
+        await(source, source.engine.finalCheckpoint());
+        source.driveUntil(() -> false, 20 * QUIET_NANOS);
+        generation++;
+        disk = new SimulatedDisk();
+        open(nanoTime() + 5_000_000);
+        VirtualHostStore to = broker().engine.virtualHostStore(Runnable::run);
+        await(broker(), to.delete("/"));
+        VirtualHostStore.Import copy = to.beginImport("/", epoch, epoch);
+        for (byte[] piece = await(source, export.next()); piece.length > 0; piece = await(source, export.next())) {
+            int split = random.nextInt(piece.length);
+            await(broker(), copy.write(Arrays.copyOf(piece, split)));
+            await(broker(), copy.write(Arrays.copyOfRange(piece, split, piece.length)));
+        }
+        await(broker(), copy.finish());
+        await(broker(), to.activate("/", epoch));
+        workloads.forEach(FeatureWorkload::connect);
+    }
+
+    private static <T> T await(SimulatedBroker broker, CompletableFuture<T> step) {
+        unless(broker.driveUntil(step::isDone, 200 * QUIET_NANOS), "a step of the move does not end; %s", broker);
+        return step.join();
     }
 
     private void verify() {

@@ -219,7 +219,10 @@ final class XaWorkload extends FeatureWorkload {
     void connect() {
         super.connect();
         sessions.clear();
-        clients.forEach(client -> client.loop.run(() -> sessions.add(client.session.openXa())));
+        clients.forEach(client -> client.loop.run(() -> {
+            sessions.add(client.session.openXa());
+            client.beforeClose = sessions.getLast()::close;
+        }));
         List<XaId> inDoubt =
                 new ArrayList<>(clients.getFirst().<List<XaId>>await("recover", sessions.getFirst()::recover));
         List<Branch> undecided = new ArrayList<>();

@@ -1,0 +1,91 @@
+package io.sluicemq.broker.checkpoint;
+
+import io.sluicemq.api.message.DuplicateId;
+import io.sluicemq.broker.journal.DuplicateIdStore;
+import io.sluicemq.broker.journal.TopologyRecord;
+import io.sluicemq.broker.queue.Queue;
+import io.sluicemq.broker.queue.checkpoint.QueueSnapshot;
+import io.sluicemq.broker.recovery.CheckpointChunkType;
+import io.sluicemq.broker.vhost.VirtualHost;
+import java.nio.ByteBuffer;
+import java.nio.ByteOrder;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
+
+/** Encodes the chunks of {@link CheckpointChunkType}, for a checkpoint and for the export of a virtual host. */
+public final class CheckpointChunks {
+    public static final int CHUNK_BYTES = 64 << 10;
+
+    private CheckpointChunks() {}
+
+    public static void duplicateIds(List<DuplicateId> all, Consumer<ByteBuffer> out) {
+        int perChunk = CHUNK_BYTES / DuplicateIdStore.ENCODED_BYTES;
+        for (int from = 0; from < all.size(); from += perChunk) {
+            ByteBuffer chunk = chunk(1 + CHUNK_BYTES).put(CheckpointChunkType.DUPLICATE_IDS);
+            all.subList(from, Math.min(all.size(), from + perChunk)).forEach(id -> DuplicateIdStore.encode(chunk, id));
+            out.accept(chunk.flip());
+        }
+    }
+
+    /** Encodes what precedes a queue's sections, and returns those, or null. Call on the queue's loop. */
+    public static @Nullable QueueSnapshot beginQueue(Queue queue, Consumer<ByteBuffer> out) {
+        QueueSnapshot snapshot = queue.persistence().snapshot();
+        if (snapshot == null) {
+            return null;
+        }
+        if (queue.hasPrepared()) {
+            queue.prepared().snapshot(held -> out.accept(chunk(CheckpointChunkType.XA, held.encode())));
+        }
+        if (queue.consumers().isPausedByOperator()) {
+            out.accept(chunk(new TopologyRecord.QueuePaused(queue.id(), true)));
+        }
+        if (queue.persistence().needsTombstone()) {
+            out.accept(chunk(queue.persistence().tombstone()));
+        } else if (queue.hasBridges()) {
+            queue.bridges().snapshot(transfers -> out.accept(chunk(CheckpointChunkType.LINK, transfers.encode())));
+        }
+        return snapshot;
+    }
+
+    /** Encodes the state that the host's home loop owns. Call on that loop. */
+    public static List<ByteBuffer> topology(VirtualHost host) {
+        List<ByteBuffer> chunks = new ArrayList<>();
+        chunks.add(chunk(1 + Long.BYTES).put(CheckpointChunkType.HIGHEST_QUEUE).putLong(host.highestQueueId()).flip());
+        ByteBuffer chunk = null;
+        for (TopologyRecord record : host.persistence().durableRecords()) {
+            byte[] bytes = record.encode();
+            if (chunk != null && chunk.remaining() < Integer.BYTES + bytes.length) {
+                chunks.add(chunk.flip());
+                chunk = null;
+            }
+            if (chunk == null) {
+                chunk = chunk(Math.max(CHUNK_BYTES, 1 + Integer.BYTES + bytes.length))
+                        .put(CheckpointChunkType.TOPOLOGY);
+            }
+            chunk.putInt(bytes.length).put(bytes);
+        }
+        if (chunk != null) {
+            chunks.add(chunk.flip());
+        }
+        host.xa().records().forEach(branch -> chunks.add(chunk(CheckpointChunkType.XA, branch.encode())));
+        host.clientSessions().forEachRecord(each -> chunks.add(chunk(CheckpointChunkType.SESSION, each.encode())));
+        host.streamMarks().records().forEach(mark -> chunks.add(chunk(CheckpointChunkType.LINK, mark.encode())));
+        return chunks;
+    }
+
+    public static ByteBuffer chunk(byte type, byte[] record) {
+        return chunk(1 + record.length).put(type).put(record).flip();
+    }
+
+    public static ByteBuffer chunk(TopologyRecord record) {
+        byte[] bytes = record.encode();
+        return chunk(1 + Integer.BYTES + bytes.length)
+                .put(CheckpointChunkType.TOPOLOGY).putInt(bytes.length).put(bytes).flip();
+    }
+
+    public static ByteBuffer chunk(int bytes) {
+        return ByteBuffer.allocate(bytes).order(ByteOrder.LITTLE_ENDIAN);
+    }
+}

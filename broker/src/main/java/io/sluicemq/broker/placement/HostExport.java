@@ -1,0 +1,259 @@
+package io.sluicemq.broker.placement;
+
+import static java.util.Objects.requireNonNull;
+
+import io.sluicemq.api.placement.VirtualHostCopy;
+import io.sluicemq.api.placement.VirtualHostSize;
+import io.sluicemq.api.placement.VirtualHostStore;
+import io.sluicemq.broker.checkpoint.CheckpointChunks;
+import io.sluicemq.broker.eventloop.BatchedLoopQuery;
+import io.sluicemq.broker.eventloop.LoopContext;
+import io.sluicemq.broker.journal.MessageRecord;
+import io.sluicemq.broker.vhost.VirtualHost;
+import io.sluicemq.store.ChunkSequence;
+import io.sluicemq.store.Journal;
+import io.sluicemq.store.JournalReadCallback;
+import io.sluicemq.store.SegmentPin;
+import io.sluicemq.store.disk.RecordVersion;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.List;
+import java.util.Map;
+import java.util.TreeSet;
+import java.util.UUID;
+import java.util.concurrent.CompletableFuture;
+import java.util.function.BiPredicate;
+import java.util.zip.CRC32C;
+import org.agrona.collections.IntHashSet;
+import org.agrona.collections.LongHashSet;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Streams a frozen virtual host as {@link ExportFrame}s. It holds the host's checkpoint chunks, the positions of its
+ * records, one piece and one read batch. Owned by the host's home loop, but callable from any thread.
+ */
+public final class HostExport implements VirtualHostStore.Export {
+    /** The most heap that a position needs in its hash set. */
+    private static final int POSITION_BYTES = 16;
+
+    private final VirtualHost host;
+    private final LoopContext[] contexts;
+    private final LoopContext home;
+    /** Compaction may move the records during the export, so their segments must outlive them. */
+    private final SegmentPin pin;
+    private final CompletableFuture<VirtualHostSize> size = new CompletableFuture<>();
+    private final CRC32C checksum = new CRC32C();
+    private final ArrayDeque<ExportFrame> messages = new ArrayDeque<>();
+    private final ArrayDeque<ByteBuffer> output = new ArrayDeque<>();
+    private final LongHashSet sentBodies = new LongHashSet();
+    private final ByteBuffer piece = ByteBuffer.allocate(VirtualHostStore.MAX_PIECE_BYTES);
+
+    private CompletableFuture<byte[]> request = new CompletableFuture<>();
+    private @Nullable HostSnapshot snapshot;
+    private long[] unread = {};
+    /** The next chunk of the first message's body. */
+    private int nextChunk;
+    private long chargedBytes;
+    private boolean ended;
+    private boolean closed;
+
+    public HostExport(VirtualHost host, LoopContext[] contexts, Journal journal) {
+        this.host = host;
+        this.contexts = contexts;
+        this.home = host.home();
+        this.pin = journal.pin((_, _) -> true);
+        takeSnapshot();
+    }
+
+    /**
+     * Work that began before the freeze, such as a commit or a dead letter, may be in only some queues of a snapshot.
+     * It is in all of them after a barrier, so two equal snapshots with a barrier between them are consistent.
+     */
+    private void takeSnapshot() {
+        var _ = host.placement().whenIdle()
+                .thenCompose(_ -> HostSnapshot.take(host, contexts, false))
+                .thenCompose(first -> barrier()
+                        .thenCompose(_ -> host.placement().whenIdle())
+                        .thenCompose(_ -> HostSnapshot.take(host, contexts, true))
+                        .thenAcceptAsync(second -> onSnapshot(first, second), home.loop::execute))
+                .exceptionally(failure -> {
+                    size.completeExceptionally(failure);
+                    return null;
+                });
+    }
+
+    private CompletableFuture<?> barrier() {
+        return BatchedLoopQuery.concat(contexts, context -> {
+            CompletableFuture<List<Object>> done = new CompletableFuture<>();
+            context.loop.execute(() -> context.journalBackpressure.afterWaitingWrites(() -> context.afterSlicedTasks(
+                    () -> context.whenDurable(() -> context.afterAllLoops(() -> done.complete(List.of()))))));
+            return done;
+        });
+    }
+
+    private void onSnapshot(HostSnapshot first, HostSnapshot second) {
+        requireOpen();
+        List<ChunkSequence> bodies = second.largeBodies.values().stream().filter(ChunkSequence::retain).toList();
+        if (!first.hasSameContents(second) || bodies.size() < second.largeBodies.size()) {
+            bodies.forEach(ChunkSequence::release);
+            takeSnapshot();
+            return;
+        }
+        snapshot = second;
+        TreeSet<Long> groups = new TreeSet<>(second.records.keySet());
+        pin.narrow((start, end) -> groups.lower(end) instanceof Long group && group + HostSnapshot.GROUP_BYTES > start);
+        int records = second.records.values().stream().mapToInt(IntHashSet::size).sum();
+        chargedBytes = (long) records * POSITION_BYTES + second.chunks.stream().mapToLong(ByteBuffer::capacity).sum();
+        home.memory.adjustLater(chargedBytes);
+        UUID secret = host.placement().secret();
+        emit(ExportFrame.HEADER, RecordVersion.CURRENT.number(), CheckpointChunks.chunk(4 * Long.BYTES + Integer.BYTES)
+                .putLong(secret.getMostSignificantBits()).putLong(secret.getLeastSignificantBits())
+                .putLong(host.highestQueueId()).putLong(second.size().messages()).putInt(records).flip());
+        size.complete(second.size());
+    }
+
+    private void requireOpen() {
+        if (closed || host.placement().copy().state() != VirtualHostCopy.State.FROZEN) {
+            throw new IllegalStateException("the export of vhost '" + host.name() + "' has ended");
+        }
+    }
+
+    @Override
+    public CompletableFuture<VirtualHostSize> size() {
+        return size;
+    }
+
+    @Override
+    public CompletableFuture<byte[]> next() {
+        CompletableFuture<byte[]> result = new CompletableFuture<>();
+        home.loop.execute(() -> {
+            request = result;
+            piece.clear();
+            fill();
+        });
+        return result;
+    }
+
+    private void fill() {
+        try {
+            requireOpen();
+            while (piece.hasRemaining() && !(ended && output.isEmpty())) {
+                if (output.peek() instanceof ByteBuffer first) {
+                    ExportFrame.transfer(first, piece);
+                    if (!first.hasRemaining()) {
+                        output.remove();
+                    }
+                } else if (!advance(requireNonNull(snapshot))) {
+                    return;
+                }
+            }
+            request.complete(Arrays.copyOf(piece.array(), piece.position()));
+        } catch (RuntimeException e) {
+            request.completeExceptionally(e);
+        }
+    }
+
+    /** Takes the next step; returns false if it has started a read, which calls {@link #fill} again. */
+    private boolean advance(HostSnapshot contents) {
+        if (messages.peek() instanceof ExportFrame message) {
+            if (unsentBodyOf(message) instanceof ChunkSequence body) {
+                readChunk(body);
+                return false;
+            }
+            emit(ExportFrame.MESSAGE, message.key(), messages.remove().payload());
+        } else if (unread.length > 0) {
+            readMessages();
+            return false;
+        } else if (contents.records.pollFirstEntry() instanceof Map.Entry<Long, IntHashSet> group) {
+            unread = group.getValue().stream().mapToLong(offset -> group.getKey() + offset).sorted().toArray();
+        } else if (contents.chunks.poll() instanceof ByteBuffer chunk) {
+            emit(ExportFrame.STATE, 0, chunk);
+        } else {
+            emit(ExportFrame.END, checksum.getValue(), ByteBuffer.allocate(0));
+            ended = true;
+        }
+        return true;
+    }
+
+    private @Nullable ChunkSequence unsentBodyOf(ExportFrame message) {
+        ByteBuffer record = message.payload();
+        if (!MessageRecord.isChunked(record) || sentBodies.contains(MessageRecord.sequenceId(record))) {
+            return null;
+        }
+        ChunkSequence body = home.requireJournal().chunks().find(MessageRecord.sequenceId(record));
+        if (body == null || body.corruption() != null) {
+            throw new IllegalStateException("cannot read the body of the message at position " + message.key());
+        }
+        return body;
+    }
+
+    private void readChunk(ChunkSequence body) {
+        long position = body.position(nextChunk);
+        read(new long[] {position}, (records, failure) -> {
+            if (failure == null && body.skipPrefix(nextChunk, records.getFirst())) {
+                emit(ExportFrame.BODY, body.id(), records.getFirst());
+                if (++nextChunk == body.count()) {
+                    nextChunk = 0;
+                    sentBodies.add(body.id());
+                }
+                return true;
+            }
+            return body.position(nextChunk) != position; // compaction has moved the chunk
+        });
+    }
+
+    private void readMessages() {
+        read(unread, (records, failure) -> {
+            for (int i = 0; i < records.size(); i++) {
+                messages.add(new ExportFrame(ExportFrame.MESSAGE, unread[i], records.get(i)));
+            }
+            unread = Arrays.copyOfRange(unread, records.size(), unread.length);
+            return failure == null;
+        });
+    }
+
+    /** @param handler receives the first of the records, and returns whether the export can continue */
+    private void read(long[] positions, BiPredicate<List<ByteBuffer>, @Nullable IOException> handler) {
+        List<ByteBuffer> records = new ArrayList<>();
+        home.requireJournal().read(positions, positions.length, new JournalReadCallback() {
+            @Override
+            public void onRecord(long position, int type, ByteBuffer payload) {
+                records.add(CheckpointChunks.chunk(payload.remaining()).put(payload).flip());
+            }
+
+            @Override
+            public void onComplete(int count, @Nullable IOException failure) {
+                if (handler.test(records, failure)) {
+                    home.loop.execute(HostExport.this::fill);
+                } else {
+                    request.completeExceptionally(new IllegalStateException(
+                            "cannot read a message: " + (failure == null ? "invalid chunk" : failure.getMessage())));
+                }
+            }
+        });
+    }
+
+    private void emit(byte kind, long key, ByteBuffer payload) {
+        ExportFrame frame = new ExportFrame(kind, key, payload);
+        frame.addTo(checksum);
+        output.add(frame.prefix());
+        output.add(payload);
+    }
+
+    @Override
+    public void close() {
+        home.loop.execute(() -> {
+            closed = true;
+            if (snapshot != null) {
+                snapshot.largeBodies.values().forEach(ChunkSequence::release);
+            }
+            snapshot = null;
+            pin.close();
+            home.memory.adjustLater(-chargedBytes);
+            chargedBytes = 0;
+        });
+    }
+}

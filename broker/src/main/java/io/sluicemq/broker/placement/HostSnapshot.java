@@ -1,0 +1,162 @@
+package io.sluicemq.broker.placement;
+
+import io.sluicemq.api.placement.VirtualHostSize;
+import io.sluicemq.broker.checkpoint.CheckpointChunks;
+import io.sluicemq.broker.eventloop.BatchedLoopQuery;
+import io.sluicemq.broker.eventloop.LoopContext;
+import io.sluicemq.broker.journal.MalformedRecordException;
+import io.sluicemq.broker.queue.Queue;
+import io.sluicemq.broker.queue.QueueGauges;
+import io.sluicemq.broker.queue.checkpoint.QueueSections;
+import io.sluicemq.broker.queue.checkpoint.QueueSnapshot;
+import io.sluicemq.broker.recovery.CheckpointChunkType;
+import io.sluicemq.broker.vhost.VirtualHost;
+import io.sluicemq.store.ChunkSequence;
+import java.nio.ByteBuffer;
+import java.util.ArrayDeque;
+import java.util.HashMap;
+import java.util.Map;
+import java.util.TreeMap;
+import java.util.concurrent.CompletableFuture;
+import java.util.zip.CRC32C;
+import org.agrona.collections.IntHashSet;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * One virtual host's part of a checkpoint. The loops add to it in turn, a bounded amount per iteration, so one thread
+ * uses it at a time.
+ */
+public final class HostSnapshot {
+    /** The records are grouped by 1 MiB of the journal, so that sorting a group does not delay a loop. */
+    static final int GROUP_BYTES = 1 << 20;
+    private static final int QUEUES_PER_ITERATION = 64;
+
+    /** Empty unless the contents are kept, as is {@link #records}. */
+    final ArrayDeque<ByteBuffer> chunks = new ArrayDeque<>();
+    /** The offsets of the message records, by the position of their group. */
+    final TreeMap<Long, IntHashSet> records = new TreeMap<>();
+    /** By their ID. The snapshot does not retain them. */
+    final Map<Long, ChunkSequence> largeBodies = new HashMap<>();
+
+    private final VirtualHost host;
+    private final boolean keepsContents;
+    private final CRC32C checksum = new CRC32C();
+    private final ByteBuffer section = CheckpointChunks.chunk(CheckpointChunks.CHUNK_BYTES);
+    private long messages;
+    private long bytes;
+    private long nonPersistent;
+
+    private HostSnapshot(VirtualHost host, boolean keepsContents) {
+        this.host = host;
+        this.keepsContents = keepsContents;
+    }
+
+    /** @param keepsContents false to obtain only the size and a checksum */
+    public static CompletableFuture<HostSnapshot> take(VirtualHost host, LoopContext[] contexts,
+            boolean keepsContents) {
+        HostSnapshot snapshot = new HostSnapshot(host, keepsContents);
+        CompletableFuture<?> step = BatchedLoopQuery.query(host.home().loop, snapshot::addTopology);
+        for (LoopContext context : contexts) {
+            step = step.thenCompose(_ -> snapshot.new QueueCollector(context).start());
+        }
+        return step.thenApply(_ -> snapshot);
+    }
+
+    public VirtualHostSize size() {
+        return new VirtualHostSize(messages, bytes, nonPersistent);
+    }
+
+    boolean hasSameContents(HostSnapshot other) {
+        return checksum.getValue() == other.checksum.getValue() && size().equals(other.size());
+    }
+
+    /** Other virtual hosts change the highest queue ID and evict duplicate IDs, so the checksum omits both. */
+    private HostSnapshot addTopology() {
+        CheckpointChunks.topology(host).stream()
+                .filter(chunk -> chunk.get(0) != CheckpointChunkType.HIGHEST_QUEUE)
+                .forEach(this::add);
+        if (keepsContents) {
+            CheckpointChunks.duplicateIds(host.home().duplicateIds.durableIds(host.name()), chunks::add);
+        }
+        return this;
+    }
+
+    private void add(ByteBuffer chunk) {
+        checksum.update(chunk.duplicate());
+        if (keepsContents) {
+            chunks.add(CheckpointChunks.chunk(chunk.remaining()).put(chunk.duplicate()).flip());
+        }
+    }
+
+    private final class QueueCollector {
+        private final LoopContext context;
+        private final CompletableFuture<Void> done = new CompletableFuture<>();
+        private final ArrayDeque<Queue> remaining = new ArrayDeque<>();
+        private @Nullable QueueSnapshot current;
+        /** The messages of the current queue that no section has listed. */
+        private long unlisted;
+
+        QueueCollector(LoopContext context) {
+            this.context = context;
+        }
+
+        CompletableFuture<Void> start() {
+            context.loop.execute(() -> {
+                remaining.addAll(host.placement().queuesOn(context));
+                run();
+            });
+            return done;
+        }
+
+        private void run() {
+            try {
+                long limit = messages + CheckpointChunks.CHUNK_BYTES;
+                for (int i = 0; i < QUEUES_PER_ITERATION && !done.isDone() && messages < limit; i++) {
+                    step();
+                }
+            } catch (MalformedRecordException | RuntimeException e) {
+                done.completeExceptionally(e);
+            }
+            if (!done.isDone()) {
+                context.loop.execute(this::run);
+            }
+        }
+
+        private void step() throws MalformedRecordException {
+            if (current != null) {
+                current = current.encodeNext(section.clear()) ? current : null;
+                add(section.flip());
+                QueueSections.forEachRecord(section, (position, share) -> {
+                    unlisted--;
+                    addRecord(position, share);
+                });
+                return;
+            }
+            nonPersistent += Math.max(0, unlisted);
+            if (remaining.poll() instanceof Queue queue) {
+                QueueGauges gauges = queue.gauges();
+                unlisted = (long) gauges.ready() + gauges.unsettled() + gauges.delayed() + gauges.pendingDeadLetters();
+                current = CheckpointChunks.beginQueue(queue, HostSnapshot.this::add);
+                if (current != null && queue.hasPrepared()) {
+                    queue.prepared()
+                            .snapshot(held -> held.sends().forEach(send -> addRecord(send.position(), send.share())));
+                }
+            } else {
+                done.complete(null);
+            }
+        }
+
+        private void addRecord(long position, int share) {
+            messages++;
+            bytes += share;
+            if (context.requireJournal().chunks().linkedTo(position) instanceof ChunkSequence body
+                    && largeBodies.put(body.id(), body) == null) {
+                bytes += body.length();
+            }
+            if (keepsContents) {
+                int offset = (int) (position % GROUP_BYTES);
+                records.computeIfAbsent(position - offset, _ -> new IntHashSet()).add(offset);
+            }
+        }
+    }
+}

@@ -1,0 +1,103 @@
+package io.sluicemq.broker.queue.checkpoint;
+
+import io.sluicemq.broker.journal.MalformedRecordException;
+import io.sluicemq.broker.queue.index.IndexBlockCodec;
+import io.sluicemq.broker.queue.index.PagedIndex;
+import io.sluicemq.broker.queue.index.ScheduledMessage;
+import java.nio.ByteBuffer;
+import java.util.function.Consumer;
+
+/** Reads and rewrites the positions in the sections of a {@link QueueSnapshot}. Each method consumes its section. */
+public final class QueueSections {
+    /** Maps the positions of one journal to those of another, and keeps their order. */
+    public interface PositionMap {
+        /** Returns the new position, or a negative value if the record was not copied. */
+        long find(long position);
+
+        /** Returns the new position of the last copied record up to a position, or -1. */
+        long floor(long position);
+
+        /** @throws IllegalStateException if the record was not copied */
+        default long require(long position) {
+            long found = find(position);
+            if (found < 0) {
+                throw new IllegalStateException("the export lacks the record at position " + position);
+            }
+            return found;
+        }
+    }
+
+    private QueueSections() {}
+
+    /** Reports the record of each message. */
+    public static void forEachRecord(ByteBuffer section, RecoveredMessages.RecordRetainer out)
+            throws MalformedRecordException {
+        int kind = section.get();
+        section.getLong();
+        if (kind == QueueSnapshot.SCHEDULED) {
+            for (int remaining = section.getInt(); remaining > 0; remaining--) {
+                ScheduledMessage entry = ScheduledMessage.decode(section.getShort(), section);
+                out.retain(entry.location, entry.share);
+            }
+        } else if (kind == QueueSnapshot.ENTRIES) {
+            section.getShort();
+            IndexBlockCodec.decode(section, true, (position, share, _, _, _, _) -> out.retain(position, share));
+        }
+    }
+
+    /** Passes on equivalent sections with another queue ID and other positions, each valid only during the call. */
+    public static void relocate(ByteBuffer section, long queueId, PositionMap positions, Consumer<ByteBuffer> out)
+            throws MalformedRecordException {
+        ByteBuffer copy =
+                ByteBuffer.allocate(section.remaining() + 2 * IndexBlockCodec.MIN_BYTES).order(section.order());
+        byte kind = section.get();
+        section.getLong();
+        copy.put(kind).putLong(queueId);
+        switch (kind) {
+            case QueueSnapshot.HEAD -> relocateHead(section, positions, copy);
+            case QueueSnapshot.ENTRIES -> relocateEntries(section, positions, copy, out);
+            case QueueSnapshot.SCHEDULED -> {
+                copy.putInt(section.getInt());
+                while (section.hasRemaining()) {
+                    ScheduledMessage entry = ScheduledMessage.decode(section.getShort(), section);
+                    entry.location = positions.require(entry.location);
+                    entry.encode(copy);
+                }
+            }
+            default -> throw new MalformedRecordException("unexpected queue section " + kind);
+        }
+        out.accept(copy.flip());
+    }
+
+    private static void relocateHead(ByteBuffer section, PositionMap positions, ByteBuffer copy) {
+        copy.putLong(positions.floor(section.getLong()));
+        int countAt = copy.position();
+        copy.putInt(0);
+        for (int remaining = section.getInt(); remaining > 0; remaining--) {
+            long position = positions.find(section.getLong());
+            int failures = section.getInt();
+            if (position >= 0) { // the count of a removed message may remain
+                copy.putLong(position).putInt(failures).putInt(countAt, copy.getInt(countAt) + 1);
+            }
+        }
+    }
+
+    /** The new positions may be spaced less evenly, so one section can become several. */
+    private static void relocateEntries(
+            ByteBuffer section, PositionMap positions, ByteBuffer copy, Consumer<ByteBuffer> out)
+            throws MalformedRecordException {
+        int blockAt = copy.putShort(section.getShort()).position();
+        IndexBlockCodec block = new IndexBlockCodec();
+        block.begin(copy);
+        IndexBlockCodec.decode(section, true, (position, share, headerBytes, bodyBytes, expires, _) -> {
+            var entry = new PagedIndex.ResidentEntry(0, positions.require(position), share, headerBytes, bodyBytes,
+                    expires);
+            while (!entry.addTo(block)) {
+                block.end();
+                out.accept(copy.flip());
+                block.begin(copy.clear().position(blockAt));
+            }
+        });
+        block.end();
+    }
+}
