@@ -12,4 +12,8 @@ public record BlockedReason(String address, String virtualHost, String limit, Un
     public boolean closesChannel() {
         return action == UncooperativeProducerAction.CLOSE_CHANNEL;
     }
+
+    public boolean isAlarm() {
+        return address.isEmpty();
+    }
 }

@@ -73,9 +73,9 @@ public abstract class Producer {
         credit = credits;
     }
 
-    // ---- full addresses
+    // ---- blocked publishes
 
-    /** Called when a publish is parked until its address has capacity. */
+    /** Called when a publish is parked until its address has capacity and no resource alarm blocks it. */
     public final void onParked(BlockedReason reason, int bytes) {
         onParked(reason, bytes, bytes);
     }
@@ -87,6 +87,13 @@ public abstract class Producer {
         parkedBytes += bytes;
         parkedMessages++;
         onParkedChanged();
+    }
+
+    /** Called when a parked publish starts to wait for something else. */
+    public final void onBlockedReasonChanged(BlockedReason reason) {
+        if (parkedMessages > 0) {
+            blockedReason = reason;
+        }
     }
 
     /** Called when a parked publish is admitted or rejected. */
@@ -118,13 +125,8 @@ public abstract class Producer {
         return MAX_RESIDENT_BYTES;
     }
 
-    /** Returns whether the broker parks its publishes during a memory alarm, because it has no credit to withhold. */
-    public boolean waitsForAlarms() {
-        return false;
-    }
-
-    /** Returns whether pausing its connection would also delay a consumer, or publishes that are not blocked. */
-    public boolean sharesConnection() {
+    /** Returns whether a publish may overtake a blocked one for the same queue if their topics differ. */
+    public boolean ordersPerTopic() {
         return false;
     }
 

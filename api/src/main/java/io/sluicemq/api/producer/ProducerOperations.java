@@ -77,21 +77,29 @@ public interface ProducerOperations {
     boolean isResourceAlarmActive();
 
     /**
-     * Announces a publish before its content is read. If an alarm blocks the producers of that destination, the broker
-     * calls {@code SessionListener.onResourceAlarm} before this method returns.
+     * Returns whether a resource alarm applies to a publish to this destination. If so, the broker has called
+     * {@code SessionListener.onResourceAlarm}. The result only limits input: a protocol passes on every message that it
+     * has read, and the broker decides whether the message waits.
      */
-    void checkResourceAlarm(String exchange, String routingKey);
+    boolean isUnderAlarm(String exchange, String routingKey, boolean persistent);
 
-    /** Returns whether the broker can park a further publish in the journal; see {@link Producer#waitsForAlarms}. */
+    /** Returns whether a resource alarm applies to the queues to which the latest message was routed. */
+    default boolean isLatestPublishUnderAlarm() {
+        return false;
+    }
+
+    /** Returns whether the broker can park a further publish in the journal. */
     default boolean canParkOnDisk() {
         return false;
     }
 
-    /**
-     * Asks the broker to take a publish that an alarm blocks, because {@linkplain Producer#sharesConnection other
-     * traffic} is behind it. If the result is true, the broker parks the publish, or holds its transaction's commit.
-     */
-    default boolean acceptDuringAlarm(boolean transactional) {
+    /** Returns the memory that the messages of this client's open transactions use, in bytes. */
+    default long transactionBytes() {
+        return 0;
+    }
+
+    /** Returns whether an alarm is active and {@link #transactionBytes} must not grow further. */
+    default boolean transactionsExceedShare() {
         return false;
     }
 

@@ -21,6 +21,17 @@ public interface SessionListener {
 
     void onResourceAlarmCleared();
 
+    /** Signals that the session is still blocked, but the alarms may apply to fewer of its publishes. */
+    default void onResourceAlarmChanged() {}
+
+    /**
+     * Returns whether the client fails a send or a commit that gets no response in time. An alarm then only withholds its
+     * credit, and the protocol must limit what the client still sends.
+     */
+    default boolean requestsTimeOut() {
+        return false;
+    }
+
     /**
      * Asks the protocol to stop processing input (true), because its publishes were expensive to route and other
      * clients must have their turn, or to continue (false). The values alternate.

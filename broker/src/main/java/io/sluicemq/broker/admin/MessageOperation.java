@@ -217,7 +217,7 @@ final class MessageOperation {
             }
         }));
         admission.blockedRequests(transaction)
-                .forEach(blocked -> progress.accept(status(State.BLOCKED, 0, blocked.account().fullError())));
+                .forEach(blocked -> progress.accept(status(State.BLOCKED, 0, blocked.error())));
     }
 
     /** Returns false if the message reaches no queue. */

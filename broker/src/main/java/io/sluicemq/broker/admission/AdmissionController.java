@@ -1,11 +1,10 @@
 package io.sluicemq.broker.admission;
 
-import static java.util.Objects.requireNonNull;
-
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.admin.Counter;
 import io.sluicemq.api.message.ConnectionIdentity;
 import io.sluicemq.api.message.Message;
+import io.sluicemq.api.producer.BlockedReason;
 import io.sluicemq.base.Histogram;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
@@ -16,13 +15,17 @@ import io.sluicemq.broker.memory.InputBudget;
 import io.sluicemq.broker.memory.LoopMemoryTracker;
 import io.sluicemq.broker.metrics.LoopCounters;
 import io.sluicemq.broker.settings.AddressFullPolicy;
+import io.sluicemq.broker.settings.DeferralQueue;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Collection;
 import java.util.LinkedHashMap;
+import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
+import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -30,7 +33,7 @@ import org.jspecify.annotations.Nullable;
  * one loop. Capacity is reserved in all accounts or none; if one is full, its policy applies. Blocked requests wait in
  * their producer's {@link ProducerWaitQueue}. Owned by the submitting loop.
  *
- * <p>Invariant: a request with no predecessor is waiting at an account's gate, or is about to.
+ * <p>Invariant: a request with no predecessor waits for an alarm or at an account's gate, or is about to.
  */
 @LoopOwned
 public final class AdmissionController {
@@ -49,6 +52,11 @@ public final class AdmissionController {
     private long nextSequence;
     private InputBudget.@Nullable Account input;
     private long blockedBytes;
+
+    /** The requests without a predecessor that a resource alarm blocks. */
+    final Set<BlockedRequest> awaitingAlarm = new LinkedHashSet<>(0);
+
+    private boolean alarmRetryScheduled;
 
     /** Null unless the session defers blocked publishes. */
     @Nullable
@@ -96,10 +104,10 @@ public final class AdmissionController {
         return waitQueues.isEmpty();
     }
 
-    /** Whether an earlier request with the same key is blocked on one of the targets. */
-    public boolean mustFollow(Object key, QueueProxy[] targets) {
+    /** Whether an earlier request with the same key is blocked under one of these {@link AdmissionRequest#orderKeys}. */
+    public boolean mustFollow(Object key, Object[] orderKeys) {
         ProducerWaitQueue queue = waitQueues.get(key);
-        return queue != null && queue.covers(targets);
+        return queue != null && queue.covers(orderKeys);
     }
 
     /** Submits a request. Requests with the same {@code key} stay in order per target queue. */
@@ -110,30 +118,47 @@ public final class AdmissionController {
     /** Submits a request whose block timeout started at {@code sinceNanos}. */
     public void submit(AdmissionRequest request, Object key, long sinceNanos) {
         request.markSubmitted(nextSequence++, sinceNanos);
-        if (!waitQueues.isEmpty() && mustFollow(key, request.targets())) {
-            ProducerWaitQueue queue = requireNonNull(waitQueues.get(key));
-            BlockedRequest blocked = new BlockedRequest(this, queue, key, request);
-            queue.add(blocked);
-            blocked.block(queue.first(blocked).account());
-            return;
+        if (!waitQueues.isEmpty() && mustFollow(key, request.orderKeys())) {
+            addBlocked(request, key).blockBehindPredecessor();
+        } else if (blockingAlarm(request) instanceof BlockedReason alarm) {
+            addBlocked(request, key).block(null, alarm);
+        } else if (tryAdmit(request, null) instanceof CapacityAccount full) {
+            addBlocked(request, key).block(full, null);
         }
-        CapacityAccount full = tryAdmit(request, null);
-        if (full != null) {
-            ProducerWaitQueue queue = waitQueues.get(key);
-            if (queue == null) {
-                queue = new ProducerWaitQueue(sinceNanos);
-                waitQueues.put(key, queue);
-                if (!internal) {
-                    counters.increment(Counter.PRODUCERS_BLOCKED);
-                    counters.increment(Counter.PRODUCER_BLOCKS);
-                }
+    }
+
+    private BlockedRequest addBlocked(AdmissionRequest request, Object key) {
+        ProducerWaitQueue queue = waitQueues.get(key);
+        if (queue == null) {
+            queue = new ProducerWaitQueue(request.sinceNanos());
+            waitQueues.put(key, queue);
+            if (!internal) {
+                counters.increment(Counter.PRODUCERS_BLOCKED);
+                counters.increment(Counter.PRODUCER_BLOCKS);
             }
-            BlockedRequest blocked = new BlockedRequest(this, queue, key, request);
-            queue.add(blocked);
-            blocked.block(full);
-            if (blocked.mayRetry()) {
-                blocked.waitAt(full);
-            }
+        }
+        BlockedRequest blocked = new BlockedRequest(this, queue, key, request);
+        queue.add(blocked);
+        return blocked;
+    }
+
+    /** A deferral queue is deleted when it stays empty, so a request for one must not wait for anything else. */
+    private @Nullable BlockedReason blockingAlarm(AdmissionRequest request) {
+        boolean deferred = deferrer != null
+                && Arrays.stream(request.targets()).anyMatch(target -> DeferralQueue.isName(target.queue().name()));
+        return deferred ? null : request.blockingAlarm();
+    }
+
+    /** Retries the requests that wait for an alarm, in a later task, because the caller may be admitting a request. */
+    public void onAlarmChanged() {
+        if (!waitQueues.isEmpty() && !alarmRetryScheduled) {
+            alarmRetryScheduled = true;
+            loop.execute(() -> {
+                alarmRetryScheduled = false;
+                List<BlockedRequest> waiting = List.copyOf(awaitingAlarm);
+                awaitingAlarm.clear();
+                waiting.forEach(blocked -> retry(blocked, null));
+            });
         }
     }
 
@@ -155,8 +180,11 @@ public final class AdmissionController {
             if (!next.mayRetry()) {
                 continue; // its session closed while earlier requests were admitted
             }
-            ProducerWaitQueue waitQueue = next.waitQueue();
             AdmissionRequest request = next.request();
+            if (blockingAlarm(request) instanceof BlockedReason alarm) {
+                next.awaitAlarm(alarm);
+                continue;
+            }
             QueueProxy[] targets = request.targets();
             fanOut += targets.length - 1;
             // The request stays at the head until admitted, so re-entrant submissions queue behind it.
@@ -164,10 +192,10 @@ public final class AdmissionController {
             CapacityAccount full = tryAdmit(request, pool);
             next.admitting(false);
             if (full == null) {
-                unblock(next, targets, ready);
+                unblock(next, ready);
             } else {
                 if (targets != request.targets()) {
-                    waitQueue.dequeue(next, removedTargets(targets, request.targets()), ready);
+                    dequeueDropped(next, ready);
                 }
                 if (next == first && pool != null) {
                     next.onUnusableGrant(full);
@@ -181,10 +209,10 @@ public final class AdmissionController {
         }
     }
 
-    private void unblock(BlockedRequest blocked, QueueProxy[] targets, ArrayDeque<BlockedRequest> ready) {
+    private void unblock(BlockedRequest blocked, ArrayDeque<BlockedRequest> ready) {
         ProducerWaitQueue waitQueue = blocked.waitQueue();
         if (waitQueue.requests().contains(blocked)) { // false if the session closed during admission
-            waitQueue.dequeue(blocked, targets, ready);
+            waitQueue.dequeue(blocked, blocked.orderKeys, ready);
             waitQueue.remove(blocked);
             if (waitQueue.isEmpty()) {
                 waitQueues.remove(blocked.key());
@@ -201,15 +229,18 @@ public final class AdmissionController {
         }
     }
 
-    private static QueueProxy[] removedTargets(QueueProxy[] before, QueueProxy[] after) {
-        List<QueueProxy> kept = List.of(after);
-        return Arrays.stream(before).filter(target -> !kept.contains(target)).toArray(QueueProxy[]::new);
+    /** Gives up the request's place at the queues that the drop policy has removed from it. */
+    private static void dequeueDropped(BlockedRequest blocked, ArrayDeque<BlockedRequest> ready) {
+        List<QueueProxy> targets = List.of(blocked.request().targets());
+        Predicate<Object> dropped = key -> key instanceof QueueProxy queue && !targets.contains(queue);
+        blocked.waitQueue().dequeue(blocked, Arrays.stream(blocked.orderKeys).filter(dropped).toArray(), ready);
+        blocked.orderKeys = Arrays.stream(blocked.orderKeys).filter(dropped.negate()).toArray();
     }
 
     void onBlockTimeout(BlockedRequest expired) {
         CapacityAccount account = expired.account();
         ArrayDeque<BlockedRequest> ready = new ArrayDeque<>();
-        unblock(expired, expired.request().targets(), ready);
+        unblock(expired, ready);
         expired.request().onBlockTimeout(account);
         ready.forEach(next -> retry(next, null));
     }
@@ -273,12 +304,12 @@ public final class AdmissionController {
     }
 
     void reject(BlockedRequest blocked, long nanos) {
-        reject(blocked, blocked.account().timeoutError(nanos));
+        reject(blocked, blocked.timeoutError(nanos));
     }
 
     private void reject(BlockedRequest blocked, BrokerError error) {
         ArrayDeque<BlockedRequest> ready = new ArrayDeque<>();
-        unblock(blocked, blocked.request().targets(), ready);
+        unblock(blocked, ready);
         blocked.request().onRejected(error);
         ready.forEach(next -> retry(next, null));
     }
@@ -303,7 +334,7 @@ public final class AdmissionController {
     /** Removes and returns the blocked requests with this key, without completing them. */
     List<AdmissionRequest> withdraw(Object key) {
         List<BlockedRequest> all = List.copyOf(blockedRequests(key));
-        all.forEach(blocked -> unblock(blocked, blocked.request().targets(), new ArrayDeque<>()));
+        all.forEach(blocked -> unblock(blocked, new ArrayDeque<>()));
         return all.stream().map(BlockedRequest::request).toList();
     }
 
@@ -315,7 +346,7 @@ public final class AdmissionController {
     public void cancel(Object key) {
         for (BlockedRequest blocked : List.copyOf(blockedRequests(key))) {
             ArrayDeque<BlockedRequest> ready = new ArrayDeque<>();
-            unblock(blocked, blocked.request().targets(), ready);
+            unblock(blocked, ready);
             blocked.request().onCancelled();
             ready.forEach(next -> retry(next, null));
         }

@@ -2,6 +2,7 @@ package io.sluicemq.broker.admission;
 
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.message.Message;
+import io.sluicemq.api.producer.BlockedReason;
 import io.sluicemq.api.producer.Producer;
 import io.sluicemq.base.Loop;
 import io.sluicemq.broker.capacity.CapacityAccount;
@@ -40,6 +41,11 @@ public abstract class AdmissionRequest {
         return targets;
     }
 
+    /** Requests of one producer that share one of these keys are admitted in order. */
+    protected Object[] orderKeys() {
+        return targets;
+    }
+
     protected abstract long bytes(int target);
 
     protected abstract long messages(int target);
@@ -57,8 +63,23 @@ public abstract class AdmissionRequest {
     /** Some of the request's messages, or probes with their addresses, from which {@code why} finds the route. */
     protected abstract List<Message> routedMessages();
 
-    /** Called once when the request blocks, because it or a predecessor lacks capacity in {@code account}. */
-    protected abstract void onBlocked(CapacityAccount account);
+    /** Called once when the request blocks, because it or a predecessor waits for this account, or an alarm if null. */
+    protected void onBlocked(@Nullable CapacityAccount full) {}
+
+    /** Called when the request blocks, and when it moves between an alarm and an account. */
+    protected void onBlockedReasonChanged(BlockedReason reason) {
+        if (producer() instanceof Producer producer) {
+            producer.onBlockedReasonChanged(reason);
+        }
+    }
+
+    /**
+     * Returns the resource alarm for which the request must wait, or null. It is asked before every attempt to reserve
+     * capacity, so no full policy acts on a request that an alarm blocks.
+     */
+    protected @Nullable BlockedReason blockingAlarm() {
+        return null;
+    }
 
     /** Called once capacity is reserved in each target for which {@link #isReserved} is true. */
     protected abstract void onAdmitted();

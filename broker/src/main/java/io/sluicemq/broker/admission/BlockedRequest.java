@@ -2,8 +2,10 @@ package io.sluicemq.broker.admission;
 
 import static java.util.Objects.requireNonNull;
 
+import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.admin.Counter;
 import io.sluicemq.api.message.Message;
+import io.sluicemq.api.producer.BlockedReason;
 import io.sluicemq.api.producer.Producer;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
@@ -16,10 +18,10 @@ import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
 /**
- * An admission request that is waiting for capacity. Owned by the submitting loop.
+ * An admission request that waits for capacity or for a resource alarm. Owned by the submitting loop.
  *
- * <p>Invariant: a request without a predecessor is backing off or has exactly one {@link CapacityRequest}, at a gate or in
- * flight. A request with a predecessor has no ticket.
+ * <p>Invariant: a request without a predecessor waits for an alarm, is backing off or has exactly one
+ * {@link CapacityRequest}, at a gate or in flight. A request with a predecessor has no ticket.
  */
 @LoopOwned
 public final class BlockedRequest implements CapacityRequest.Requester {
@@ -37,10 +39,14 @@ public final class BlockedRequest implements CapacityRequest.Requester {
     private final ProducerWaitQueue waitQueue;
     private final Object key;
     private final AdmissionRequest request;
+    /** The {@link AdmissionRequest#orderKeys} under which it is in line. */
+    Object[] orderKeys;
     private int predecessors;
     private @Nullable CapacityRequest ticket;
     /** The account that last blocked this request or, initially, its predecessor. */
     private @Nullable CapacityAccount account;
+    /** The alarm that has done so instead. */
+    private @Nullable BlockedReason alarm;
     private Loop.@Nullable Timer timeoutTimer;
     private int unusableGrants;
     private Loop.@Nullable Timer backoffTimer;
@@ -53,6 +59,7 @@ public final class BlockedRequest implements CapacityRequest.Requester {
         this.waitQueue = waitQueue;
         this.key = key;
         this.request = request;
+        this.orderKeys = request.orderKeys();
     }
 
     public AdmissionRequest request() {
@@ -67,9 +74,18 @@ public final class BlockedRequest implements CapacityRequest.Requester {
         return key;
     }
 
-    /** Call after {@link #block}. */
-    public CapacityAccount account() {
+    /** Call while the request waits at a gate. */
+    CapacityAccount account() {
         return requireNonNull(account);
+    }
+
+    /** Describes what blocks the request. */
+    public BrokerError error() {
+        return alarm == null ? account().fullError() : new BrokerError.Unavailable(alarm.limit());
+    }
+
+    BrokerError timeoutError(long nanos) {
+        return alarm == null ? account().timeoutError(nanos) : error();
     }
 
     void addPredecessor() {
@@ -98,17 +114,32 @@ public final class BlockedRequest implements CapacityRequest.Requester {
         return !finished && !admitting && predecessors == 0 && ticket == null;
     }
 
-    /** Charges the request's memory and notifies its producer. */
-    void block(CapacityAccount full) {
+    void blockBehindPredecessor() {
+        BlockedRequest first = waitQueue.first(this);
+        block(first.account, first.alarm);
+    }
+
+    /** Charges the request's memory, notifies its producer and starts to wait, for the alarm unless that is null. */
+    void block(@Nullable CapacityAccount full, @Nullable BlockedReason blockingAlarm) {
         account = full;
+        alarm = blockingAlarm;
+        BlockedReason reason = blockingAlarm == null ? account().blockedReason() : blockingAlarm;
         long bytes = request.memoryBytes();
         admission.memory.charge(bytes);
         admission.addBlockedBytes(bytes);
         admission.counters.add(Counter.PARKED_MESSAGES, request.publishes());
         admission.counters.add(Counter.PARKED_BYTES, request.sizeBytes());
         request.onBlocked(full);
+        request.onBlockedReasonChanged(reason);
         if (request.producer() != null) {
-            request.producer().onParked(full.blockedReason(), Math.toIntExact(request.sizeBytes()));
+            request.producer().onParked(reason, Math.toIntExact(request.sizeBytes()));
+        }
+        if (mayRetry()) {
+            if (blockingAlarm == null) {
+                waitAt(account());
+            } else {
+                awaitAlarm(blockingAlarm);
+            }
         }
     }
 
@@ -116,6 +147,7 @@ public final class BlockedRequest implements CapacityRequest.Requester {
         finished = true;
         stopTimers();
         leaveGate();
+        admission.awaitingAlarm.remove(this);
         long bytes = request.memoryBytes();
         admission.memory.release(bytes);
         admission.addBlockedBytes(-bytes);
@@ -134,9 +166,22 @@ public final class BlockedRequest implements CapacityRequest.Requester {
         }
     }
 
+    /** No timeout applies, because {@code block-timeout} and deferral belong to a full address. */
+    void awaitAlarm(BlockedReason reason) {
+        account = null;
+        alarm = reason;
+        stopTimers();
+        admission.awaitingAlarm.add(this);
+        request.onBlockedReasonChanged(reason);
+    }
+
     /** Waits at the gate of the full account. */
     void waitAt(CapacityAccount full) {
         account = full;
+        if (alarm != null) {
+            alarm = null;
+            request.onBlockedReasonChanged(full.blockedReason());
+        }
         long[] demand = waitQueue.demand(this, full);
         CapacityRequest next = new CapacityRequest(
                 full, this, loop, admission.isInternal(), request.neededBytes(full), request.neededMessages(full),

@@ -7,7 +7,7 @@ import io.sluicemq.broker.capacity.CapacityAccount;
 import io.sluicemq.broker.eventloop.QueueProxy;
 import java.util.ArrayDeque;
 import java.util.Collection;
-import java.util.IdentityHashMap;
+import java.util.HashMap;
 import java.util.LinkedHashSet;
 import java.util.Map;
 import java.util.Queue;
@@ -15,9 +15,9 @@ import java.util.Set;
 
 /**
  * One producer's blocked publishes. Order is preserved per target queue, not across queues: a request may be admitted
- * once it is first for all its targets. Owned by the producer's loop.
+ * once it is first for all its {@linkplain AdmissionRequest#orderKeys keys}. Owned by the producer's loop.
  *
- * <p>Invariant: a {@link BlockedRequest}'s predecessor count is the number of targets for which it is not first.
+ * <p>Invariant: a {@link BlockedRequest}'s predecessor count is the number of keys for which it is not first.
  */
 @LoopOwned
 public final class ProducerWaitQueue {
@@ -27,7 +27,7 @@ public final class ProducerWaitQueue {
 
     private final long sinceNanos;
     private final Set<BlockedRequest> requests = new LinkedHashSet<>(2);
-    private final Map<QueueProxy, ArrayDeque<BlockedRequest>> byQueue = new IdentityHashMap<>(2);
+    private final Map<Object, ArrayDeque<BlockedRequest>> byKey = new HashMap<>(2);
 
     ProducerWaitQueue(long sinceNanos) {
         this.sinceNanos = sinceNanos;
@@ -46,10 +46,10 @@ public final class ProducerWaitQueue {
         return requests;
     }
 
-    /** Whether a request is blocked on one of the targets. */
-    boolean covers(QueueProxy[] targets) {
-        for (QueueProxy target : targets) {
-            if (byQueue.containsKey(target)) {
+    /** Whether a request is blocked under one of the keys. */
+    boolean covers(Object[] orderKeys) {
+        for (Object key : orderKeys) {
+            if (byKey.containsKey(key)) {
                 return true;
             }
         }
@@ -58,8 +58,8 @@ public final class ProducerWaitQueue {
 
     void add(BlockedRequest blocked) {
         requests.add(blocked);
-        for (QueueProxy target : blocked.request().targets()) {
-            ArrayDeque<BlockedRequest> fifo = byQueue.computeIfAbsent(target, queue -> new ArrayDeque<>(2));
+        for (Object key : blocked.orderKeys) {
+            ArrayDeque<BlockedRequest> fifo = byKey.computeIfAbsent(key, queue -> new ArrayDeque<>(2));
             if (!fifo.isEmpty()) {
                 blocked.addPredecessor();
             }
@@ -67,19 +67,19 @@ public final class ProducerWaitQueue {
         }
     }
 
-    /** Removes a request for the targets, adding requests left without a predecessor to {@code ready}. */
-    void dequeue(BlockedRequest blocked, QueueProxy[] targets, Queue<BlockedRequest> ready) {
-        for (QueueProxy target : targets) {
-            ArrayDeque<BlockedRequest> fifo = requireNonNull(byQueue.get(target));
+    /** Removes a request for the keys, adding requests left without a predecessor to {@code ready}. */
+    void dequeue(BlockedRequest blocked, Object[] orderKeys, Queue<BlockedRequest> ready) {
+        for (Object key : orderKeys) {
+            ArrayDeque<BlockedRequest> fifo = requireNonNull(byKey.get(key));
             if (blocked.hasPredecessor() && fifo.peekFirst() != blocked) {
                 fifo.remove(blocked); // rejected while it waits behind another
                 continue;
             }
             if (fifo.pollFirst() != blocked) {
-                throw new IllegalStateException("admitted request was not first in line for " + target.queue());
+                throw new IllegalStateException("admitted request was not first in line for " + key);
             }
             if (fifo.isEmpty()) {
-                byQueue.remove(target);
+                byKey.remove(key);
             } else if (fifo.peekFirst().removePredecessor()) {
                 ready.add(fifo.peekFirst());
             }
@@ -92,7 +92,7 @@ public final class ProducerWaitQueue {
 
     void clear() {
         requests.clear();
-        byQueue.clear();
+        byKey.clear();
     }
 
     /** The bytes and messages wanted by {@code first} and, for a queue account, by a batch of its successors. */
@@ -103,8 +103,9 @@ public final class ProducerWaitQueue {
         }
         for (QueueProxy target : first.request().targets()) {
             if (target.queue().account() == account) {
+                Object line = byKey.containsKey(target) ? target : first.orderKeys[first.orderKeys.length - 1];
                 int count = 0;
-                for (BlockedRequest each : requireNonNull(byQueue.get(target))) {
+                for (BlockedRequest each : requireNonNull(byKey.get(line))) {
                     if (count++ == MAX_BATCH) {
                         break;
                     }
@@ -123,8 +124,8 @@ public final class ProducerWaitQueue {
         BlockedRequest first = blocked;
         while (first.hasPredecessor()) {
             BlockedRequest behind = first;
-            for (QueueProxy target : behind.request().targets()) {
-                BlockedRequest head = requireNonNull(byQueue.get(target)).peekFirst();
+            for (Object key : behind.orderKeys) {
+                BlockedRequest head = requireNonNull(byKey.get(key)).peekFirst();
                 if (head != behind) {
                     first = head;
                     break;

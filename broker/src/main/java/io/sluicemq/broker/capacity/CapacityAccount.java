@@ -266,6 +266,13 @@ public final class CapacityAccount {
         return usage.usedBytes() + bytes <= usage.maxBytes() && usage.usedMessages() + messages <= usage.maxMessages();
     }
 
+    /** Whether a further message of this size would have to wait now. */
+    public boolean blocks(long bytes) {
+        AddressFullPolicy policy = limits().policy();
+        return (policy == AddressFullPolicy.BLOCK || policy == AddressFullPolicy.PAGE) && usage.isLimited()
+                && (hasWaiters() || !fits(bytes, 1));
+    }
+
     boolean isAboveResumeThreshold() {
         int percent = limits().resumeThresholdPercent();
         return isAbove(usage.usedBytes(), usage.maxBytes(), percent)

@@ -31,6 +31,7 @@ import java.util.Arrays;
 import java.util.IdentityHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.function.BiPredicate;
 import java.util.function.IntConsumer;
 import org.jspecify.annotations.Nullable;
@@ -262,14 +263,14 @@ public final class DeadLetterPublisher {
         }
 
         @Override
-        protected void onBlocked(CapacityAccount account) {
+        protected void onBlocked(@Nullable CapacityAccount account) {
             wasBlocked = true;
             if (!uncharged) {
                 countBlockedBytes();
             }
             state(source.queue()).blockedCount++;
             recheckSourceGate();
-            tryFreeCapacity(account);
+            tryFreeCapacity(Objects.requireNonNull(account)); // no alarm blocks a dead letter
         }
 
         /** A shared account may be full of the very messages being dead-lettered, so uncharge them. */

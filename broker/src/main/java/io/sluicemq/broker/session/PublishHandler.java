@@ -6,6 +6,7 @@ import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.Completion;
 import io.sluicemq.api.admin.Counter;
 import io.sluicemq.api.message.Message;
+import io.sluicemq.api.producer.BlockedReason;
 import io.sluicemq.api.producer.Producer;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.admission.AdmissionController;
@@ -30,6 +31,7 @@ import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
+import java.util.Objects;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
@@ -43,6 +45,7 @@ final class PublishHandler {
     private static final boolean[] ONE_RESERVED = {true};
 
     private final LoopContext context;
+    private final SessionAlarmState alarm;
     private final AdmissionController admission;
     private final InputBudget.Account input;
     final DuplicateDetector duplicates;
@@ -55,112 +58,142 @@ final class PublishHandler {
     PublishHandler(SessionProducers session, LoopContext context, SpoolReader reader) {
         this.duplicates = new DuplicateDetector(context, session.host().name());
         this.context = context;
+        this.alarm = session.alarm();
         this.admission = session.admission();
         this.input = session.input();
         this.spool = new PublishSpool(session, context, this, reader);
     }
 
-    /**
-     * @param exchange the accounts of the message's topics or exchanges, or null
-     * @param maySpool false for a publish that precedes the spooled ones, and for a link, which cancels blocked ones
-     */
-    void publish(Message message, RoutingResult route, @Nullable MulticastAccounts exchange,
-            @Nullable Completion completion, @Nullable Producer producer, boolean maySpool) {
-        if (producer != null && producer.parkedMessages() > 0 && maySpool
-                && rejectExcess(route, completion, producer)) {
-            return;
-        }
-        RoutingResult deferred = admission.divert(message, route, exchange);
-        if (producer != null && producer.credit() instanceof CreditReservation credit) {
-            if (deferred == null) {
-                publishOnCredit(message, route, exchange, completion, producer, credit, maySpool);
-                return;
+    /** Admits a client's publish. If it is blocked, it may wait in the journal. */
+    void publish(RoutedPublish publish) {
+        if (!(publish.producer() instanceof Producer producer)) {
+            publishInMemory(publish);
+        } else if (refusalOfExcess(publish, producer) instanceof BrokerError error) {
+            context.counters.increment(Counter.REFUSED_BY_POLICY);
+            publish.beginStep();
+            publish.failStep(context.loop, error);
+        } else if (spool.mustTake(publish) || (deferralQueue(publish) != null && spool.shouldTake(publish))) {
+            spendAsBlocked(publish);
+            spool.add(publish, blockedSinceNanos(publish));
+        } else if (!tryDefer(publish) && !tryOnCredit(publish) && !tryAtOnce(publish)) {
+            if (publish.route().size() > 0 && spool.shouldTake(publish)) {
+                spool.add(publish, blockedSinceNanos(publish));
+            } else {
+                submit(publish, blockedSinceNanos(publish));
             }
-            credit.spendBlocked();
         }
-        if (maySpool && producer != null
-                && (spool.mustTake(producer, route, message)
-                        || (deferred != null && spool.shouldTake(producer, message)))) {
-            spool.add(message, route, exchange, completion, producer, context.loop.nanoTime());
-        } else if (deferred != null && !admission.mustFollow(producer == null ? this : producer, route.targets())) {
-            admit(message, deferred, null, completion, producer, null, false);
-        } else {
-            admit(message, route, exchange, completion, producer, null, maySpool);
+    }
+
+    /** Admits a publish that precedes the spooled ones, or that of a link, which cancels its blocked ones. */
+    void publishInMemory(RoutedPublish publish) {
+        if (!tryDefer(publish) && !tryOnCredit(publish) && !tryAtOnce(publish)) {
+            submit(publish, blockedSinceNanos(publish));
+        }
+    }
+
+    /** Admits a publish that spends no credit. If it is blocked, it waits in memory. */
+    void admit(RoutedPublish publish) {
+        if (!tryAtOnce(publish)) {
+            submit(publish, context.loop.nanoTime());
         }
     }
 
     /** A producer's first blocked publish for a queue always waits, so one that waits for each confirm never fails. */
-    private boolean rejectExcess(RoutingResult route, @Nullable Completion completion, Producer producer) {
-        if (!producer.exceedsParkingLimit()
-                || !(spool.covers(producer, route) || admission.mustFollow(producer, route.targets()))
-                || route.prefersPause()
-                || !(producer.refuseParking() instanceof BrokerError error)) {
+    private @Nullable BrokerError refusalOfExcess(RoutedPublish publish, Producer producer) {
+        boolean excess = producer.parkedMessages() > 0 && producer.exceedsParkingLimit()
+                && (spool.mustTake(publish) || mustFollow(publish)) && !publish.route().prefersPause();
+        return excess ? producer.refuseParking() : null;
+    }
+
+    private @Nullable RoutingResult deferralQueue(RoutedPublish publish) {
+        return admission.divert(publish.message(), publish.route(), publish.multicast());
+    }
+
+    /** Takes a publish whose address has deferred messages, which it must not overtake. */
+    private boolean tryDefer(RoutedPublish publish) {
+        if (!(deferralQueue(publish) instanceof RoutingResult deferred)) {
             return false;
         }
-        context.counters.increment(Counter.REFUSED_BY_POLICY);
-        if (completion == null) {
-            producer.onRejected(error);
-        } else {
-            completion.addPending();
-            completion.fail(context.loop, error);
-        }
+        spendAsBlocked(publish);
+        admit(mustFollow(publish) ? publish : publish.deferredTo(deferred));
         return true;
     }
 
-    private void publishOnCredit(
-            Message message, RoutingResult route, @Nullable MulticastAccounts exchange,
-            @Nullable Completion completion, Producer producer, CreditReservation credit, boolean maySpool) {
-        credit.onRouted(route);
-        if (maySpool && spool.mustTake(producer, route, message)) {
-            credit.spendBlocked();
-            spool.add(message, route, exchange, completion, producer, blockedSinceNanos(credit));
-            return;
+    /** Spends the producer's credit, if it has any, and stores the publish if the credit covers it. */
+    private boolean tryOnCredit(RoutedPublish publish) {
+        if (!(creditOf(publish) instanceof CreditReservation credit)) {
+            return false;
         }
-        if (!admission.isIdle() && admission.mustFollow(producer, route.targets())) {
+        Message message = publish.message();
+        RoutingResult route = publish.route();
+        MulticastAccounts multicast = publish.multicast();
+        credit.onRouted(route);
+        if (mustFollow(publish)) {
             credit.spendBlocked();
-        } else if (exchange != null && !exchange.copies().isEmpty()) {
+        } else if (multicast != null && !multicast.copies().isEmpty()) {
             credit.spendUnreserved(); // credit covers one topic
         } else {
-            boolean[] reserved = credit.spend(message.sizeBytes(), route, exchange == null ? null : exchange.own());
+            boolean[] reserved = credit.spend(message.sizeBytes(), route, multicast == null ? null : multicast.own());
             if (reserved != null) {
-                if (exchange != null && route.size() > 0) {
-                    message.charge(exchange.charge(message.sizeBytes(), message.memoryBytes(), route.targets()));
+                if (multicast != null && route.size() > 0) {
+                    message.charge(multicast.charge(message.sizeBytes(), message.memoryBytes(), route.targets()));
                 }
-                proceed(message, route, reserved, completion, producer);
-                return;
+                onAdmitted(publish, reserved);
+                return true;
             }
         }
-        admit(message, route, exchange, completion, producer, credit, maySpool);
+        return false;
     }
 
-    /** @param credit the producer's credit, which does not cover this message, or null */
-    void admit(
-            Message message, RoutingResult route, @Nullable MulticastAccounts exchange,
-            @Nullable Completion completion, @Nullable Producer producer, @Nullable CreditReservation credit,
-            boolean maySpool) {
-        Object key = producer == null ? this : producer;
-        boolean limited = exchange != null || route.isLimited();
-        if (!limited && (admission.isIdle() || !admission.mustFollow(key, route.targets()))) {
-            proceed(message, route, null, completion, producer);
-            return;
+    /** Stores a publish that needs no admission request: its route is unlimited, or one queue with free capacity. */
+    private boolean tryAtOnce(RoutedPublish publish) {
+        RoutingResult route = publish.route();
+        if (publish.multicast() != null || blockingAlarm(publish) != null || mustFollow(publish)) {
+            return false;
         }
-        if (exchange == null && route.size() == 1 && admission.isIdle()) {
-            int bytes = message.sizeBytes();
-            CapacityAccount account = route.targets()[0].queue().account();
-            if (account.isLimited() && account.reserve(context.loop, bytes, 1, null, Set.of()) == null) {
-                proceed(message, route, ONE_RESERVED, completion, producer);
-                return;
-            }
+        if (!route.isLimited()) {
+            onAdmitted(publish, null);
+            return true;
         }
-        long sinceNanos = blockedSinceNanos(credit);
-        if (maySpool && producer != null && route.size() > 0 && spool.shouldTake(producer, message)) {
-            spool.add(message, route, exchange, completion, producer, sinceNanos);
-        } else {
-            admission.submit(new PublishRequest(message, route, exchange, completion, producer), key, sinceNanos);
+        if (route.size() == 1 && admission.isIdle() && route.targets()[0].queue().account()
+                .reserve(context.loop, publish.message().sizeBytes(), 1, null, Set.of()) == null) {
+            onAdmitted(publish, ONE_RESERVED);
+            return true;
+        }
+        return false;
+    }
+
+    private void submit(RoutedPublish publish, long sinceNanos) {
+        admission.submit(new PublishRequest(publish), orderScope(publish), sinceNanos);
+    }
+
+    private Object orderScope(RoutedPublish publish) {
+        return Objects.requireNonNullElse(publish.producer(), this);
+    }
+
+    private boolean mustFollow(RoutedPublish publish) {
+        return !admission.isIdle() && admission.mustFollow(orderScope(publish), publish.orderKeys());
+    }
+
+    private @Nullable BlockedReason blockingAlarm(RoutedPublish publish) {
+        return alarm.blockPublish(publish.producer(), publish.route(), publish.message().durable());
+    }
+
+    private static @Nullable CreditReservation creditOf(RoutedPublish publish) {
+        return publish.producer() instanceof Producer producer && producer.credit() instanceof CreditReservation credit
+                ? credit
+                : null;
+    }
+
+    private static void spendAsBlocked(RoutedPublish publish) {
+        if (creditOf(publish) instanceof CreditReservation credit) {
+            credit.onRouted(publish.route());
+            credit.spendBlocked();
         }
     }
 
-    private long blockedSinceNanos(@Nullable CreditReservation credit) {
+    private long blockedSinceNanos(RoutedPublish publish) {
+        CreditReservation credit = creditOf(publish);
         return credit != null && credit.isTimedOut() ? credit.takeBlockedSinceNanos() : context.loop.nanoTime();
     }
 
@@ -179,46 +212,46 @@ final class PublishHandler {
      *
      * @param reserved for each target, whether capacity is reserved in it; null if in none
      */
-    void proceed(
-            Message message, RoutingResult route, boolean @Nullable [] reserved, @Nullable Completion completion,
-            @Nullable Producer producer) {
+    void onAdmitted(RoutedPublish publish, boolean @Nullable [] reserved) {
+        Message message = publish.message();
+        RoutingResult route = publish.route();
+        Completion completion = publish.completion();
+        Producer producer = publish.producer();
         if (completion == null && producer != null && producer.reportsQueueOverflow() && route.rejectsOverflow()) {
-            Completion report = new Completion(context.loop) {
-                @Override
-                protected void complete(@Nullable BrokerError rejection) {
-                    if (rejection != null) {
-                        producer.onRejected(rejection);
-                    }
+            Completion report = Completion.of(context.loop, rejection -> {
+                if (rejection != null) {
+                    producer.onRejected(rejection);
                 }
-            };
-            proceed(message, route, reserved, report, producer);
+            });
+            onAdmitted(publish.withCompletion(report), reserved);
             report.seal();
         } else if (message.duplicateId() == null) {
-            store(message, route, reserved, completion, producer);
+            store(publish, reserved);
         } else if (route.size() == 0 || completion instanceof StreamCompletion) {
-            store(message.duplicateId(null), route, reserved, completion, producer);
+            message.duplicateId(null);
+            store(publish, reserved);
         } else if (duplicates.claim(message, route, reserved, completion) instanceof FirstPublish claim) {
-            store(message, route, reserved, claim, producer);
+            store(publish.withCompletion(claim), reserved);
             claim.seal();
         }
     }
 
     /** Journals a message if it is durable, then enqueues it. */
-    private void store(
-            Message message, RoutingResult route, boolean @Nullable [] reserved, @Nullable Completion completion,
-            @Nullable Producer producer) {
+    private void store(RoutedPublish publish, boolean @Nullable [] reserved) {
+        Message message = publish.message();
+        RoutingResult route = publish.route();
         BodyCharge.attach(message, route.size());
         if (route.size() > 1) {
             message.share(new SharedMessageState(route.targets()));
             context.memory.charge(message.memoryBytes());
         }
         if (ordered != null) {
-            ordered.add(new OrderedPublish(message, route, reserved, completion, producer));
-        } else if (completion instanceof FirstPublish first && first.needsPromises()) {
-            ordered = new ArrayDeque<>(List.of(new OrderedPublish(message, route, reserved, completion, producer)));
+            ordered.add(new OrderedPublish(publish, reserved));
+        } else if (publish.completion() instanceof FirstPublish first && first.needsPromises()) {
+            ordered = new ArrayDeque<>(List.of(new OrderedPublish(publish, reserved)));
             advanceOrdered();
         } else {
-            write(message, route, reserved, completion, producer);
+            write(publish, reserved);
         }
     }
 
@@ -233,27 +266,26 @@ final class PublishHandler {
         ordered = null;
     }
 
-    private void write(
-            Message message, RoutingResult route, boolean @Nullable [] reserved, @Nullable Completion completion,
-            @Nullable Producer producer) {
-        if (route.mustWaitForJournal(context.journalBackpressure, message.durable())) {
-            park(message, route, reserved, completion, producer);
-            return;
+    private void write(RoutedPublish publish, boolean @Nullable [] reserved) {
+        if (publish.route().mustWaitForJournal(context.journalBackpressure, publish.message().durable())) {
+            awaitJournal(publish, reserved);
+        } else if (!publish.isJournaled() || context.journal() == null) {
+            enqueue(publish, reserved, BrokerJournal.NONE, 0);
+        } else {
+            long position = append(publish);
+            if (position == BrokerJournal.NONE) {
+                awaitJournal(publish, reserved);
+            } else {
+                enqueue(publish, reserved, position, context.requireJournal().lastShare());
+            }
         }
-        boolean journaled = message.durable() && route.isJournaled() && context.journal() != null;
-        long position = journaled ? append(message, route, completion) : BrokerJournal.NONE;
-        if (journaled && position == BrokerJournal.NONE) {
-            park(message, route, reserved, completion, producer);
-            return;
-        }
-        enqueue(message, route, reserved, position, journaled ? context.requireJournal().lastShare() : 0, completion,
-                producer);
     }
 
     /** Returns the position, or {@link BrokerJournal#NONE} if the journal is full. The confirm waits for the sync. */
-    private long append(Message message, RoutingResult route, @Nullable Completion completion) {
+    private long append(RoutedPublish publish) {
+        Completion completion = publish.completion();
         StreamSequence sequence = completion instanceof StreamCompletion link ? link.sequence() : null;
-        long position = context.requireJournal().append(message, route.journaledIds(), sequence);
+        long position = context.requireJournal().append(publish.message(), publish.route().journaledIds(), sequence);
         if (position != BrokerJournal.NONE && completion != null) {
             completion.addPending();
             context.requireJournal().await(position, completion);
@@ -261,35 +293,36 @@ final class PublishHandler {
         return position;
     }
 
-    /** Parks the publish until the journal has capacity. */
-    private void park(Message message, RoutingResult route, boolean @Nullable [] reserved,
-            @Nullable Completion completion, @Nullable Producer producer) {
-        if (completion != null) {
-            completion.addPending();
-        }
-        context.memory.charge(message.memoryBytes());
-        input.adjust(message.memoryBytes());
+    private void awaitJournal(RoutedPublish publish, boolean @Nullable [] reserved) {
+        publish.beginStep();
+        chargeInput(publish.message());
         context.journalBackpressure.awaitCapacity(() -> {
-            boolean journaled = message.durable() && route.isJournaled();
-            long position = journaled ? append(message, route, completion) : BrokerJournal.NONE;
-            if (journaled && position == BrokerJournal.NONE) {
+            long position = publish.isJournaled() ? append(publish) : BrokerJournal.NONE;
+            if (publish.isJournaled() && position == BrokerJournal.NONE) {
                 context.journalBackpressure.stillFull();
                 return;
             }
-            context.memory.release(message.memoryBytes());
-            input.adjust(-message.memoryBytes());
-            enqueue(message, route, reserved, position, journaled ? context.requireJournal().lastShare() : 0,
-                    completion,
-                    producer);
-            if (completion != null) {
-                completion.succeed(context.loop);
-            }
-        }, route.queues());
+            int share = publish.isJournaled() ? context.requireJournal().lastShare() : 0;
+            releaseInput(publish.message());
+            enqueue(publish, reserved, position, share);
+            publish.endStep(context.loop);
+        }, publish.route().queues());
     }
 
-    private void enqueue(
-            Message message, RoutingResult route, boolean @Nullable [] reserved, long position, int share,
-            @Nullable Completion completion, @Nullable Producer producer) {
+    private void chargeInput(Message message) {
+        context.memory.charge(message.memoryBytes());
+        input.adjust(message.memoryBytes());
+    }
+
+    private void releaseInput(Message message) {
+        context.memory.release(message.memoryBytes());
+        input.adjust(-message.memoryBytes());
+    }
+
+    private void enqueue(RoutedPublish publish, boolean @Nullable [] reserved, long position, int share) {
+        Message message = publish.message();
+        RoutingResult route = publish.route();
+        Completion completion = publish.completion();
         if (completion instanceof StreamCompletion link) {
             link.onStored(route.size());
         }
@@ -299,12 +332,9 @@ final class PublishHandler {
         }
         QueueProxy[] targets = route.targets();
         for (int i = 0; i < targets.length; i++) {
-            if (completion != null) {
-                completion.addPending();
-            }
+            publish.beginStep();
             targets[i].enqueue(
-                    context, message, position, share, reserved != null && reserved[i], completion,
-                    producer);
+                    context, message, position, share, reserved != null && reserved[i], completion, publish.producer());
         }
     }
 
@@ -315,37 +345,27 @@ final class PublishHandler {
 
     /** An admitted publish that needs its queues' promises of capacity, or follows one that does. */
     private final class OrderedPublish {
-        private final Message message;
-        private final RoutingResult route;
+        private final RoutedPublish publish;
         private final boolean[] reserved;
-        private final @Nullable Completion completion;
-        private final @Nullable Producer producer;
         private final Set<QueueProxy> refused = new HashSet<>(0);
         private boolean requested;
 
-        OrderedPublish(Message message, RoutingResult route, boolean @Nullable [] reserved,
-                @Nullable Completion completion, @Nullable Producer producer) {
-            this.message = message;
-            this.route = route;
-            this.reserved = reserved == null ? new boolean[route.size()] : reserved.clone();
-            this.completion = completion;
-            this.producer = producer;
-            if (completion != null) {
-                completion.addPending();
-            }
-            context.memory.charge(message.memoryBytes());
-            input.adjust(message.memoryBytes());
+        OrderedPublish(RoutedPublish publish, boolean @Nullable [] reserved) {
+            this.publish = publish;
+            this.reserved = reserved == null ? new boolean[publish.route().size()] : reserved.clone();
+            publish.beginStep();
+            chargeInput(publish.message());
         }
 
         /** Returns false if it has to wait for promises, after which it continues the sequence. */
         boolean tryWrite() {
-            if (!requested && completion instanceof FirstPublish first && first.needsPromises()) {
+            if (!requested && publish.completion() instanceof FirstPublish first && first.needsPromises()) {
                 requested = true;
                 requestPromises(first);
                 return false;
             }
-            context.memory.release(message.memoryBytes());
-            input.adjust(-message.memoryBytes());
+            releaseInput(publish.message());
+            RoutingResult route = publish.route();
             List<QueueProxy> open = new ArrayList<>();
             for (int i = 0; i < route.size(); i++) {
                 if (!refused.contains(route.targets()[i])) {
@@ -353,14 +373,14 @@ final class PublishHandler {
                     open.add(route.targets()[i]);
                 }
             }
-            write(message, RoutingResult.of(open.toArray(QueueProxy[]::new)), reserved, completion, producer);
-            if (completion != null) {
-                completion.succeed(context.loop);
-            }
+            write(publish.withTargets(open.toArray(QueueProxy[]::new)), reserved);
+            publish.endStep(context.loop);
             return true;
         }
 
         private void requestPromises(FirstPublish first) {
+            Message message = publish.message();
+            RoutingResult route = publish.route();
             message.published(context.loop.currentTimeMillis());
             Completion answers = Completion.of(context.loop, error -> {
                 first.onPromised(error == null);
@@ -381,67 +401,69 @@ final class PublishHandler {
 
     private final class PublishRequest extends MessageAdmissionRequest implements PublishDeferrer.Deferrable {
 
-        private final RoutingResult route;
-        private final @Nullable Completion completion;
-        private final @Nullable Producer producer;
+        private final RoutedPublish publish;
+        private Object @Nullable [] topicKeys;
         private boolean blocked;
 
-        PublishRequest(Message message, RoutingResult route, @Nullable MulticastAccounts exchange,
-                @Nullable Completion completion, @Nullable Producer producer) {
-            super(context.counters, message, route.targets(), exchange);
-            this.route = route;
-            this.completion = completion;
-            this.producer = producer;
-            message.retainBody();
+        PublishRequest(RoutedPublish publish) {
+            super(context.counters, publish.message(), publish.route().targets(), publish.multicast());
+            this.publish = publish;
+            message().retainBody();
         }
 
         @Override
         protected @Nullable Producer producer() {
-            return producer;
+            return publish.producer();
+        }
+
+        @Override
+        protected Object[] orderKeys() {
+            if (!(producer() instanceof Producer producer) || !producer.ordersPerTopic()) {
+                return targets();
+            }
+            if (topicKeys == null) {
+                topicKeys = publish.orderKeys(); // only once, because other loops change the accounts
+            }
+            return topicKeys;
+        }
+
+        @Override
+        protected @Nullable BlockedReason blockingAlarm() {
+            return PublishHandler.this.blockingAlarm(publish);
         }
 
         @Override
         protected @Nullable CapacityOverdraft overdraft() {
-            return completion instanceof CapacityOverdraft overdraft ? overdraft : null;
+            return publish.completion() instanceof CapacityOverdraft overdraft ? overdraft : null;
         }
 
         @Override
         protected boolean alwaysBlocks() {
-            return completion instanceof StreamCompletion link && link.alwaysBlocks();
+            return publish.completion() instanceof StreamCompletion link && link.alwaysBlocks();
         }
 
         @Override
-        protected void onBlocked(CapacityAccount account) {
+        protected void onBlocked(@Nullable CapacityAccount full) {
             blocked = true;
-            if (completion != null) {
-                completion.addPending();
-            }
+            publish.beginStep();
         }
 
         @Override
         protected void onAdmitted() {
-            boolean[] reserved = takeReserved();
-            RoutingResult open = targets() == route.targets() ? route : RoutingResult.of(targets());
-            proceed(message(), open, reserved, completion, producer);
+            PublishHandler.this.onAdmitted(publish.withTargets(targets()), takeReserved());
             message().releaseBody();
-            if (blocked && completion != null) {
-                completion.succeed(context.loop);
+            if (blocked) {
+                publish.endStep(context.loop);
             }
         }
 
         @Override
         protected void onRejected(BrokerError error) {
             message().releaseBody();
-            if (completion == null) {
-                if (producer != null) {
-                    producer.onRejected(error);
-                }
-                return;
-            }
             if (!blocked) {
-                completion.addPending();
+                publish.beginStep();
             }
-            completion.fail(context.loop, error);
+            publish.failStep(context.loop, error);
         }
 
         @Override
@@ -451,17 +473,15 @@ final class PublishHandler {
 
         @Override
         public void resubmit() {
-            publish(message(), route, exchange, completion, producer, false);
+            publishInMemory(publish.withTargets(targets()));
             message().releaseBody();
-            if (completion != null) {
-                completion.succeed(context.loop);
-            }
+            publish.endStep(context.loop);
         }
 
         @Override
         protected void onCancelled() {
             message().releaseBody();
-            PublishHandler.this.onDropped(completion);
+            PublishHandler.this.onDropped(publish.completion());
         }
     }
 }

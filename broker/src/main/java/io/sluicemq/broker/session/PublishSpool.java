@@ -19,7 +19,6 @@ import io.sluicemq.broker.admission.PublishDeferrer;
 import io.sluicemq.broker.admission.RouteProbe;
 import io.sluicemq.broker.capacity.CapacityAccount;
 import io.sluicemq.broker.eventloop.LoopContext;
-import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.eventloop.RoutingResult;
 import io.sluicemq.broker.journal.MalformedRecordException;
 import io.sluicemq.broker.memory.Budget;
@@ -27,7 +26,7 @@ import io.sluicemq.broker.memory.MemoryBudget;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Arrays;
-import java.util.IdentityHashMap;
+import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
 import java.util.List;
@@ -40,11 +39,11 @@ import org.jspecify.annotations.Nullable;
  * Keeps a session's blocked publishes in the journal once they exceed a small part of its memory, within a disk
  * allowance. Beyond the allowance they stay in memory and count against the connection's parking limit.
  *
- * <p>A producer's publishes with a common target queue form a lane, which keeps their order. Only the first few of a lane
+ * <p>A producer's publishes with a common order key form a lane, which keeps their order. Only the first few of a lane
  * are submitted to admission control, by their size alone; {@link SpoolReader} reads them back when they are admitted.
  *
- * <p>Invariant: a lane covers a queue until its last publish to that queue is stored or rejected, and every later publish
- * of its producer to that queue joins it. Owned by the session's loop.
+ * <p>Invariant: a lane covers a key until its last publish with that key is stored or rejected, and every later publish
+ * of its producer with that key joins it. Owned by the session's loop.
  */
 @LoopOwned
 final class PublishSpool {
@@ -94,21 +93,19 @@ final class PublishSpool {
         return session.host().shares().of(Budget.BLOCKED_PUBLISHES);
     }
 
-    /** Whether a publish must follow a spooled one, or wait here for an alarm to clear. */
-    boolean mustTake(Producer producer, RoutingResult route, Message message) {
-        return covers(producer, route) || (context.alarms.isActive() && route.size() > 0 && producer.waitsForAlarms()
-                && session.alarm().reason(route, message.durable()) != null
-                && (hasCapacity(0) || (session.acceptDuringAlarm(false) && producer.sharesConnection())));
-    }
-
-    /** Whether the producer has a publish for one of the route's queues here. */
-    boolean covers(Producer producer, RoutingResult route) {
-        return !lanes.isEmpty()
-                && lanes.getOrDefault(producer, List.of()).stream().anyMatch(lane -> lane.covers(route));
+    /** Whether a publish must follow a spooled one. */
+    boolean mustTake(RoutedPublish publish) {
+        if (lanes.isEmpty() || !(lanes.get(publish.producer()) instanceof List<Lane> own)) {
+            return false;
+        }
+        Object[] keys = publish.orderKeys();
+        return own.stream().anyMatch(lane -> lane.covers(keys));
     }
 
     /** Whether a publish must be accounted for here if it blocks. */
-    boolean shouldTake(Producer producer, Message message) {
+    boolean shouldTake(RoutedPublish publish) {
+        Message message = publish.message();
+        Producer producer = requireNonNull(publish.producer());
         if (message.memoryBytes() < message.sizeBytes()) {
             return allowance().maxBytes() > 0; // its body is in the journal already
         }
@@ -119,19 +116,20 @@ final class PublishSpool {
     }
 
     /** Takes a publish, which is stored at once if nothing blocks it. */
-    void add(Message message, RoutingResult route, @Nullable MulticastAccounts exchange,
-            @Nullable Completion completion, Producer producer, long sinceNanos) {
-        Lane lane = laneFor(producer, route);
+    void add(RoutedPublish publish, long sinceNanos) {
+        Message message = publish.message();
+        Producer producer = requireNonNull(publish.producer());
+        Object[] keys = publish.orderKeys();
+        Lane lane = laneFor(producer, keys);
         int overheadBytes = ENTRY_BYTES + (lane.latest == null ? LANE_BYTES : 0);
-        if (lane.latest == null || !lane.latest.matches(message, route, exchange)) {
+        if (lane.latest == null || !lane.latest.matches(message, publish.route(), publish.multicast())
+                || !Arrays.equals(lane.latest.orderKeys, keys)) {
             Message address = RouteProbe.of(message.exchange(), message.routingKey()).scope(message.scope());
-            lane.latest = new Destination(route, exchange, address);
-            overheadBytes += DESTINATION_BYTES + address.routingKey().length() + TARGET_BYTES * route.size();
+            lane.latest = new Destination(publish.route(), publish.multicast(), address, keys);
+            overheadBytes += DESTINATION_BYTES + address.routingKey().length() + TARGET_BYTES * publish.route().size();
         }
-        Entry entry = new Entry(lane.latest, message, completion, sinceNanos, overheadBytes);
-        if (completion != null) {
-            completion.addPending();
-        }
+        Entry entry = new Entry(lane.latest, message, publish.completion(), sinceNanos, overheadBytes);
+        publish.beginStep();
         message.retainBody();
         lane.add(entry);
         lane.submit();
@@ -140,9 +138,9 @@ final class PublishSpool {
         }
     }
 
-    private Lane laneFor(Producer producer, RoutingResult route) {
+    private Lane laneFor(Producer producer, Object[] orderKeys) {
         List<Lane> all = lanes.computeIfAbsent(producer, _ -> new ArrayList<>(1));
-        List<Lane> covering = all.stream().filter(lane -> lane.covers(route)).toList();
+        List<Lane> covering = all.stream().filter(lane -> lane.covers(orderKeys)).toList();
         if (covering.isEmpty()) {
             all.add(new Lane(producer));
             return all.getLast();
@@ -256,7 +254,6 @@ final class PublishSpool {
         if (excessBytes > 0 && context.alarms.hasDiskAlarm()) {
             context.loop.execute(this::rejectExcess);
         }
-        submitLater();
     }
 
     private void submitLater() {
@@ -285,7 +282,8 @@ final class PublishSpool {
     }
 
     /** The state that consecutive publishes share. */
-    private record Destination(RoutingResult route, @Nullable MulticastAccounts exchange, Message address) {
+    private record Destination(
+            RoutingResult route, @Nullable MulticastAccounts exchange, Message address, Object[] orderKeys) {
 
         boolean matches(Message message, RoutingResult other, @Nullable MulticastAccounts accounts) {
             return Arrays.equals(route.targets(), other.targets()) && Objects.equals(exchange, accounts)
@@ -326,8 +324,8 @@ final class PublishSpool {
 
     private final class Lane {
         final Producer producer;
-        /** The number of publishes for each queue. */
-        final Map<QueueProxy, Integer> targets = new IdentityHashMap<>(2);
+        /** The number of publishes for each of the {@link RoutedPublish#orderKeys}. */
+        final Map<Object, Integer> targets = new HashMap<>(2);
         final ArrayDeque<Entry> waiting = new ArrayDeque<>(2);
         final SequencedSet<Request> requests = new LinkedHashSet<>(2);
         final List<Entry> unwritten = new ArrayList<>();
@@ -344,14 +342,14 @@ final class PublishSpool {
             this.producer = producer;
         }
 
-        boolean covers(RoutingResult route) {
-            return Arrays.stream(route.targets()).anyMatch(targets::containsKey);
+        boolean covers(Object[] orderKeys) {
+            return Arrays.stream(orderKeys).anyMatch(targets::containsKey);
         }
 
         void add(Entry entry) {
             waiting.add(entry);
             waitingBytes += entry.sizeBytes;
-            for (QueueProxy target : entry.destination.route.targets()) {
+            for (Object target : entry.destination.orderKeys) {
                 targets.merge(target, 1, Integer::sum);
             }
         }
@@ -380,16 +378,6 @@ final class PublishSpool {
                     submitLater();
                     return;
                 }
-                RoutingResult route = waiting.element().destination.route;
-                boolean durable = waiting.element().durable;
-                if (producer.waitsForAlarms() && session.alarm().reason(route, durable) instanceof String text) {
-                    reason = new BlockedReason("", session.host().name(), text,
-                            route.prefersPause()
-                                    ? UncooperativeProducerAction.PAUSE
-                                    : UncooperativeProducerAction.REJECT);
-                    session.alarm().onPublish(route, durable);
-                    return;
-                }
                 submit(removeFirst());
             }
         }
@@ -398,7 +386,7 @@ final class PublishSpool {
             Destination to = entry.destination;
             AdmissionController admission = session.admission();
             RoutingResult deferred = admission.divert(to.address, entry.sizeBytes, to.route, to.exchange);
-            Request request = deferred == null || admission.mustFollow(producer, to.route.targets())
+            Request request = deferred == null || admission.mustFollow(producer, to.orderKeys)
                     ? new Request(this, entry, to.route, to.exchange)
                     : new Request(this, entry, deferred, null);
             requests.add(request);
@@ -455,7 +443,7 @@ final class PublishSpool {
 
         /** Releases everything that a stored, rejected or dropped publish holds. */
         void end(Entry entry) {
-            for (QueueProxy target : entry.destination.route.targets()) {
+            for (Object target : entry.destination.orderKeys) {
                 targets.computeIfPresent(target, (_, count) -> count == 1 ? null : count - 1);
             }
             if (requests.isEmpty() && waiting.isEmpty()) {
@@ -506,6 +494,17 @@ final class PublishSpool {
         }
 
         @Override
+        protected @Nullable BlockedReason blockingAlarm() {
+            return session.alarm().blockPublish(lane.producer, route, entry.durable);
+        }
+
+        @Override
+        protected Object[] orderKeys() {
+            Destination to = entry.destination;
+            return route == to.route || lane.producer.ordersPerTopic() ? to.orderKeys : targets();
+        }
+
+        @Override
         protected @Nullable Producer producer() {
             return null;
         }
@@ -536,8 +535,9 @@ final class PublishSpool {
         }
 
         @Override
-        protected void onBlocked(CapacityAccount account) {
-            lane.reason = account.blockedReason();
+        protected void onBlockedReasonChanged(BlockedReason reason) {
+            lane.reason = reason;
+            lane.producer.onBlockedReasonChanged(reason);
         }
 
         @Override
@@ -566,9 +566,9 @@ final class PublishSpool {
         }
 
         void store(Message message) {
-            RoutingResult open = targets() == route.targets() ? route : RoutingResult.of(targets());
-            publisher.proceed(message.charge(message().charge()), open, reservedTargets, entry.completion,
-                    lane.producer);
+            RoutedPublish publish = new RoutedPublish(
+                    message.charge(message().charge()), route, exchange, entry.completion, lane.producer);
+            publisher.onAdmitted(publish.withTargets(targets()), reservedTargets);
             lane.reading--;
             withdraw();
             if (entry.completion != null) {

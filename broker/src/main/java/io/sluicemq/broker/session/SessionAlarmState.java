@@ -1,6 +1,9 @@
 package io.sluicemq.broker.session;
 
 import io.sluicemq.api.message.ConnectionIdentity;
+import io.sluicemq.api.producer.BlockedReason;
+import io.sluicemq.api.producer.Producer;
+import io.sluicemq.api.producer.UncooperativeProducerAction;
 import io.sluicemq.api.session.Broker.SessionSpec;
 import io.sluicemq.api.session.SessionListener;
 import io.sluicemq.base.LoopOwned;
@@ -8,19 +11,16 @@ import io.sluicemq.base.OneShotTimer;
 import io.sluicemq.broker.eventloop.LoopContext;
 import io.sluicemq.broker.eventloop.RoutingResult;
 import io.sluicemq.broker.memory.ResourceAlarmMonitor;
-import io.sluicemq.broker.transaction.LocalTransaction.PendingCommit;
 import io.sluicemq.broker.transaction.SessionTransactions;
-import java.util.ArrayList;
-import java.util.List;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Decides whether the resource alarms block one session, and notifies its listener. A memory alarm blocks a session
- * that publishes to a queue above its share or that holds much memory itself. A disk alarm blocks a session whose
- * publishes wait for the journal. Owned by the session's loop.
+ * Decides which of a session's publishes, commits and credit requests the resource alarms block, each by its own route
+ * in {@link #alarmFor}. The session as a whole counts as blocked while an alarm applies to one of its routes or to the
+ * memory that it holds itself, which only notifies its listener. Owned by the session's loop.
  *
- * <p>A publish never unblocks the session directly, because the protocol reacts by publishing its parked messages.
+ * <p>A publish never unblocks the session directly, because the protocol reacts by processing further input.
  *
  * <p>A blocked session cannot finish its transactions, so it would wait forever for a resource that they hold. Such
  * transactions are rolled back after a timeout, which gives paging and consumers time to clear the alarm first.
@@ -43,12 +43,9 @@ final class SessionAlarmState {
     /** Whether the session was blocked at a publish, and not merely notified because of an earlier one. */
     private boolean publishBlocked;
 
-    /** Whether the protocol passes on transacted publishes during a memory alarm, so that commits must wait instead. */
-    private boolean holdsCommits;
+    private RoutingResult latestRoute = RoutingResult.EMPTY;
+    private boolean latestPersistent;
 
-    private final List<PendingCommit> heldCommits = new ArrayList<>(0);
-
-    private boolean retryScheduled;
     private long bufferedBytes;
     private boolean blocked;
     private boolean closed;
@@ -84,9 +81,16 @@ final class SessionAlarmState {
         }
     }
 
-    /** Blocks the session if an alarm applies to a publish that it has sent or is about to send. */
+    /** Records a publish, and notifies the listener if an alarm applies to it. */
     void onPublish(RoutingResult target, boolean persistent) {
+        latestRoute = target;
+        latestPersistent = persistent;
+        track(target, persistent);
+    }
+
+    private void track(RoutingResult target, boolean persistent) {
         if (publishBlocked) {
+            startTransactionTimeout();
             return;
         }
         route = target;
@@ -101,44 +105,55 @@ final class SessionAlarmState {
         }
     }
 
-    /** Starts to hold commits. Returns false if even uncommitted messages must not arrive. */
-    boolean holdCommits() {
-        holdsCommits = true;
-        return !alarms.blocksAllProducers() && !transactions.exceedsMemoryShare();
-    }
-
-    /** A disk alarm needs no check, because a commit waits for the journal. */
-    void submit(PendingCommit commit) {
-        RoutingResult target = holdsCommits && alarms.hasMemoryAlarm() ? commit.route() : RoutingResult.EMPTY;
-        if (retryScheduled) {
-            heldCommits.add(commit); // it must not overtake the commits that are about to be submitted
-        } else if (target.size() > 0 && reason(target, false) != null) {
-            heldCommits.add(commit);
-            onPublish(target, false);
-        } else {
-            commit.submit();
+    /** Returns the reason of the alarm that applies to a message with this route, or null. */
+    private @Nullable String alarmFor(RoutingResult target, boolean persistent) {
+        if (alarms.hasDiskAlarm() && (alarms.blocksAllProducers() || (persistent && target.isJournaled())
+                || target.mustWaitForJournal(context.journalBackpressure, false))) {
+            return alarms.reason();
         }
+        return alarms.hasMemoryAlarm() && (alarms.blocksAllProducers() || target.exceedsMemoryShare())
+                ? alarms.memoryReason()
+                : null;
     }
 
-    void retryCommits() {
-        if (!heldCommits.isEmpty() && !retryScheduled) {
-            retryScheduled = true;
-            context.loop.execute(() -> {
-                retryScheduled = false;
-                takeCommits().forEach(this::submit);
-            });
+    /**
+     * Returns the alarm for which a publish must wait, or null. A producer with credit has waited for its credit instead.
+     * Without a producer, there is no client that waiting would slow down.
+     */
+    @Nullable
+    BlockedReason blockPublish(@Nullable Producer producer, RoutingResult target, boolean persistent) {
+        return producer == null || producer.credit() != null ? null : block(target, persistent);
+    }
+
+    /** Returns the alarm for which a request must wait, or null. */
+    @Nullable
+    BlockedReason block(RoutingResult target, boolean persistent) {
+        if (!(alarmFor(target, persistent) instanceof String reason) || target.size() == 0 || closed
+                || listener.requestsTimeOut()) {
+            return null;
         }
+        track(target, persistent);
+        return new BlockedReason("", spec.virtualHost(), reason,
+                target.prefersPause() ? UncooperativeProducerAction.PAUSE : UncooperativeProducerAction.REJECT);
     }
 
-    void cancelCommits() {
-        holdsCommits = false;
-        takeCommits().forEach(PendingCommit::cancel);
+    /** Returns whether an alarm limits further input for this route, and if so notifies the listener. */
+    boolean limitsInput(RoutingResult target, boolean persistent) {
+        boolean limits = reason(target, persistent) != null;
+        if (limits) {
+            track(target, persistent);
+        }
+        return limits;
     }
 
-    private List<PendingCommit> takeCommits() {
-        List<PendingCommit> taken = List.copyOf(heldCommits);
-        heldCommits.clear();
-        return taken;
+    boolean limitsLatestPublish() {
+        return reason(latestRoute, latestPersistent) != null;
+    }
+
+    private void startTransactionTimeout() {
+        if (!closed) {
+            transactionTimeout.start(TRANSACTION_TIMEOUT_NANOS, transactions::abortHolders);
+        }
     }
 
     private void refreshLater() {
@@ -157,12 +172,12 @@ final class SessionAlarmState {
         }
         String reason = reason(route, needsDisk);
         if (reason != null) {
-            transactionTimeout.start(TRANSACTION_TIMEOUT_NANOS, () -> {
-                transactions.abortHolders();
-                retryCommits();
-            });
+            startTransactionTimeout();
         }
         if (blocked == (reason != null)) {
+            if (blocked) {
+                listener.onResourceAlarmChanged();
+            }
             return;
         }
         blocked = !blocked;
@@ -177,29 +192,17 @@ final class SessionAlarmState {
         }
     }
 
-    /** Returns the reason of the alarm that blocks a publish of this session, or null. */
-    @Nullable
-    String reason(RoutingResult target, boolean persistent) {
-        if (alarms.hasDiskAlarm() && (alarms.blocksAllProducers() || waitsForJournal(target, persistent))) {
-            return alarms.reason();
-        }
-        boolean needsMemory = alarms.hasMemoryAlarm()
-                && (alarms.blocksAllProducers()
-                        || exceedsBufferShare()
-                        || transactions.exceedsMemoryShare()
-                        || target.exceedsMemoryShare());
-        return needsMemory ? alarms.memoryReason() : null;
+    /** Like {@link #alarmFor}, but for input that has not arrived, which the session's own memory also limits. */
+    private @Nullable String reason(RoutingResult target, boolean persistent) {
+        // Persistence is unknown until a message is in memory, where it would then stay for the whole disk alarm.
+        String reason = alarmFor(target, persistent || context.memory.holders().isReserveLow());
+        return reason == null && (exceedsBufferShare() || transactions.exceedsMemoryShare())
+                ? alarms.memoryReason()
+                : reason;
     }
 
     private boolean exceedsBufferShare() {
         return bufferedBytes > context.memory.budget().limits().sessionInputShareBytes();
-    }
-
-    private boolean waitsForJournal(RoutingResult target, boolean persistent) {
-        // Persistence is unknown until a message is in memory, where it would then stay for the whole disk alarm.
-        boolean mayBePersistent = persistent || context.memory.holders().isReserveLow();
-        return (mayBePersistent && target.isJournaled())
-                || target.mustWaitForJournal(context.journalBackpressure, false);
     }
 
     void close() {

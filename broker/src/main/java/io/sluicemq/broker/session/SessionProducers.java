@@ -8,6 +8,7 @@ import io.sluicemq.api.bridge.BridgeQueueSpec;
 import io.sluicemq.api.consumer.ConsumerOperations.ReplyAddress;
 import io.sluicemq.api.message.BodyStore;
 import io.sluicemq.api.message.Message;
+import io.sluicemq.api.producer.BlockedReason;
 import io.sluicemq.api.producer.Producer;
 import io.sluicemq.api.producer.ProducerCredits;
 import io.sluicemq.api.producer.PublishRefusal;
@@ -80,8 +81,8 @@ public final class SessionProducers
         this.admission = new AdmissionController(
                 context.loop, context.counters, context.memory, context.metrics.blockedNanos, session, false);
         admission.chargeTo(input);
-        this.publisher = new PublishHandler(this, context, registry.spoolReader);
         this.alarm = new SessionAlarmState(context, spec, session);
+        this.publisher = new PublishHandler(this, context, registry.spoolReader);
     }
 
     @Override
@@ -133,7 +134,7 @@ public final class SessionProducers
     }
 
     void refreshAlarm() {
-        alarm.retryCommits(); // first, because the refresh resumes the channels, which may commit again
+        admission.onAlarmChanged();
         alarm.refresh();
         publisher.spool.onAlarmChanged();
     }
@@ -143,15 +144,20 @@ public final class SessionProducers
         return publisher.spool.hasCapacity(BodyStore.THRESHOLD_BYTES);
     }
 
-    /** Without a journal, a parked message can be so large that it keeps the memory alarm raised. */
     @Override
-    public boolean acceptDuringAlarm(boolean transactional) {
-        return context.alarms.isActive() && context.journal() != null && (!transactional || alarm.holdCommits());
+    public long transactionBytes() {
+        return alarm.transactions.memoryBytes();
     }
 
     @Override
-    public void submitCommit(LocalTransaction.PendingCommit commit) {
-        alarm.submit(commit);
+    public boolean transactionsExceedShare() {
+        return alarm.transactions.exceedsMemoryShare()
+                || (context.alarms.blocksAllProducers() && transactionBytes() > fairShareBytes());
+    }
+
+    @Override
+    public @Nullable BlockedReason blockCommit(RoutingResult route, boolean persistent) {
+        return alarm.block(route, persistent);
     }
 
     @Override
@@ -160,19 +166,18 @@ public final class SessionProducers
     }
 
     @Override
-    public void checkResourceAlarm(String exchange, String routingKey) {
-        if (context.alarms.isActive()) {
-            alarm.onPublish(routeFor(RouteProbe.of(exchange, routingKey)), false);
-        }
+    public boolean isUnderAlarm(String exchange, String routingKey, boolean persistent) {
+        return alarm.limitsInput(routeFor(RouteProbe.of(exchange, routingKey)), persistent);
+    }
+
+    @Override
+    public boolean isLatestPublishUnderAlarm() {
+        return alarm.limitsLatestPublish();
     }
 
     @Override
     public boolean isBlockedByAlarm(RoutingResult route) {
-        boolean blocked = alarm.reason(route, false) != null;
-        if (blocked) {
-            alarm.onPublish(route, false);
-        }
-        return blocked;
+        return alarm.limitsInput(route, false);
     }
 
     @Override
@@ -233,7 +238,7 @@ public final class SessionProducers
         if (producer != null) {
             producer.onRouted(route.size());
         }
-        publisher.publish(message, route, MulticastAccounts.of(host, message), completion, producer, true);
+        publisher.publish(new RoutedPublish(message, route, MulticastAccounts.of(host, message), completion, producer));
         return result;
     }
 
@@ -248,7 +253,7 @@ public final class SessionProducers
     void publishTo(QueueProxy queue, Message message, Completion completion) {
         RoutingResult route = RoutingResult.of(queue);
         alarm.onPublish(route, message.durable());
-        publisher.publish(message, route, null, completion, null, false);
+        publisher.publish(new RoutedPublish(message, route, null, completion, null));
     }
 
     @Override
@@ -506,10 +511,11 @@ public final class SessionProducers
         context.counters.increment(Counter.PUBLISHED);
         producer.onRouted(route.size());
         alarm.onPublish(route, message.durable());
+        RoutedPublish publish = new RoutedPublish(message, route, multicast, completion, producer);
         if (onCredit) {
-            publisher.publish(message, route, multicast, completion, producer, false);
+            publisher.publishInMemory(publish);
         } else {
-            publisher.admit(message, route, multicast, completion, producer, null, false);
+            publisher.admit(publish);
         }
     }
 
@@ -517,7 +523,6 @@ public final class SessionProducers
     public void abortBlockedPublishes() {
         context.loop.assertCurrent();
         List.copyOf(credits).forEach(CreditReservation::close);
-        alarm.cancelCommits();
         int dropped = publisher.spool.close() + admission.close();
         if (dropped > 0) {
             registry.logDropped(session, dropped);

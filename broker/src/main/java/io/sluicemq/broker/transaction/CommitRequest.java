@@ -8,6 +8,7 @@ import io.sluicemq.api.Completion;
 import io.sluicemq.api.admin.Counter;
 import io.sluicemq.api.consumer.Delivery;
 import io.sluicemq.api.message.Message;
+import io.sluicemq.api.producer.BlockedReason;
 import io.sluicemq.api.producer.Producer;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.admission.AdmissionController;
@@ -17,6 +18,7 @@ import io.sluicemq.broker.capacity.CapacityAccount;
 import io.sluicemq.broker.capacity.ExchangeUsageCharge;
 import io.sluicemq.broker.eventloop.LoopContext;
 import io.sluicemq.broker.eventloop.QueueProxy;
+import io.sluicemq.broker.eventloop.RoutingResult;
 import io.sluicemq.broker.queue.entry.CommittedMessage;
 import io.sluicemq.broker.queue.entry.QueueEntry;
 import io.sluicemq.broker.settings.AddressFullPolicy;
@@ -27,15 +29,18 @@ import java.util.Collection;
 import java.util.Collections;
 import java.util.LinkedHashMap;
 import java.util.List;
+import java.util.LongSummaryStatistics;
 import java.util.Map;
 import java.util.function.BiPredicate;
+import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /** Reserves the capacity of one commit in every account, and then in every queue that may reject its messages. */
 @LoopOwned
 final class CommitRequest extends NetAdmissionRequest implements PublishDeferrer.Deferrable {
 
-    static final BrokerError CANCELLED = new BrokerError.Unavailable("connection closed while the commit was blocked");
+    private static final BrokerError CANCELLED =
+            new BrokerError.Unavailable("connection closed while the commit was blocked");
 
     private static final long[] NOTHING = {0, 0};
     private static final int MAX_REPORTED_MESSAGES = 64;
@@ -49,6 +54,7 @@ final class CommitRequest extends NetAdmissionRequest implements PublishDeferrer
     final Callback<@Nullable Void> callback;
     private final LoopContext here;
     private final Map<CapacityAccount, long[]> exchanges;
+    private boolean passedAlarms;
 
     private CommitRequest(
             LocalTransaction transaction, TransactionBuffer buffer, List<PendingPublish> all,
@@ -149,8 +155,39 @@ final class CommitRequest extends NetAdmissionRequest implements PublishDeferrer
         return all.stream().limit(MAX_REPORTED_MESSAGES).map(PendingPublish::messageOrProbe).toList();
     }
 
+    /** A commit passes the alarms once, because a full policy may then change its messages. */
     @Override
-    protected void onBlocked(CapacityAccount account) {}
+    protected @Nullable BlockedReason blockingAlarm() {
+        BlockedReason alarm = passedAlarms || !here.alarms.isActive() || replacesWhatItConsumes()
+                ? null
+                : transaction.session.blockCommit(
+                        RoutingResult.of(targets()), all.stream().anyMatch(PendingPublish::isJournaled));
+        if (alarm == null) {
+            passedAlarms = true;
+            buffer.seal();
+        } else {
+            buffer.unseal(error -> transaction.session.admission().reject(transaction, this, error));
+        }
+        return alarm;
+    }
+
+    /**
+     * Whether the commit removes at least as many messages as it adds, in the queues whose producers the memory alarm
+     * blocks. Its client may be the consumer that ends the alarm.
+     */
+    private boolean replacesWhatItConsumes() {
+        Predicate<QueueProxy> blocked =
+                each -> here.alarms.blocksAllProducers() || each.queue().alarm().blocksProducers();
+        LongSummaryStatistics added = batches.keySet().stream().filter(blocked)
+                .flatMap(target -> batchOf(target).stream()).mapToLong(PendingPublish::sizeBytes).summaryStatistics();
+        LongSummaryStatistics removed = removedEntries().stream()
+                .filter(entry -> transaction.session.host().table()
+                        .queue(entry.owner().name()) instanceof QueueProxy source && blocked.test(source))
+                .mapToLong(QueueEntry::windowBytes).summaryStatistics();
+        // On a full disk the new messages cannot be paged out, so their size counts too.
+        return removed.getCount() > 0 && added.getCount() <= removed.getCount()
+                && (!here.alarms.hasDiskAlarm() || added.getSum() <= removed.getSum());
+    }
 
     @Override
     protected boolean declines(AddressFullPolicy policy) {

@@ -4,6 +4,7 @@ import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.Callback;
 import io.sluicemq.api.consumer.Delivery;
 import io.sluicemq.api.message.Message;
+import io.sluicemq.api.producer.BlockedReason;
 import io.sluicemq.api.producer.Producer;
 import io.sluicemq.api.producer.PublishResult;
 import io.sluicemq.api.session.BrokerSession.Transaction;
@@ -52,9 +53,9 @@ public final class LocalTransaction implements Transaction {
         /** Applies the resource alarms to a commit that waits for the journal. */
         void onCommitAwaitsJournal(RoutingResult route);
 
-        /** Submits a commit, at once or when a memory alarm allows it. */
-        default void submitCommit(PendingCommit commit) {
-            commit.submit();
+        /** Returns the resource alarm for which a commit to these queues must wait, or null. */
+        default @Nullable BlockedReason blockCommit(RoutingResult route, boolean persistent) {
+            return null;
         }
 
         long maxTransactionBytes();
@@ -179,40 +180,11 @@ public final class LocalTransaction implements Transaction {
     @Override
     public void commit(Callback<@Nullable Void> callback) {
         List<PendingSettlement> acks = settlements;
-        session.submitCommit(new PendingCommit(reset(), acks, callback));
-    }
-
-    /** A commit that has not been submitted to admission control. Its messages can still be paged out or discarded. */
-    public final class PendingCommit {
-        private final TransactionBuffer buffer;
-        private final List<PendingSettlement> acks;
-        private final Callback<@Nullable Void> callback;
-
-        private PendingCommit(
-                TransactionBuffer buffer, List<PendingSettlement> acks, Callback<@Nullable Void> callback) {
-            this.buffer = buffer;
-            this.acks = acks;
-            this.callback = callback;
-        }
-
-        /** Returns the queues to which it publishes. */
-        public RoutingResult route() {
-            return buffer.failure() == null ? RoutingResult.of(buffer.targets()) : RoutingResult.EMPTY;
-        }
-
-        public void submit() {
-            if (buffer.failure() instanceof BrokerError failure) {
-                callback.onFailure(failure);
-            } else {
-                CommitRequest.submit(LocalTransaction.this, buffer, acks, callback, here.loop.nanoTime());
-            }
-        }
-
-        public void cancel() {
-            if (buffer.failure() == null) {
-                buffer.discard();
-            }
-            here.loop.execute(() -> callback.onFailure(CommitRequest.CANCELLED));
+        TransactionBuffer buffer = reset();
+        if (buffer.failure() instanceof BrokerError failure) {
+            callback.onFailure(failure);
+        } else {
+            CommitRequest.submit(this, buffer, acks, callback, here.loop.nanoTime());
         }
     }
 

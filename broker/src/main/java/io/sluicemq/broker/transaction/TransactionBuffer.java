@@ -49,7 +49,7 @@ final class TransactionBuffer {
     private final List<Message> replies = new ArrayList<>(0);
     /** The chunked bodies of all these messages, to which the transaction holds a reference. */
     private List<ChunkedBody> bodies = List.of();
-    /** Fails the commit while it waits for the journal; otherwise null. */
+    /** Fails the commit while it waits for an alarm or the journal; otherwise null. */
     private @Nullable Consumer<BrokerError> abortCommit;
     private long queueEntries;
     private long sizeBytes;
@@ -89,10 +89,6 @@ final class TransactionBuffer {
         for (QueueProxy target : publish.route.targets()) {
             batches.computeIfAbsent(target, _ -> new ArrayList<>()).add(publish);
         }
-    }
-
-    QueueProxy[] targets() {
-        return batches.keySet().toArray(QueueProxy[]::new);
     }
 
     /** Diverts the messages that must follow deferred ones, and returns the live list of each queue's messages. */
@@ -262,7 +258,7 @@ final class TransactionBuffer {
         abortCommit = failCommit;
     }
 
-    /** Fails the transaction, unless it has ended or its commit waits for something other than disk space. */
+    /** Fails the transaction, unless it has ended or its commit waits for something other than an alarm. */
     void abort(String resource, String setting, long limit) {
         if (!sealed || (abortCommit != null && here.alarms.hasDiskAlarm())) {
             fail(resource, setting, limit);
@@ -289,15 +285,22 @@ final class TransactionBuffer {
     /** Stops paging and returns the live list of messages. {@link #onCommitted} or {@link #discard} must follow. */
     List<PendingPublish> seal() {
         sealed = true;
+        abortCommit = null;
         updateInput();
         return publishes;
+    }
+
+    /** Lets the messages be paged out or discarded again, because their commit waits for an alarm. */
+    void unseal(Consumer<BrokerError> failCommit) {
+        sealed = false;
+        abortCommit = failCommit;
+        updateInput();
     }
 
     /** Releases the messages' memory and records. */
     void discard() {
         List<PendingPublish> discarded = seal();
         publishes = List.of();
-        abortCommit = null;
         replies.clear();
         releaseBodies();
         Iterator<PendingPublish> remaining = discarded.iterator();

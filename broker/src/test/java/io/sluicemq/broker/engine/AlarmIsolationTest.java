@@ -163,7 +163,7 @@ class AlarmIsolationTest {
     void shouldUnblockAFormerProducerThatPublishesElsewhere() {
         bystander.publishes(message("", "q", "m"));
         scheduleUntilBlocked(producer, "q");
-        bystander.does(() -> bystander.client.producers().checkResourceAlarm("", "own"));
+        bystander.publishes(message("", "own", "m"));
         assertThat(isBlocked(bystander)).isFalse();
     }
 

@@ -364,7 +364,7 @@ class BrokerEngineTest {
         }
         assertThat(client.lowCalls).isEqualTo(1);
         TestClient late = small.connect(0);
-        late.does(() -> late.client.producers().checkResourceAlarm("", "q"));
+        late.does(() -> late.client.producers().isUnderAlarm("", "q", false));
         assertThat(late.lowCalls).isEqualTo(1);
         assertThat(client.<Long>asks(reply -> client.client.topology().purgeQueue("q", reply)).result())
                 .isEqualTo(6);

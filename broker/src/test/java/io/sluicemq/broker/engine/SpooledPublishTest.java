@@ -182,7 +182,6 @@ class SpooledPublishTest {
 
     @Test
     void shouldHoldOnlyThePublishesThatAnAlarmBlocks() {
-        producer.waitsForAlarms = true;
         client.declares("q", Map.of());
         TestClient holder = broker.connect(0);
         holder.does(() -> holder.client.producers().addBufferedBytes(2L * MEMORY));

@@ -11,15 +11,15 @@ final class TestProducer extends Producer {
 
     final List<BrokerError> refusals = new ArrayList<>();
     int parkedChanges;
-    boolean waitsForAlarms;
+    boolean ordersPerTopic;
 
     TestProducer(Loop loop) {
         super(loop);
     }
 
     @Override
-    public boolean waitsForAlarms() {
-        return waitsForAlarms;
+    public boolean ordersPerTopic() {
+        return ordersPerTopic;
     }
 
     @Override

@@ -212,9 +212,6 @@ final class CreditRequest extends AdmissionRequest {
     }
 
     @Override
-    protected void onBlocked(CapacityAccount account) {}
-
-    @Override
     protected void onCancelled() {
         credit.unregisterIfEmpty();
     }

@@ -63,13 +63,12 @@ final class Amqp010Session implements ProtocolChannel, CommandQueue.Handler<Sess
 
     private boolean open = true;
     private boolean detaching;
-    private boolean hasCommandPoint;
-    /** Whether tx.select or dtx.select has arrived; it may still be queued. */
+    /** Whether tx.select or dtx.select has arrived. */
     private boolean transactional;
+    private boolean hasCommandPoint;
     /** Whether the last frame of the latest command is outstanding. */
     private boolean receiving;
 
-    private int queuedCommands;
     private long nextOutgoingId;
 
     Amqp010Session(Amqp010Connection connection, int channel, byte[] name) {
@@ -238,24 +237,8 @@ final class Amqp010Session implements ProtocolChannel, CommandQueue.Handler<Sess
             completions.completeInOrder(completions.register(true));
         } else {
             transactional |= fields.type() == StructType.TX_SELECT || fields.type() == StructType.DTX_SELECT;
-            boolean overtakes = commands.mayAcknowledgeNow() && mayOvertakeTransfers(fields.type());
-            SessionInput command = new SessionInput.Command(completions.register(fields.isSync()), fields);
-            queuedCommands++;
-            if (overtakes) {
-                process(command);
-            } else {
-                commands.submit(command);
-            }
+            commands.submit(new SessionInput.Command(completions.register(fields.isSync()), fields));
         }
-    }
-
-    /** An alarm blocks transfers, but must not stop the consumers that can end it. */
-    private boolean mayOvertakeTransfers(StructType type) {
-        return switch (type) {
-            case MESSAGE_ACCEPT -> !transactional;
-            case MESSAGE_RELEASE, MESSAGE_REJECT, MESSAGE_FLOW, MESSAGE_FLUSH, MESSAGE_STOP -> queuedCommands == 0;
-            default -> false;
-        };
     }
 
     @Override
@@ -270,20 +253,12 @@ final class Amqp010Session implements ProtocolChannel, CommandQueue.Handler<Sess
     }
 
     @Override
-    public boolean isBlocked(SessionInput input) {
-        return input instanceof SessionInput.Transfer transfer
-                && connection.inbound().isBlockedByAlarm(
-                        transfer.exchange(), transfer.key(), outgoing.transaction() != null || dtx.current() != null);
-    }
-
-    @Override
     public void process(SessionInput input) {
         switch (input) {
             case SessionInput.Transfer transfer -> incoming.begin(transfer);
             case SessionInput.BodyPart part ->
                 incoming.append(Unpooled.wrappedBuffer(part.bytes()), 0, part.bytes().length, part.last());
             case SessionInput.Command command -> {
-                queuedCommands--;
                 try {
                     execute(command.id(), command.fields());
                 } catch (MalformedInputException e) {

@@ -83,9 +83,6 @@ final class IncomingTransfers extends ParkingProducer implements BodyAssembler.L
         key = header.delivery().text("routing-key", key);
         session.commands().submit(
                 new SessionInput.Transfer(command.id(), command.fields(), header, exchange, key, !last));
-        if (session.commands().mustWait() && current == null && isOpen()) {
-            connection.inbound().onHeaderParked(header.properties().number("content-length"));
-        }
     }
 
     void onBodyFrame(SegmentFrames.Frame frame, boolean last) {
@@ -110,13 +107,19 @@ final class IncomingTransfers extends ParkingProducer implements BodyAssembler.L
             current = transfer;
             if (session.addPartialBytes(transfer.header().bytes().length)) {
                 body.begin(length > 0 ? (int) length : BodyAssembler.UNKNOWN_LENGTH);
+                connection.parkedPublishes()
+                        .beforeBody(transfer.exchange(), transfer.key(), transfer.header().isPersistent(), length);
             }
         }
     }
 
     void append(ByteBuf in, int index, int length, boolean last) {
         SessionInput.Transfer transfer = Objects.requireNonNull(current);
-        if (checkSize(transfer, (long) body.receivedBytes() + length) && body.append(in, index, length) && last) {
+        long total = (long) body.receivedBytes() + length;
+        // The header need not declare a length.
+        boolean becomesLarge = total > BodyStore.THRESHOLD_BYTES && body.receivedBytes() <= BodyStore.THRESHOLD_BYTES;
+        if (checkSize(transfer, total) && (!becomesLarge || checkAccess(transfer))
+                && body.append(in, index, length) && last) {
             body.finish();
         }
     }
@@ -306,11 +309,6 @@ final class IncomingTransfers extends ParkingProducer implements BodyAssembler.L
     @Override
     protected boolean isAloneOnConnection() {
         return connection.channelCount() == 1 && !session.consumes();
-    }
-
-    @Override
-    public boolean waitsForAlarms() {
-        return true;
     }
 
     @Override

@@ -277,7 +277,6 @@ class Amqp010SessionIT {
     @Test
     void shouldKeepConsumingWhileAnAlarmBlocksATransfer() {
         consumer.subscribe("q", false);
-        broker.disableDiskAllowance();
         consumer.setAlarm(true);
         long blocked = consumer.publish("", "q", false, "4");
         consumer.flow("q", 10, WirePeer.UNLIMITED);

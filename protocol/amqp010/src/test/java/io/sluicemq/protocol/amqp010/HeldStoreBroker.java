@@ -143,11 +143,6 @@ final class HeldStoreBroker implements Authenticator {
         return counters.join();
     }
 
-    /** Makes the protocol hold the publishes that an alarm blocks, which the broker would otherwise park on disk. */
-    public void disableDiskAllowance() {
-        engine.blockedPublishDisk().limit(0);
-    }
-
     @Override
     public List<String> mechanisms(Peer peer) {
         return List.of("PLAIN");

@@ -173,9 +173,10 @@ final class WirePeer {
         return wire.loop().call(((SessionListener) engine)::details);
     }
 
+    /** Exhausts or frees the broker's message memory. */
     void setAlarm(boolean raised) {
-        SessionListener listener = (SessionListener) engine;
-        wire.loop().run(raised ? () -> listener.onResourceAlarm("low on memory") : listener::onResourceAlarmCleared);
+        long bytes = raised ? 2L << 30 : -2L << 30;
+        wire.loop().run(() -> ((Amqp010Connection) engine).session().producers().addBufferedBytes(bytes));
         broker.settle();
     }
 

@@ -170,7 +170,7 @@ final class Amqp091Channel implements ProtocolChannel, CommandQueue.Handler<Queu
         if (phase != Phase.OPEN) {
             return;
         }
-        if (commands.mustWait() || isBlockedByAlarm(exchange, routingKey)) {
+        if (commands.mustWait()) {
             commands.enqueue(new QueuedFrame.Publish(exchange, routingKey, mandatory, immediate));
         } else {
             processPublish(exchange, routingKey, mandatory, immediate);
@@ -183,7 +183,6 @@ final class Amqp091Channel implements ProtocolChannel, CommandQueue.Handler<Queu
         }
         if (commands.mustWait()) {
             commands.enqueue(new QueuedFrame.Header(bodySize, properties));
-            connection.inbound().onHeaderParked(bodySize);
         } else {
             publishHandler.onHeader(bodySize, properties);
         }
@@ -206,7 +205,7 @@ final class Amqp091Channel implements ProtocolChannel, CommandQueue.Handler<Queu
         if (phase != Phase.OPEN) {
             return;
         }
-        if (transaction == null ? !commands.mayAcknowledgeNow() : commands.mustWait()) {
+        if (commands.mustWait()) {
             commands.enqueue(new QueuedFrame.Settle(method, deliveryTag, multiple, outcome));
         } else {
             processSettle(method, deliveryTag, multiple, outcome);
@@ -214,16 +213,6 @@ final class Amqp091Channel implements ProtocolChannel, CommandQueue.Handler<Queu
     }
 
     // ---- queued frames
-
-    private boolean isBlockedByAlarm(ShortString exchange, ShortString routingKey) {
-        return connection.inbound().isBlockedByAlarm(exchange.value(), routingKey.value(), transaction != null);
-    }
-
-    @Override
-    public boolean isBlocked(QueuedFrame frame) {
-        return frame instanceof QueuedFrame.Publish publish
-                && isBlockedByAlarm(publish.exchange(), publish.routingKey());
-    }
 
     @Override
     public int sizeBytes(QueuedFrame frame) {

@@ -30,11 +30,6 @@ final class ChannelProducer extends ParkingProducer {
     }
 
     @Override
-    public boolean waitsForAlarms() {
-        return true;
-    }
-
-    @Override
     public String description() {
         return "channel " + channel.number();
     }

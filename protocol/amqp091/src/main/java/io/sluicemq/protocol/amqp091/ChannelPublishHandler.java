@@ -112,6 +112,9 @@ final class ChannelPublishHandler implements BodyAssembler.Listener {
         body.begin((int) bodySize);
         if (bodySize == 0) {
             body.finish();
+        } else {
+            connection.parkedPublishes().beforeBody(exchange.value(), effectiveKey(), properties.persistent(),
+                    bodySize);
         }
     }
 

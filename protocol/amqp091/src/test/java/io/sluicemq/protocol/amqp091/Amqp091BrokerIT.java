@@ -189,13 +189,13 @@ class Amqp091BrokerIT {
         for (int i = 0; i < 20 && producer.frames().stream().noneMatch(f -> f.isMethod(10, 60)); i++) {
             producer.send(Amqp091TestPeer.message(1, "", "q", "x".repeat(100_000)));
         }
-        long before = counters().published();
+        long before = counters().parkedMessages();
         producer.send(Amqp091TestPeer.message(1, "", "q", "held"));
-        assertThat(counters().published()).isEqualTo(before);
+        assertThat(counters().parkedMessages()).isEqualTo(before + 1);
         consumer.send(RawFrames.queuePurge(1, "q", false));
         consumer.expect(1, MethodId.QUEUE_PURGE_OK);
         producer.expect(MethodId.CONNECTION_UNBLOCKED);
-        assertThat(counters().published()).isEqualTo(before + 1);
+        assertThat(counters().readyMessages()).isEqualTo(before + 1);
     }
 
     @Test
@@ -206,12 +206,12 @@ class Amqp091BrokerIT {
         for (int i = 0; i < 20 && producer.frames().stream().noneMatch(f -> f.isMethod(10, 60)); i++) {
             producer.send(Amqp091TestPeer.message(1, "", "q", "x".repeat(100_000)));
         }
-        long before = counters().published();
+        long before = counters().readyMessages();
         Amqp091TestPeer other = connect(1);
         other.send(Amqp091TestPeer.message(1, "", "own", "accepted"));
         other.send(Amqp091TestPeer.message(1, "", "q", "blocked"));
         other.expect(MethodId.CONNECTION_BLOCKED);
-        assertThat(counters().published()).isEqualTo(before + 1);
+        assertThat(counters().readyMessages()).isEqualTo(before + 1);
     }
 
     // ---- random operations

@@ -6,8 +6,10 @@ import io.sluicemq.api.Callback;
 import io.sluicemq.api.auth.UserAccess;
 import io.sluicemq.api.auth.UserPrincipal;
 import io.sluicemq.api.message.Message;
+import io.sluicemq.api.producer.BlockedReason;
 import io.sluicemq.api.producer.PublishRefusal;
 import io.sluicemq.api.producer.PublishResult;
+import io.sluicemq.api.producer.UncooperativeProducerAction;
 import io.sluicemq.base.SnapshotRef;
 import io.sluicemq.protocol.amqp091.codec.BasicProperties;
 import io.sluicemq.protocol.amqp091.codec.BasicProperty;
@@ -392,22 +394,22 @@ class ChannelPublishHandlerTest {
     @Test
     void shouldSendConnectionBlockedToPublishers() {
         peer.send(Amqp091TestPeer.message(1, "", "q", "before"));
-        loop.run(() -> broker.events.onResourceAlarm("memory"));
+        raiseAlarm();
         ByteBuffer blocked = peer.expect(MethodId.CONNECTION_BLOCKED).arguments();
         assertThat(RawFrame.shortString(blocked)).isEqualTo("memory");
-        loop.run(() -> broker.events.onResourceAlarmCleared());
+        clearAlarm();
         peer.expect(MethodId.CONNECTION_UNBLOCKED);
         peer.expectNothing();
     }
 
     @Test
     void shouldNotNotifyConsumersUntilTheyPublish() {
-        loop.run(() -> broker.events.onResourceAlarm("memory"));
+        raiseAlarm();
         peer.expectNothing();
         peer.send(Amqp091TestPeer.message(1, "", "q", "x"));
         peer.expect(MethodId.CONNECTION_BLOCKED);
         assertThat(broker.published).isEmpty();
-        loop.run(() -> broker.events.onResourceAlarmCleared());
+        clearAlarm();
         peer.expect(MethodId.CONNECTION_UNBLOCKED);
         assertThat(broker.published).hasSize(1);
     }
@@ -416,10 +418,10 @@ class ChannelPublishHandlerTest {
     void shouldNotNotifyClientsWithoutTheCapability() {
         peer = Amqp091TestPeer.connected(loop, broker, Amqp091TestPeer.OPTIONS, out -> {});
         peer.send(Amqp091TestPeer.message(1, "", "q", "x"));
-        loop.run(() -> broker.events.onResourceAlarm("memory"));
+        raiseAlarm();
         peer.send(Amqp091TestPeer.message(1, "", "q", "held"));
         assertThat(broker.published).hasSize(1);
-        loop.run(() -> broker.events.onResourceAlarmCleared());
+        clearAlarm();
         assertThat(broker.published).hasSize(2);
         peer.expectNothing();
     }
@@ -432,7 +434,7 @@ class ChannelPublishHandlerTest {
         RecordingDelivery delivery = consumer.deliver("x");
         RecordingDelivery other = consumer.deliver("y");
         peer.frames();
-        loop.run(() -> broker.events.onResourceAlarm("memory"));
+        raiseAlarm();
 
         peer.send(
                 Amqp091TestPeer.message(1, "", "q", "one"),
@@ -444,18 +446,18 @@ class ChannelPublishHandlerTest {
         assertThat(other.outcome).isNull();
         assertThat(broker.request()).isEqualTo(new StubBrokerSession.Find("queue", "q"));
 
-        loop.run(() -> broker.events.onResourceAlarmCleared());
+        clearAlarm();
         assertThat(broker.publishedBodies()).containsExactly("one", "two");
     }
 
     @Test
     void shouldPauseReadingWhenTooMuchIsParked() {
-        loop.run(() -> broker.events.onResourceAlarm("memory"));
+        raiseAlarm();
         for (int i = 0; i < 4; i++) {
             peer.send(Amqp091TestPeer.message(1, "", "q", "x".repeat(100_000)));
         }
         assertThat(peer.wire.paused).isTrue();
-        loop.run(() -> broker.events.onResourceAlarmCleared());
+        clearAlarm();
         loop.runAll();
         assertThat(peer.wire.paused).isFalse();
         assertThat(broker.published).hasSize(4);
@@ -464,9 +466,41 @@ class ChannelPublishHandlerTest {
     @Test
     void shouldCompleteAPartialMessageDuringAnAlarm() {
         peer.send(RawFrames.publish(1, "", "q", false, false), RawFrames.header(1, 1, new byte[2]));
-        loop.run(() -> broker.events.onResourceAlarm("memory"));
+        raiseAlarm();
         peer.send(RawFrames.body(1, new byte[1]));
-        assertThat(broker.published).hasSize(1);
+
+        assertThat(broker.parked).hasSize(1);
+    }
+
+    @Test
+    void shouldPauseBeforeALargeBodyThatAnAlarmBlocks() {
+        raiseAlarm();
+        peer.send(RawFrames.publish(1, "", "q", false, false), RawFrames.header(1, 500_000, new byte[2]));
+
+        assertThat(peer.wire.paused).isTrue();
+        peer.expect(MethodId.CONNECTION_BLOCKED);
+
+        clearAlarm();
+        assertThat(peer.wire.paused).isFalse();
+    }
+
+    @Test
+    void shouldReadALargeBodyForAnotherQueueDuringAnAlarm() {
+        raiseAlarm();
+        peer.send(RawFrames.publish(1, "", "other", false, false), RawFrames.header(1, 500_000, new byte[2]));
+
+        assertThat(peer.wire.paused).isFalse();
+    }
+
+    private void raiseAlarm() {
+        broker.full.put("q", new BlockedReason("", "/", "memory", UncooperativeProducerAction.PAUSE));
+        loop.run(() -> broker.events.onResourceAlarm("memory"));
+    }
+
+    private void clearAlarm() {
+        broker.full.clear();
+        loop.run(() -> broker.events.onResourceAlarmCleared());
+        broker.storeAll();
     }
 
     private static Amqp091Options withMaxMessageBytes(long bytes) {

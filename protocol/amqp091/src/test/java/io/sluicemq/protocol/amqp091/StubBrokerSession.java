@@ -474,11 +474,13 @@ final class StubBrokerSession
 
     @Override
     public boolean isResourceAlarmActive() {
-        return false;
+        return full.values().stream().anyMatch(BlockedReason::isAlarm);
     }
 
     @Override
-    public void checkResourceAlarm(String exchange, String routingKey) {}
+    public boolean isUnderAlarm(String exchange, String routingKey, boolean persistent) {
+        return full.get(routingKey) instanceof BlockedReason reason && reason.isAlarm();
+    }
 
     @Override
     public int maxReadBytes() {

@@ -26,6 +26,7 @@ import io.sluicemq.protocol.amqp10.terminus.OutcomeNegotiator;
 import io.sluicemq.protocol.amqp10.terminus.ResolvedTarget;
 import io.sluicemq.protocol.amqp10.terminus.TerminusCallback;
 import io.sluicemq.protocol.common.connection.ConnectionReport;
+import io.sluicemq.protocol.common.connection.ParkedPublishLimiter;
 import io.sluicemq.protocol.common.producer.StoredBody;
 import java.nio.ByteBuffer;
 import java.util.Map;
@@ -521,13 +522,14 @@ sealed class ProducerLink extends TerminusLink permits PeerProducerLink {
                 incoming.toMessage(to.exchange(), key, client, connection().loop().currentTimeMillis())
                         .scope(to.scope());
         credit.estimate(message.sizeBytes());
-        if (credit.isBlockedByAlarm()) {
-            connection().inbound().onPublishedDuringAlarm(message.sizeBytes(), connection().options().windowBytes());
-        }
+        long chargedBytes = producer().chargedBytes();
         PublishResult reached = transaction == null
                 ? client.producers().publish(message, received, credit.producer())
                 : transaction.publish(message, credit.producer());
         connection().inbound().onPublished();
+        if (connection().inbound().hasAlarm()) {
+            limitInput(message, transaction != null, producer().chargedBytes() - chargedBytes);
+        }
         if (reached.queueCount() > 0
                 || to.unroutable() == PublishDestination.UnroutableOutcome.ACCEPTED && reached.isUnroutable()) {
             if (transaction != null && received != null) {
@@ -557,6 +559,18 @@ sealed class ProducerLink extends TerminusLink permits PeerProducerLink {
             reject(received, transaction, AmqpError.NOT_FOUND, describe(to) + " no longer exists");
         }
         replenishCredit();
+    }
+
+    /** Credit counts messages, so it does not bound the bytes that arrive during an alarm. */
+    private void limitInput(Message message, boolean transactional, long parkedBytes) {
+        ParkedPublishLimiter limiter = connection().parkedPublishes();
+        boolean onCredit = producer().credit() != null;
+        if (transactional && !onCredit) {
+            limiter.onUncommitted(message);
+        } else {
+            limiter.onAcceptedDuringAlarm(
+                    onCredit ? message.sizeBytes() : parkedBytes, connection().options().windowBytes());
+        }
     }
 
     private static String describe(PublishDestination to) {

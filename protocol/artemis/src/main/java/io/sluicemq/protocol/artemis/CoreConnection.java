@@ -110,6 +110,11 @@ final class CoreConnection extends ProtocolConnection {
     // ---- input
 
     @Override
+    public boolean requestsTimeOut() {
+        return true;
+    }
+
+    @Override
     protected int decode(ByteBuf in) {
         if (dialect == null) {
             dialect = in.getByte(in.readerIndex()) == 'H' ? CoreDialect.HORNETQ : CoreDialect.ARTEMIS;

@@ -81,7 +81,8 @@ final class CoreProducer extends ParkingProducer {
         PublishResult result =
                 publish(message, completion, session.transaction.includesSends() ? session.transaction : null);
         if (connection.inbound().hasAlarm()) {
-            connection.inbound().onPublishedDuringAlarm(message.sizeBytes(), connection.settings().windowBytes());
+            connection.parkedPublishes().onAcceptedDuringAlarm(message.sizeBytes(),
+                    connection.settings().windowBytes());
         }
         ledger.onPublished(message.sizeBytes());
         return result;

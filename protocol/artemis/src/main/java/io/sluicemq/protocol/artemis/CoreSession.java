@@ -216,12 +216,6 @@ final class CoreSession implements ProtocolChannel, CommandQueue.Handler<CoreSes
         return QUEUED_OVERHEAD_BYTES + packet.fields().length;
     }
 
-    /** An alarm withholds credit instead of blocking sends, which would time out. */
-    @Override
-    public boolean isBlocked(QueuedPacket packet) {
-        return !packet.bodyPart() && followsSends(packet.type());
-    }
-
     /**
      * Whether a packet must wait for the responses to earlier sends. The client keeps only the latest response, so one
      * that closely follows the response to a blocking call replaces it, and that call times out.

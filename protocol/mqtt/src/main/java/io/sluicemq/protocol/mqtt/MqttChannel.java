@@ -1,7 +1,5 @@
 package io.sluicemq.protocol.mqtt;
 
-import static io.sluicemq.api.topology.AddressOperations.TOPIC_EXCHANGE;
-
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.session.ConnectionDetails;
 import io.sluicemq.api.session.ResumableSession;
@@ -75,12 +73,6 @@ final class MqttChannel implements ProtocolChannel, CommandQueue.Handler<Packet>
             case Packet.Filters filters -> subscriptions.change(filters);
             case Packet.End end -> end.action().run();
         }
-    }
-
-    @Override
-    public boolean isBlocked(Packet packet) {
-        return packet instanceof Packet.Publish publish && publish.key() instanceof String key
-                && connection.inbound().isBlockedByAlarm(TOPIC_EXCHANGE, key, false);
     }
 
     @Override

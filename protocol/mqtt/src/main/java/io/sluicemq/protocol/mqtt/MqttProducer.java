@@ -318,8 +318,9 @@ final class MqttProducer extends ParkingProducer {
         return "publisher";
     }
 
+    /** MQTT 5.0 §4.6 orders the messages of each topic separately. */
     @Override
-    public boolean waitsForAlarms() {
+    public boolean ordersPerTopic() {
         return true;
     }
 

@@ -29,7 +29,6 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Executes the commands of an open connection in order. Transactions span sessions, so all sessions share one queue.
- * Sends then pass through a second queue, {@link PublishBacklog}, so that an alarm does not stop the other commands.
  */
 @LoopOwned
 final class OpenWireDispatcher implements CommandQueue.Handler<CommandEnvelope> {
@@ -37,7 +36,6 @@ final class OpenWireDispatcher implements CommandQueue.Handler<CommandEnvelope> 
 
     private final OpenWireConnection connection;
     private final CommandQueue<CommandEnvelope> commands;
-    private final PublishBacklog backlog;
     private final OpenWireDestinations destinations;
     private final DestinationAdvisories advisories;
     private final OpenWireTransactions transactions;
@@ -47,14 +45,9 @@ final class OpenWireDispatcher implements CommandQueue.Handler<CommandEnvelope> 
     OpenWireDispatcher(OpenWireConnection connection) {
         this.connection = connection;
         this.commands = new CommandQueue<>(connection, this);
-        this.backlog = new PublishBacklog(connection);
         this.destinations = new OpenWireDestinations(connection);
         this.advisories = new DestinationAdvisories(connection, destinations);
         this.transactions = new OpenWireTransactions(connection);
-    }
-
-    PublishBacklog backlog() {
-        return backlog;
     }
 
     OpenWireDestinations destinations() {
@@ -91,8 +84,7 @@ final class OpenWireDispatcher implements CommandQueue.Handler<CommandEnvelope> 
         switch (request.command()) {
             case SendMessage send -> send(request, send);
             case AcknowledgeMessages ack -> acknowledge(request, ack);
-            case ControlTransaction command ->
-                backlog.afterSends(command.key(), () -> transactions.process(request, command));
+            case ControlTransaction command -> transactions.process(request, command);
             case PullMessage pull -> control(request, pull.consumer(), consumer -> consumer.pull(pull.timeoutMillis()));
             case SetPrefetch change -> control(request, change.consumer(), each -> each.setPrefetch(change.prefetch()));
             case RemoveResource remove when remove.type() == OpenWireType.CONNECTION_ID ->
@@ -198,11 +190,10 @@ final class OpenWireDispatcher implements CommandQueue.Handler<CommandEnvelope> 
     }
 
     boolean hasIncompleteCommands() {
-        return commands.mustWait() || !backlog.isEmpty();
+        return commands.mustWait();
     }
 
     void resume() {
-        backlog.resume();
         commands.drain();
     }
 
@@ -210,7 +201,6 @@ final class OpenWireDispatcher implements CommandQueue.Handler<CommandEnvelope> 
         released = true;
         connection.beginCleanup();
         commands.release(() -> {
-            backlog.release();
             advisories.release();
             transactions.release();
             sessions.clear();

@@ -80,7 +80,7 @@ final class OpenWireProducer extends ParkingProducer {
         this.windowId = windowBytes > 0 ? new OpenWireWriter().producerId(connectionId, id).toBytes() : null;
     }
 
-    static String keyOf(PublishDestination target) {
+    private static String keyOf(PublishDestination target) {
         return Objects.requireNonNullElse(target.routingKey(), "");
     }
 
@@ -105,7 +105,7 @@ final class OpenWireProducer extends ParkingProducer {
         } else if (send.denied() instanceof BrokerError denied) {
             refuse(request, send, OpenWireError.of(denied));
         } else if (changed == null) {
-            admit(request, send, route, delayMillis);
+            publishAll(request, send, route, delayMillis);
         } else {
             resolve(request, send, changed, delayMillis);
         }
@@ -152,23 +152,11 @@ final class OpenWireProducer extends ParkingProducer {
                     routes = found;
                     route = targets;
                 }
-                admit(request, send, targets, delayMillis);
+                publishAll(request, send, targets, delayMillis);
             }
         });
         dispatcher.destinations().resolve(changed, steps, found::add);
         steps.finish();
-    }
-
-    private void admit(CommandEnvelope request, SendMessage send, List<PublishDestination> targets, long delayMillis) {
-        if (dispatcher.backlog().mustWait(targets, send.header().hasTransaction())) {
-            dispatcher.backlog().park(send.header().transaction(), targets, request.sizeBytes(), () -> {
-                dispatcher.backlog().addStoredBytes(-send.stored().length());
-                publishAll(request, send, targets, delayMillis);
-            });
-            dispatcher.backlog().addStoredBytes(send.stored().length());
-        } else {
-            publishAll(request, send, targets, delayMillis);
-        }
     }
 
     /** The queues of a composite destination share one message, so they are admitted together. */
@@ -340,11 +328,6 @@ final class OpenWireProducer extends ParkingProducer {
     @Override
     public void onRejected(BrokerError error) {
         connection.notifyListener(OpenWireError.of(error));
-    }
-
-    @Override
-    public boolean waitsForAlarms() {
-        return true;
     }
 
     @Override

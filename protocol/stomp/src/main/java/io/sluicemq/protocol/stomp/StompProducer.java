@@ -4,7 +4,6 @@ import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.Completion;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.producer.PublishRefusal;
-import io.sluicemq.api.topology.PublishDestination;
 import io.sluicemq.api.topology.Route;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
@@ -25,14 +24,13 @@ import org.jspecify.annotations.Nullable;
  * Publishes a connection's messages. STOMP has no credit, so a message for a full address is parked and only its receipt
  * is withheld. Receipts can therefore overtake each other.
  *
- * <p>Sends and commits pass through a backlog, in which they wait for a resource alarm or an earlier commit while the
- * connection's other frames continue.
+ * <p>Sends and commits pass through a backlog, in which they wait for an earlier commit while the connection's other
+ * frames continue.
  */
 @LoopOwned
 final class StompProducer extends ParkingProducer implements CommandQueue.Handler<StompProducer.Step> {
 
-    /** @param target null for a commit */
-    record Step(@Nullable PublishDestination target, boolean transactional, int sizeBytes, Runnable action) {}
+    record Step(int sizeBytes, Runnable action) {}
 
     /** A commit that takes longer is assumed to be blocked, and later messages overtake it. */
     private static final long COMMIT_WAIT_NANOS = TimeUnit.SECONDS.toNanos(1);
@@ -49,7 +47,7 @@ final class StompProducer extends ParkingProducer implements CommandQueue.Handle
     private final Set<StompTransaction> committing = new HashSet<>(0);
 
     /** The bodies of the messages in the backlog, in order. */
-    private final ArrayDeque<StoredBody> parkedBodies = new ArrayDeque<>(0);
+    private final ArrayDeque<StoredBody> queuedBodies = new ArrayDeque<>(0);
 
     /** The latest destination that had one route, and its type. */
     private record Resolved(String name, @Nullable String type, List<Route> routes) {}
@@ -58,7 +56,6 @@ final class StompProducer extends ParkingProducer implements CommandQueue.Handle
 
     private int pendingCompletions;
     private int blockedCommits;
-    private long backlogStoredBytes;
     private boolean ended;
 
     StompProducer(StompConnection connection, StompDestinations destinations, StompSubscriptions subscriptions) {
@@ -107,10 +104,9 @@ final class StompProducer extends ParkingProducer implements CommandQueue.Handle
         StompSend send = new StompSend(frame, connection);
         Completion completion = completionOf(receipt);
         for (Route route : targets) {
-            PublishDestination target = route.current();
-            Message message = send.toMessage(target);
-            if (backlog.mustWait() || hasAlarm(target, transaction != null)) {
-                park(target, message, frame, transaction, completion);
+            Message message = send.toMessage(route.current());
+            if (backlog.mustWait()) {
+                enqueue(message, frame, transaction, completion);
             } else {
                 publishOne(frame.stored().attachTo(message), transaction, completion);
             }
@@ -119,20 +115,17 @@ final class StompProducer extends ParkingProducer implements CommandQueue.Handle
         completion.seal();
     }
 
-    /** A waiting body in the journal counts like one in memory, so that an alarm cannot make the client fill the disk. */
-    private void park(PublishDestination target, Message message, StompFrame frame,
-            @Nullable StompTransaction transaction, Completion completion) {
+    /** A waiting body in the journal counts like one in memory, so that the backlog cannot fill the disk. */
+    private void enqueue(Message message, StompFrame frame, @Nullable StompTransaction transaction,
+            Completion completion) {
         StoredBody body = frame.stored().share();
-        parkedBodies.add(body);
+        queuedBodies.add(body);
         completion.addPending();
-        backlog.enqueue(new Step(target, transaction != null, frame.sizeBytes(), () -> {
-            backlogStoredBytes -= body.length();
+        backlog.enqueue(new Step(Math.max(frame.sizeBytes(), body.length()), () -> {
             publishOne(body.attachTo(message), transaction, completion);
-            parkedBodies.removeFirst().release();
+            queuedBodies.removeFirst().release();
             completion.succeed(loop());
         }));
-        backlogStoredBytes += body.length();
-        connection.inbound().onHeaderParked(backlogStoredBytes);
     }
 
     private void publishOne(Message message, @Nullable StompTransaction transaction, Completion completion) {
@@ -163,7 +156,7 @@ final class StompProducer extends ParkingProducer implements CommandQueue.Handle
     void commit(StompTransaction transaction, @Nullable String receipt) {
         Completion completion = completionOf(receipt);
         committing.add(transaction);
-        backlog.submit(new Step(null, true, COMMIT_BYTES, () -> {
+        backlog.submit(new Step(COMMIT_BYTES, () -> {
             committing.remove(transaction);
             if (transaction.isOpen()) {
                 new Commit().start(transaction, completion);
@@ -220,17 +213,8 @@ final class StompProducer extends ParkingProducer implements CommandQueue.Handle
         ended = true;
         release();
         backlog.release(() -> {});
-        parkedBodies.forEach(StoredBody::release);
+        queuedBodies.forEach(StoredBody::release);
         committing.forEach(StompTransaction::rollback);
-    }
-
-    private boolean hasAlarm(PublishDestination target, boolean transactional) {
-        return connection.inbound().isBlockedByAlarm(target.exchange(), StompSend.keyOf(target), transactional);
-    }
-
-    @Override
-    public boolean isBlocked(Step step) {
-        return step.target() != null && hasAlarm(step.target(), step.transactional());
     }
 
     @Override
@@ -262,11 +246,6 @@ final class StompProducer extends ParkingProducer implements CommandQueue.Handle
     @Override
     public void onRejected(BrokerError error) {
         loop().execute(() -> connection.fail(null, error));
-    }
-
-    @Override
-    public boolean waitsForAlarms() {
-        return true;
     }
 
     @Override

@@ -9,10 +9,9 @@ import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Runs one channel's commands in order. While a broker request is pending or an alarm blocks a publish, later commands
- * are queued, so a pipelining client sees the same results as a synchronous one. Other channels continue until the
- * connection reaches its limit on queued bytes. A publish to a full address does not wait here; see
- * {@link ParkingProducer}.
+ * Runs one channel's commands in order. While a broker request is pending, later commands are queued, so a pipelining
+ * client sees the same results as a synchronous one. Other channels continue until the connection reaches its limit on
+ * queued bytes. A blocked publish does not wait here; see {@link ParkingProducer}.
  *
  * @param <C> a decoded command, which must not refer to the input buffer
  */
@@ -26,11 +25,6 @@ public final class CommandQueue<C> {
 
         /** Returns the estimated heap usage, which must not change while the command is queued. */
         int sizeBytes(C command);
-
-        /** Returns {@link InboundFlowControl#isBlockedByAlarm} for a publish, and false for other commands. */
-        default boolean isBlocked(C command) {
-            return false;
-        }
 
         void process(C command);
 
@@ -52,7 +46,7 @@ public final class CommandQueue<C> {
 
     /** Processes or queues a command. */
     public void submit(C command) {
-        if (mustWait() || handler.isBlocked(command)) {
+        if (mustWait()) {
             enqueue(command);
         } else {
             handler.process(command);
@@ -68,11 +62,6 @@ public final class CommandQueue<C> {
         return pendingRequests > 0;
     }
 
-    /** Acknowledgements outside a transaction overtake blocked publishes: an alarm must never stop consumers. */
-    public boolean mayAcknowledgeNow() {
-        return pendingRequests == 0 && (queued.isEmpty() || connection.inbound().hasAlarm());
-    }
-
     public void enqueue(C command) {
         queued.add(command);
         connection.inbound().onCommandQueued(handler.sizeBytes(command));
@@ -84,7 +73,7 @@ public final class CommandQueue<C> {
             return;
         }
         draining = true;
-        while (canProcess() && !queued.isEmpty() && !handler.isBlocked(queued.getFirst())) {
+        while (canProcess() && !queued.isEmpty()) {
             handler.process(dequeue());
         }
         draining = false;

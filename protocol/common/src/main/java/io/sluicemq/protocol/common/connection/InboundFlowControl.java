@@ -1,8 +1,6 @@
 package io.sluicemq.protocol.common.connection;
 
 import io.sluicemq.api.BrokerError;
-import io.sluicemq.api.producer.Producer;
-import io.sluicemq.api.producer.ProducerOperations;
 import io.sluicemq.api.session.WaitReason;
 import io.sluicemq.api.topology.Destination;
 import io.sluicemq.api.topology.PublishDestination;
@@ -35,7 +33,6 @@ public final class InboundFlowControl {
     private @Nullable String fullAddress;
     private @Nullable String fullJournal;
     private boolean blocked;
-    private long bytesDuringAlarm;
     private long queuedBytes;
     private long partialBytes;
     private long unreadBytes;
@@ -51,7 +48,10 @@ public final class InboundFlowControl {
     /** Records work for other event loops, such as a publish. */
     public void onPublished() {
         publishedSinceCheck = true;
-        hasPublished = true;
+        if (!hasPublished) {
+            hasPublished = true;
+            updateBlocked();
+        }
     }
 
     boolean hasPublished() {
@@ -139,36 +139,6 @@ public final class InboundFlowControl {
         return alarm != null;
     }
 
-    /**
-     * Announces a publish, and returns whether it must wait for {@link ProtocolChannel#resume}. The broker holds it
-     * instead while it can use the disk, or if the connection has other traffic; see {@link Producer#waitsForAlarms}.
-     */
-    public boolean isBlockedByAlarm(String exchange, String routingKey, boolean transactional) {
-        connection.session().producers().checkResourceAlarm(exchange, routingKey);
-        if (alarm == null) {
-            return false;
-        }
-        hasPublished = true;
-        updateBlocked();
-        ProducerOperations broker = connection.session().producers();
-        return (transactional || !broker.canParkOnDisk())
-                && !(connection.parkedPublishes().isShared() && broker.acceptDuringAlarm(transactional));
-    }
-
-    /**
-     * Counts a message that was published despite an alarm because its producer had credit, and pauses reading beyond
-     * the connection's fair share. Credit that counts messages does not bound their bytes.
-     *
-     * @param consumerAllowanceBytes additional bytes for a connection whose acknowledgements may end the alarm
-     */
-    public void onPublishedDuringAlarm(int bytes, long consumerAllowanceBytes) {
-        bytesDuringAlarm += bytes;
-        long excessBytes = bytesDuringAlarm - connection.session().producers().fairShareBytes();
-        if (excessBytes > 0 && (excessBytes > consumerAllowanceBytes || !connection.consumes())) {
-            pauses.add(WaitReason.ALARM);
-        }
-    }
-
     void onAlarmRaised(String reason) {
         alarm = reason;
         updateBlocked();
@@ -176,8 +146,6 @@ public final class InboundFlowControl {
 
     void onAlarmCleared() {
         alarm = null;
-        bytesDuringAlarm = 0;
-        pauses.remove(WaitReason.ALARM);
         updateBlocked();
     }
 
@@ -200,13 +168,6 @@ public final class InboundFlowControl {
     void onCommandQueued(int bytes) {
         queuedBytes += bytes;
         if (queuedBytes > queuedLimit()) {
-            pauses.add(WaitReason.PENDING_REQUESTS);
-        }
-    }
-
-    /** Pauses before a body that would exceed the limit, or each blocked connection would overshoot by a frame. */
-    public void onHeaderParked(long bodyBytes) {
-        if (alarm != null && bodyBytes > queuedLimit() - queuedBytes) {
             pauses.add(WaitReason.PENDING_REQUESTS);
         }
     }

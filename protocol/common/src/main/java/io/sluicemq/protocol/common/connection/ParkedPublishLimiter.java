@@ -1,8 +1,10 @@
 package io.sluicemq.protocol.common.connection;
 
 import io.sluicemq.api.BrokerError;
+import io.sluicemq.api.message.Message;
 import io.sluicemq.api.producer.BlockedReason;
 import io.sluicemq.api.producer.Producer;
+import io.sluicemq.api.producer.ProducerOperations;
 import io.sluicemq.api.producer.UncooperativeProducerAction;
 import io.sluicemq.api.session.WaitReason;
 import io.sluicemq.base.LogEvent;
@@ -13,10 +15,11 @@ import java.util.LinkedHashSet;
 import java.util.Objects;
 import java.util.Set;
 import java.util.concurrent.TimeUnit;
+import java.util.function.BooleanSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Limits the memory used by one connection's parked publishes, which wait for capacity in a full address so that the
+ * Limits the memory used by one connection's parked publishes, which wait for a full address or an alarm so that the
  * connection's other traffic can continue. What the broker has moved to the journal does not count.
  *
  * <p>The soft limit covers the data in flight when a client is stopped, and is lower for clients that do not support
@@ -29,6 +32,9 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>If the pause would delay {@linkplain #isShared other traffic}, the address can also choose to reject the further blocked
  * publishes of a producer that cannot be stopped. Nothing more is parked, so the current slice does not end.
+ *
+ * <p>During an alarm, reading also pauses for input that the broker cannot park: a body that would exceed the limit,
+ * uncommitted messages, and messages for which the client had credit.
  *
  * <p>Invariant: at most four times the soft limit plus two messages is parked. Reading is paused for
  * {@link WaitReason#FULL_ADDRESS} if and only if the state is {@link ReadState#STOPPED}.
@@ -78,6 +84,11 @@ public final class ParkedPublishLimiter {
     private boolean usesDisk;
     /** Whether the connection has had other traffic since none was parked. */
     private boolean shared;
+
+    /** The bytes that the broker has accepted in spite of the current alarm. */
+    private long acceptedBytes;
+    /** The condition under which reading stays paused for {@link WaitReason#ALARM}; null if it is not. */
+    private @Nullable BooleanSupplier alarmPause;
 
     ParkedPublishLimiter(ProtocolConnection connection, ReadPauseTracker pauses) {
         this.connection = connection;
@@ -129,7 +140,7 @@ public final class ParkedPublishLimiter {
 
     private static BrokerError limitError(BlockedReason reason) {
         String text = reason.limit() + ", and the limit on blocked publishes is exceeded";
-        return reason.address().isEmpty()
+        return reason.isAlarm()
                 ? new BrokerError.Unavailable(text)
                 : new BrokerError.AddressFull(reason.address(), reason.virtualHost(), text);
     }
@@ -224,6 +235,70 @@ public final class ParkedPublishLimiter {
         }
     }
 
+    // ---- resource alarms
+
+    /** Returns whether publishes are parked, and none of their producers waits for a full address. */
+    boolean waitsOnlyForAlarms() {
+        return !isEmpty()
+                && producers.stream().allMatch(each -> each.blockedReason() instanceof BlockedReason r && r.isAlarm());
+    }
+
+    /**
+     * Pauses reading if an alarm would keep a body of this size in memory beyond the limit. Otherwise each blocked
+     * connection would exceed its limit by a message. Other traffic must not wait, so a shared connection continues.
+     */
+    public void beforeBody(String exchange, String routingKey, boolean persistent, long bodyBytes) {
+        ProducerOperations broker = connection.session().producers();
+        if (broker.isResourceAlarmActive()) {
+            pauseWhile(() -> bodyBytes > softLimit() - bytes - broker.transactionBytes()
+                    && !broker.canParkOnDisk() && !isShared() && broker.isUnderAlarm(exchange, routingKey, persistent));
+        }
+    }
+
+    /** Counts a message that has joined a transaction. Only the commit waits in the broker. */
+    public void onUncommitted(Message message) {
+        if (connection.inbound().hasAlarm()) {
+            beforeBody(message.exchange(), message.routingKey(), message.durable(), 0);
+            count(message.sizeBytes(), 0, connection.session().producers()::transactionsExceedShare);
+        }
+    }
+
+    /**
+     * Counts these bytes of the latest publish if an alarm applies to it, and pauses reading beyond the connection's fair
+     * share.
+     *
+     * @param consumerAllowanceBytes additional bytes for a connection whose acknowledgements may end the alarm
+     */
+    public void onAcceptedDuringAlarm(long sizeBytes, long consumerAllowanceBytes) {
+        count(sizeBytes, consumerAllowanceBytes, connection.session().producers()::isLatestPublishUnderAlarm);
+    }
+
+    private void count(long sizeBytes, long consumerAllowanceBytes, BooleanSupplier applies) {
+        if (applies.getAsBoolean()) {
+            acceptedBytes += sizeBytes;
+            long excessBytes = acceptedBytes - connection.session().producers().fairShareBytes();
+            if (excessBytes > 0 && (excessBytes > consumerAllowanceBytes || !connection.consumes())) {
+                pauseWhile(applies);
+            }
+        }
+    }
+
+    private void pauseWhile(BooleanSupplier condition) {
+        if (condition.getAsBoolean()) {
+            alarmPause = condition;
+            connection.inbound().onPublished();
+            pauses.add(WaitReason.ALARM);
+        }
+    }
+
+    void onAlarmChanged() {
+        if (!connection.inbound().hasAlarm() || (alarmPause != null && !alarmPause.getAsBoolean())) {
+            alarmPause = null;
+            acceptedBytes = 0;
+            pauses.remove(WaitReason.ALARM);
+        }
+    }
+
     // ---- the last resort
 
     /** Publishes left by closed channels stay parked, but must not cause another channel to be closed. */
@@ -300,7 +375,7 @@ public final class ParkedPublishLimiter {
     }
 
     private static String describe(BlockedReason reason) {
-        return reason.address().isEmpty()
+        return reason.isAlarm()
                 ? reason.limit()
                 : "address '" + reason.address() + "' in vhost '" + reason.virtualHost() + "' is full: "
                         + reason.limit();

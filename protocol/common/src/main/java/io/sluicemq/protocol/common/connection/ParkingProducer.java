@@ -16,7 +16,7 @@ import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A producer whose publishes to a full address are parked in the broker, while its other traffic continues. It tells
+ * A producer whose blocked publishes are parked in the broker, while its other traffic continues. It tells
  * the protocol when to stop and resume the client, and outlives its channel while it has parked publishes.
  * {@link ParkedPublishLimiter} handles clients that keep publishing.
  */
@@ -117,7 +117,11 @@ public abstract class ParkingProducer extends Producer {
         targets.count(message.exchange(), message.routingKey());
         connection.inbound().onPublished();
         if (transaction != null) {
-            return transaction.publish(message);
+            PublishResult result = transaction.publish(message);
+            if (!connection.requestsTimeOut()) {
+                connection.parkedPublishes().onUncommitted(message);
+            }
+            return result;
         }
         latestParked = false;
         PublishResult result = connection.session().producers().publish(message, completion, this);
@@ -174,11 +178,6 @@ public abstract class ParkingProducer extends Producer {
             allowOnePublish = false;
         }
         connection.parkedPublishes().onParkedChanged(this, bytes, messages);
-    }
-
-    @Override
-    public final boolean sharesConnection() {
-        return connection.parkedPublishes().isShared();
     }
 
     @Override

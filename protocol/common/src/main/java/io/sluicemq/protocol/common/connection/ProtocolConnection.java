@@ -309,9 +309,6 @@ public abstract class ProtocolConnection implements ProtocolEngine, SessionListe
         BrokerError refusal = session().openChannel();
         if (refusal == null) {
             unreleasedChannels++;
-            if (inbound.hasAlarm()) {
-                loop.execute(this::resumeChannels); // a shared connection no longer keeps blocked publishes as input
-            }
         }
         return refusal;
     }
@@ -373,7 +370,13 @@ public abstract class ProtocolConnection implements ProtocolEngine, SessionListe
     @Override
     public final void onResourceAlarmCleared() {
         inbound.onAlarmCleared();
+        parkedPublishes.onAlarmChanged();
         resumeChannels();
+    }
+
+    @Override
+    public final void onResourceAlarmChanged() {
+        parkedPublishes.onAlarmChanged();
     }
 
     @Override

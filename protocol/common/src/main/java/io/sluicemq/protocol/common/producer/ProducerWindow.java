@@ -73,8 +73,11 @@ public abstract class ProducerWindow {
         return credit == 0 && credits != null && credits.isRequestPending();
     }
 
-    public final boolean isBlockedByAlarm() {
-        return connection.inbound().hasAlarm() && (credits == null || credits.isBlockedByAlarm());
+    /** A producer without a fixed destination keeps its credit while the broker can park what the alarm blocks. */
+    private boolean isBlockedByAlarm() {
+        return connection.inbound().hasAlarm() && (credits == null
+                ? producer().chargedBytes() > connection.session().producers().fairShareBytes()
+                : credits.isBlockedByAlarm());
     }
 
     /** While the message size is unknown, more than one credit could overrun the address or memory limit. */

@@ -1,0 +1,89 @@
+package io.sluicemq.broker.session;
+
+import io.sluicemq.api.BrokerError;
+import io.sluicemq.api.Completion;
+import io.sluicemq.api.message.Message;
+import io.sluicemq.api.producer.Producer;
+import io.sluicemq.base.Loop;
+import io.sluicemq.broker.admission.MulticastAccounts;
+import io.sluicemq.broker.admission.PublishDeferrer;
+import io.sluicemq.broker.capacity.CapacityAccount;
+import io.sluicemq.broker.eventloop.QueueProxy;
+import io.sluicemq.broker.eventloop.RoutingResult;
+import io.sluicemq.broker.queue.Queue;
+import java.util.Set;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * A message on its way from routing to its queues.
+ *
+ * @param multicast the accounts of the message's topics or exchanges; null if none of them has a limit
+ * @param completion null if the publish needs no confirm
+ * @param producer null if there is no client to slow down
+ */
+record RoutedPublish(
+        Message message,
+        RoutingResult route,
+        @Nullable MulticastAccounts multicast,
+        @Nullable Completion completion,
+        @Nullable Producer producer) {
+
+    RoutedPublish withTargets(QueueProxy[] targets) {
+        return targets == route.targets()
+                ? this
+                : new RoutedPublish(message, RoutingResult.of(targets), multicast, completion, producer);
+    }
+
+    RoutedPublish withCompletion(Completion other) {
+        return new RoutedPublish(message, route, multicast, other, producer);
+    }
+
+    /** A deferred message does not count against its topics yet. */
+    RoutedPublish deferredTo(RoutingResult deferralQueue) {
+        return new RoutedPublish(message, deferralQueue, null, completion, producer);
+    }
+
+    boolean isJournaled() {
+        return message.durable() && route.isJournaled();
+    }
+
+    /**
+     * Returns the keys under which a producer's blocked publishes stay in order: the target queues, or the topic if the
+     * producer orders per topic. Such a publish also follows those that wait for the same accounts, so that a thousand
+     * topics with one slow subscriber form one line instead of a thousand.
+     */
+    Object[] orderKeys() {
+        if (producer == null || !producer.ordersPerTopic()) {
+            return route.targets();
+        }
+        Set<CapacityAccount> blocking = Stream.concat(
+                PublishDeferrer.accounts(route, multicast).filter(account -> account.blocks(message.sizeBytes())),
+                route.queues().stream().filter(queue -> queue.alarm().blocksProducers()).map(Queue::account))
+                .collect(Collectors.toUnmodifiableSet());
+        return blocking.isEmpty() ? new Object[] {message.routingKey()} : new Object[] {message.routingKey(), blocking};
+    }
+
+    /** Delays the confirm until {@link #endStep} or {@link #failStep}. */
+    void beginStep() {
+        if (completion != null) {
+            completion.addPending();
+        }
+    }
+
+    void endStep(Loop here) {
+        if (completion != null) {
+            completion.succeed(here);
+        }
+    }
+
+    /** Rejects the publish. Without a confirm, the producer reports the error. */
+    void failStep(Loop here, BrokerError error) {
+        if (completion != null) {
+            completion.fail(here, error);
+        } else if (producer != null) {
+            producer.onRejected(error);
+        }
+    }
+}
