@@ -65,6 +65,9 @@ final class FeatureClient implements SessionListener {
         return new Completion(loop) {
             @Override
             protected void complete(@Nullable BrokerError error) {
+                if (closed) {
+                    return; // a closed connection carries no response
+                }
                 if (error == null) {
                     success.run();
                 } else {
