@@ -16,7 +16,7 @@ public record MessageAction(Kind kind, String exchange, String routingKey, boole
         COUNT,
         MOVE,
         COPY,
-        /** Returns a dead letter to the queue that it last left or, failing that, to its original exchange and key. */
+        /** Returns a dead letter to the queue that it last left, and to no other. */
         RETRY,
         DELETE,
         /** Makes a scheduled message ready. */

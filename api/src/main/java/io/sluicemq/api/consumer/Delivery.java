@@ -64,6 +64,14 @@ public interface Delivery {
     /** Returns the name of the source queue; empty if there is none. */
     String queue();
 
+    /**
+     * Returns the address by which the message arrived in its queue, such as the target of a divert. Call before
+     * {@link #releaseMessage}.
+     */
+    default String arrivalAddress() {
+        return message().address();
+    }
+
     boolean redelivered();
 
     /** Returns false only if no client has received the message before, even as {@link Outcome#RETURNED}. */

@@ -14,6 +14,8 @@ import org.jspecify.annotations.Nullable;
  * @param senderSupplied whether the entry came from a client that republished the message; such entries are counted and shown,
  *     but ignored by cycle detection
  * @param description a client's or linked broker's reason for refusing the message; null if none
+ * @param arrivalAddress the address by which the message last arrived in the queue, if this broker recorded it and it
+ *     is not the {@link #publishAddress}
  */
 public record DeadLetterEvent(
         String queue,
@@ -24,7 +26,8 @@ public record DeadLetterEvent(
         List<String> routingKeys,
         @Nullable String originalExpiration,
         boolean senderSupplied,
-        @Nullable String description) {
+        @Nullable String description,
+        @Nullable String arrivalAddress) {
 
     private static final int OBJECT_BYTES = 48;
 
@@ -32,7 +35,8 @@ public record DeadLetterEvent(
     public DeadLetterEvent(
             String queue, Reason reason, long count, long firstTimeMillis, String exchange, List<String> routingKeys,
             @Nullable String originalExpiration, boolean senderSupplied) {
-        this(queue, reason, count, firstTimeMillis, exchange, routingKeys, originalExpiration, senderSupplied, null);
+        this(queue, reason, count, firstTimeMillis, exchange, routingKeys, originalExpiration, senderSupplied, null,
+                null);
     }
 
     /** Creates an entry recorded by this broker. */
@@ -49,13 +53,29 @@ public record DeadLetterEvent(
 
     public DeadLetterEvent withDescription(@Nullable String text) {
         return new DeadLetterEvent(
-                queue, reason, count, firstTimeMillis, exchange, routingKeys, originalExpiration, senderSupplied, text);
+                queue, reason, count, firstTimeMillis, exchange, routingKeys, originalExpiration, senderSupplied, text,
+                arrivalAddress);
+    }
+
+    public DeadLetterEvent withArrivalAddress(String address) {
+        return new DeadLetterEvent(
+                queue, reason, count, firstTimeMillis, exchange, routingKeys, originalExpiration, senderSupplied,
+                description, address.equals(publishAddress()) ? null : address);
+    }
+
+    /** Returns the routing key with which the message was published. */
+    public String routingKey() {
+        return routingKeys.isEmpty() ? "" : routingKeys.getFirst();
+    }
+
+    public String publishAddress() {
+        return Message.addressOf(exchange, routingKey());
     }
 
     /** Estimates the heap that this entry uses once it has been read from the journal, and shares no strings. */
     int memoryBytes() {
-        int bytes =
-                OBJECT_BYTES + bytesOf(queue) + bytesOf(exchange) + bytesOf(originalExpiration) + bytesOf(description);
+        int bytes = OBJECT_BYTES + bytesOf(queue) + bytesOf(exchange) + bytesOf(originalExpiration)
+                + bytesOf(description) + bytesOf(arrivalAddress);
         for (String key : routingKeys) {
             bytes += bytesOf(key);
         }

@@ -148,7 +148,7 @@ public sealed class Message {
     public Message forwarded(List<String> nodes, List<DeadLetterEvent> history, List<String> keys) {
         Message copy = new Message(
                 format, exchange, routingKey, keys, header, body, durable, priority(), ttlMillis, null, history);
-        copy.rare = new RareFields(List.of(), nodes);
+        copy.rare = new RareFields(List.of(), nodes, null);
         return copy.group(group).notBefore(notBeforeMillis).withChunksOf(this);
     }
 
@@ -269,7 +269,38 @@ public sealed class Message {
 
     /** Returns the name of the queue, topic or exchange that the message was sent to. */
     public String address() {
+        return addressOf(exchange, routingKey);
+    }
+
+    /** Returns the name of the queue, topic or exchange that an exchange and a routing key stand for. */
+    public static String addressOf(String exchange, String routingKey) {
         return exchange.isEmpty() || exchange.equals("amq.topic") ? routingKey : exchange;
+    }
+
+    /** Changes {@link #memoryBytes}. */
+    public Message arrivals(@Nullable ArrivalAddresses addresses) {
+        rare = RareFields.of(rare.hiddenKeys, rare.path, addresses);
+        return this;
+    }
+
+    /** Returns null if the message arrived in all its queues by its own {@link #address}. */
+    public @Nullable ArrivalAddresses arrivals() {
+        return rare.arrivals;
+    }
+
+    /** Records the same arrival address for all queues. */
+    public Message arrivedBy(String address) {
+        return arrivals(address.equals(address()) ? null : ArrivalAddresses.of(address));
+    }
+
+    /** Returns the address by which the message arrived in one of its queues. */
+    public String arrivalAddress(long queueId) {
+        return rare.arrivals == null ? address() : rare.arrivals.addressOf(queueId);
+    }
+
+    /** Returns this message, or an unshared and uncharged copy without the arrival addresses of other queues. */
+    public Message forQueue(long queueId) {
+        return rare.arrivals == null ? this : withBodyOf(this).arrivedBy(arrivalAddress(queueId));
     }
 
     public Message scope(AddressScope value) {
@@ -283,7 +314,7 @@ public sealed class Message {
     }
 
     public Message hiddenKeys(List<String> keys) {
-        rare = keys.isEmpty() && rare.path.isEmpty() ? RareFields.NONE : new RareFields(keys, rare.path);
+        rare = RareFields.of(keys, rare.path, rare.arrivals);
         return this;
     }
 
@@ -465,7 +496,7 @@ public sealed class Message {
     }
 
     final int historyBytes() {
-        int bytes = 0;
+        int bytes = rare.arrivals == null ? 0 : rare.arrivals.memoryBytes();
         for (int i = 0; i < deaths.size(); i++) {
             bytes += deaths.get(i).memoryBytes();
         }
@@ -473,8 +504,12 @@ public sealed class Message {
     }
 
     /** Fields that most messages lack share one reference, which keeps a message at 96 bytes. */
-    private record RareFields(List<String> hiddenKeys, List<String> path) {
-        static final RareFields NONE = new RareFields(List.of(), List.of());
+    private record RareFields(List<String> hiddenKeys, List<String> path, @Nullable ArrivalAddresses arrivals) {
+        static final RareFields NONE = new RareFields(List.of(), List.of(), null);
+
+        static RareFields of(List<String> keys, List<String> path, @Nullable ArrivalAddresses arrivals) {
+            return keys.isEmpty() && path.isEmpty() && arrivals == null ? NONE : new RareFields(keys, path, arrivals);
+        }
     }
 
     /** A subclass, so that ordinary messages need no field for chunks. */

@@ -2,7 +2,6 @@ package io.sluicemq.api.topology;
 
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.Callback;
-import io.sluicemq.api.message.Message;
 import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
 import io.sluicemq.base.LoopOwned;
 import java.util.List;
@@ -39,9 +38,6 @@ public interface AddressOperations {
 
     /** Returns whether a queue with this name receives a virtual topic. Wildcards in such a name select topics. */
     boolean isVirtualTopicQueue(String name);
-
-    /** Returns whether a divert applies to the message's address, and the queue belongs to another address. */
-    boolean isDiverted(Message message, String queue);
 
     /** Returns a queue's declaration, or null if the queue does not exist. */
     @Nullable

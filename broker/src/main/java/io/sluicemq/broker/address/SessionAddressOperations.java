@@ -2,7 +2,6 @@ package io.sluicemq.broker.address;
 
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.Callback;
-import io.sluicemq.api.message.Message;
 import io.sluicemq.api.session.BrokerSession;
 import io.sluicemq.api.topology.AddressOperations;
 import io.sluicemq.api.topology.Destination;
@@ -14,7 +13,6 @@ import io.sluicemq.api.topology.SubscriptionInfo;
 import io.sluicemq.api.topology.TopologyOperations;
 import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
 import io.sluicemq.base.LoopOwned;
-import io.sluicemq.base.WildcardPattern;
 import io.sluicemq.broker.eventloop.CrossLoopCallback;
 import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.routing.Address;
@@ -74,13 +72,6 @@ public final class SessionAddressOperations implements AddressOperations {
     @Override
     public boolean isVirtualTopicQueue(String name) {
         return host.rules().virtualTopicOf(name) != null;
-    }
-
-    @Override
-    public boolean isDiverted(Message message, String queue) {
-        return host.rules().diverts(message.address())
-                && queueSpec(queue) instanceof QueueSpec spec
-                && !WildcardPattern.of(spec.address()).matches(message.address());
     }
 
     @Override

@@ -14,9 +14,11 @@ import io.sluicemq.api.admin.MessageState;
 import io.sluicemq.api.consumer.Delivery;
 import io.sluicemq.api.message.DeadLetterEvent;
 import io.sluicemq.api.message.Message;
+import io.sluicemq.api.topology.Ownership;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.admission.AdmissionController;
+import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.queue.MessageScan.Match;
 import io.sluicemq.broker.queue.MessageScan.Slice;
 import io.sluicemq.broker.session.ServerSession;
@@ -223,26 +225,32 @@ final class MessageOperation {
     /** Returns false if the message reaches no queue. */
     private boolean publish(LocalTransaction transaction, Message message) {
         if (messageAction.kind() == Kind.DELIVER) {
-            transaction.enqueue(
-                    message.republished(message.exchange(), message.routingKey(), now()).notBefore(0),
-                    requireNonNull(messages).queue());
+            QueueProxy own = requireNonNull(messages).queue();
+            transaction.enqueue(message.republished(message.exchange(), message.routingKey(), now()).notBefore(0)
+                    .arrivedBy(message.arrivalAddress(own.queue().id())), own);
             return true;
         }
-        if (messageAction.kind() != Kind.RETRY) {
-            return publish(transaction, message, messageAction.exchange(), messageAction.routingKey());
+        if (messageAction.kind() == Kind.RETRY) {
+            return retry(transaction, message);
         }
-        DeadLetterEvent latest = message.deaths().getFirst();
-        if (session.host().table().queue(latest.queue()) != null) {
-            return publish(transaction, message, "", latest.queue());
-        }
-        return !latest.routingKeys().isEmpty()
-                && publish(transaction, message, latest.exchange(), latest.routingKeys().getFirst());
-    }
-
-    private boolean publish(LocalTransaction transaction, Message message, String exchange, String routingKey) {
-        Message copy = message.republished(exchange, routingKey, now());
+        Message copy = message.republished(messageAction.exchange(), messageAction.routingKey(), now());
         // A direct reply is not stored, and is dropped if its requester has disconnected.
         return !session.producers().isDirectReply(copy) && transaction.publish(copy).queueCount() > 0;
+    }
+
+    /** Returns a dead letter to the queue that it left. Routing it again would give other queues a second copy. */
+    private boolean retry(LocalTransaction transaction, Message message) {
+        DeadLetterEvent death = message.deaths().getFirst();
+        QueueProxy failed = session.host().table().queue(death.queue());
+        // An internal queue passes a message on to its address, which an imported history can choose.
+        if (failed == null || session.producers().checkPublishAccess("", death.queue()) != null
+                || (failed.ownership().is(Ownership.Kind.INTERNAL)
+                        && session.producers().checkPublishAccess(death.exchange(), death.routingKey()) != null)) {
+            return false;
+        }
+        transaction.enqueue(message.republished(death.exchange(), death.routingKey(), now())
+                .arrivedBy(Objects.requireNonNullElse(death.arrivalAddress(), death.publishAddress())), failed);
+        return true;
     }
 
     private long now() {

@@ -22,7 +22,7 @@ final class DeadLetterHistory {
         DeadLetterEvent latest = null;
         for (DeadLetterEvent death : before) {
             if (death.queue().equals(queue) && death.reason() == reason) {
-                // An operator's retry may publish to this exchange and key, so the sender must not choose them.
+                // An operator's retry restores this exchange and key, so the sender must not choose them.
                 latest = new DeadLetterEvent(
                         queue,
                         reason,
@@ -45,7 +45,8 @@ final class DeadLetterHistory {
                     keysOf(message),
                     first ? message.format().originalExpiration(message) : null);
         }
-        after.addFirst(latest.withDescription(source.description()));
+        after.addFirst(latest.withDescription(source.description())
+                .withArrivalAddress(message.arrivalAddress(source.queue().id())));
         return List.copyOf(after);
     }
 

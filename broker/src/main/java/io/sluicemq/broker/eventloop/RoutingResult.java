@@ -1,5 +1,6 @@
 package io.sluicemq.broker.eventloop;
 
+import io.sluicemq.api.message.ArrivalAddresses;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.message.MessageFilter;
 import io.sluicemq.api.producer.PublishResult;
@@ -19,27 +20,29 @@ import org.jspecify.annotations.Nullable;
  * The queues that a message is routed to. Immutable.
  *
  * @param journaledIds the ids of the journaled targets
- * @param isSelective whether any target filters messages; see {@link #forMessage}
+ * @param isSelective whether the caller must apply {@link #forMessage}
  * @param isDelayed see {@link TargetQueueSet#isDelayed}
  * @param persistsAll whether a target is a quorum queue, which also stores transient messages
  * @param filters see {@link TargetQueueSet#filters}
  * @param anycast null unless {@link #forMessage} must choose among some of the targets
+ * @param arrivals null if the message arrives in all targets by the address that its producer named
  */
 public record RoutingResult(QueueProxy[] targets, long[] journaledIds, boolean isSelective, boolean isDelayed,
-        boolean persistsAll, Map<QueueProxy, List<BindingFilter>> filters, @Nullable Anycast anycast)
-        implements PublishResult {
+        boolean persistsAll, Map<QueueProxy, List<BindingFilter>> filters, @Nullable Anycast anycast,
+        @Nullable ArrivalAddresses arrivals) implements PublishResult {
 
     /** @param from the index of the first target that is reached only as an anycast queue of the addresses */
     public record Anycast(List<Address<QueueProxy>> addresses, int from) {}
 
     public static final RoutingResult EMPTY =
-            new RoutingResult(new QueueProxy[0], new long[0], false, false, false, Map.of(), null);
+            new RoutingResult(new QueueProxy[0], new long[0], false, false, false, Map.of(), null, null);
 
     /** Adds the candidates for anycast to {@code found}, which the caller must clear afterwards. */
     public static RoutingResult of(TargetQueueSet<QueueProxy> found) {
         List<Address<QueueProxy>> addresses = found.anycast();
         Anycast anycast = addresses.isEmpty() ? null : new Anycast(addresses, found.size());
         for (int i = 0; i < addresses.size(); i++) {
+            found.arriveBy(addresses.get(i).name());
             addresses.get(i).anycastQueues().forEach(found::add);
         }
         int size = found.size();
@@ -50,18 +53,19 @@ public record RoutingResult(QueueProxy[] targets, long[] journaledIds, boolean i
         for (int i = 0; i < size; i++) {
             targets[i] = found.get(i);
         }
-        return filtered(targets, found.isDelayed(), found.filters(), anycast);
+        return filtered(targets, found.isDelayed(), found.filters(), anycast, found.arrivals(each -> each.queue().id()));
     }
 
     public static RoutingResult of(QueueProxy... targets) {
-        return filtered(targets, false, Map.of(), null);
+        return filtered(targets, false, Map.of(), null, null);
     }
 
     private static RoutingResult filtered(QueueProxy[] targets, boolean delayed,
-            Map<QueueProxy, List<BindingFilter>> filters, @Nullable Anycast anycast) {
+            Map<QueueProxy, List<BindingFilter>> filters, @Nullable Anycast anycast,
+            @Nullable ArrivalAddresses arrivals) {
         int journaled = 0;
         boolean quorum = false;
-        boolean selective = !filters.isEmpty() || anycast != null;
+        boolean selective = !filters.isEmpty() || anycast != null || arrivals != null;
         for (QueueProxy target : targets) {
             selective |= target.queue().options().isSelective();
             quorum |= target.queue().options().quorum();
@@ -74,7 +78,7 @@ public record RoutingResult(QueueProxy[] targets, long[] journaledIds, boolean i
                 ids[next++] = target.queue().id();
             }
         }
-        return new RoutingResult(targets, ids, selective, delayed, quorum, filters, anycast);
+        return new RoutingResult(targets, ids, selective, delayed, quorum, filters, anycast, arrivals);
     }
 
     /** Estimates the work of {@link #forMessage}, in units of {@link MessageFilter#cost}. */
@@ -92,11 +96,13 @@ public record RoutingResult(QueueProxy[] targets, long[] journaledIds, boolean i
     }
 
     /**
-     * Applies the targets' selectors and no-local filters, and chooses the anycast queues.
+     * Applies the targets' selectors and no-local filters, chooses the anycast queues, and records the
+     * {@link #arrivals} in the message, which no queue may hold yet.
      *
      * @param publisher the producer's client ID; null for a dead letter
      */
     public RoutingResult forMessage(Message message, @Nullable String publisher) {
+        message.arrivals(arrivals);
         int count = 0;
         QueueProxy[] matching = new QueueProxy[targets.length];
         for (int i = 0, end = anycast == null ? targets.length : anycast.from; i < end; i++) {

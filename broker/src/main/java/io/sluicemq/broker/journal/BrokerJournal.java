@@ -132,7 +132,8 @@ public final class BrokerJournal implements JournalListener {
      */
     public long pageOut(Message message, long queueId, boolean retries) {
         pagedFor[0] = queueId;
-        return retries ? pageOutInTurn(message, pagedFor) : pageOut(message, pagedFor);
+        Message own = message.forQueue(queueId);
+        return retries ? pageOutInTurn(own, pagedFor) : pageOut(own, pagedFor);
     }
 
     /**

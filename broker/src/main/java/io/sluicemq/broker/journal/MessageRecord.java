@@ -1,5 +1,6 @@
 package io.sluicemq.broker.journal;
 
+import io.sluicemq.api.message.ArrivalAddresses;
 import io.sluicemq.api.message.ConnectionIdentity;
 import io.sluicemq.api.message.DeadLetterEvent;
 import io.sluicemq.api.message.DuplicateId;
@@ -9,10 +10,12 @@ import io.sluicemq.store.ChunkSequence;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Objects;
 import java.util.function.Function;
 import java.util.function.LongFunction;
 import java.util.function.LongUnaryOperator;
 import java.util.stream.IntStream;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -32,18 +35,19 @@ import org.jspecify.annotations.Nullable;
  *             32: streamId (i64) and number (i64) precede the names; 64: a path follows the deaths
  *             128: a {@linkplain DuplicateIdStore duplicate ID} directly precedes the names
  *  path       count(varint) node(text)*
+ *  arrivals   count(varint) address(text)* count(varint) [queueId(i64) index(varint)]*; see {@link ArrivalAddresses}
  *  ttlMillis  -1: none
  *  names      format(text) exchange(text) routingKey(text)
  *  extraKeys  count(varint) text*
  *  deaths     count(varint) death*, the latest first
- *  death      flags(u8; 1: claimed, 2: with an originalExpiration, 4: with a description)
+ *  death      flags(u8; 1: claimed, 2: with an originalExpiration, 4: with a description, 8: with an address)
  *             reason(u8) count(varint) firstTimeMillis(i64)
  *             queue(text) exchange(text) routingKeyCount(varint) routingKey(text)* [originalExpiration(text)]
- *             [description(text)]
+ *             [description(text)] [arrivalAddress(text)]
  *  reason     1 rejected, 2 expired, 3 maxlen, 4 delivery_limit
  *  text       bytes(varint) UTF-8
  *  header     If the sign bit of headerBytes is set, extension flags (u8) and their fields precede the header, in the
- *             order of their bits. 1: {@link Message#publisherId} (i64)
+ *             order of their bits. 1: {@link Message#publisherId} (i64); 2: arrivals
  *  body       the rest, bodyBytes long. If the sign bit of bodyBytes is set, the other bits are the length of a chunked
  *             body, and the rest is a copy of its first bytes and the ID (i64) of its {@link ChunkSequence}.
  * </pre>
@@ -76,11 +80,13 @@ public final class MessageRecord {
     private static final int EXTENDED = Integer.MIN_VALUE;
 
     private static final int PUBLISHER = 1;
-    private static final int KNOWN_EXTENSIONS = PUBLISHER;
+    private static final int ARRIVALS = 2;
+    private static final int KNOWN_EXTENSIONS = PUBLISHER | ARRIVALS;
 
     private static final int CLAIMED = 1;
     private static final int EXPIRATION = 2;
     private static final int DESCRIPTION = 4;
+    private static final int ARRIVAL_ADDRESS = 8;
 
     private static final int MAX_PRIORITY = 0xFF;
     public static final int MAX_QUEUES = 0xFFFF;
@@ -119,6 +125,13 @@ public final class MessageRecord {
         if (!message.path().isEmpty()) {
             length += textsBytes(message.path());
         }
+        if (message.arrivals() instanceof ArrivalAddresses arrivals) {
+            length += textsBytes(arrivals.addresses())
+                    + NumberCodec.varintBytes(arrivals.indexes().length);
+            for (int index : arrivals.indexes()) {
+                length += Long.BYTES + NumberCodec.varintBytes(index);
+            }
+        }
         int body = message.chunks() instanceof JournalBody
                 ? message.bodyPrefix().length + Long.BYTES
                 : message.bodyBytes();
@@ -126,7 +139,8 @@ public final class MessageRecord {
     }
 
     private static int extensionFlags(Message message) {
-        return message.publisherId() == ConnectionIdentity.NO_CONNECTION ? 0 : PUBLISHER;
+        return (message.publisherId() == ConnectionIdentity.NO_CONNECTION ? 0 : PUBLISHER)
+                | (message.arrivals() == null ? 0 : ARRIVALS);
     }
 
     private static int extensionBytes(Message message) {
@@ -139,6 +153,14 @@ public final class MessageRecord {
         if ((flags & PUBLISHER) != 0) {
             NumberCodec.putLong(target, message.publisherId());
         }
+        if (message.arrivals() instanceof ArrivalAddresses arrivals) {
+            putTexts(target, arrivals.addresses());
+            NumberCodec.putVarint(target, arrivals.indexes().length);
+            for (int i = 0; i < arrivals.indexes().length; i++) {
+                NumberCodec.putLong(target, arrivals.queueIds()[i]);
+                NumberCodec.putVarint(target, arrivals.indexes()[i]);
+            }
+        }
     }
 
     private static int textsBytes(List<String> texts) {
@@ -147,6 +169,11 @@ public final class MessageRecord {
             bytes += NumberCodec.textBytes(texts.get(i));
         }
         return bytes;
+    }
+
+    private static List<String> optionalTexts(DeadLetterEvent death) {
+        return Stream.of(death.originalExpiration(), death.description(), death.arrivalAddress())
+                .filter(Objects::nonNull).toList();
     }
 
     private static int deathsBytes(List<DeadLetterEvent> deaths) {
@@ -158,11 +185,8 @@ public final class MessageRecord {
                     + NumberCodec.textBytes(death.queue())
                     + NumberCodec.textBytes(death.exchange())
                     + textsBytes(death.routingKeys());
-            if (death.description() != null) {
-                bytes += NumberCodec.textBytes(death.description());
-            }
-            if (death.originalExpiration() != null) {
-                bytes += NumberCodec.textBytes(death.originalExpiration());
+            for (String text : optionalTexts(death)) {
+                bytes += NumberCodec.textBytes(text);
             }
         }
         return bytes;
@@ -257,19 +281,15 @@ public final class MessageRecord {
         for (DeadLetterEvent death : deaths) {
             String expiration = death.originalExpiration();
             target.put((byte) ((death.senderSupplied() ? CLAIMED : 0) | (expiration == null ? 0 : EXPIRATION)
-                    | (death.description() == null ? 0 : DESCRIPTION)));
+                    | (death.description() == null ? 0 : DESCRIPTION)
+                    | (death.arrivalAddress() == null ? 0 : ARRIVAL_ADDRESS)));
             target.put(code(death.reason()));
             NumberCodec.putVarint(target, death.count());
             NumberCodec.putLong(target, death.firstTimeMillis());
             NumberCodec.putText(target, death.queue());
             NumberCodec.putText(target, death.exchange());
             putTexts(target, death.routingKeys());
-            if (expiration != null) {
-                NumberCodec.putText(target, expiration);
-            }
-            if (death.description() != null) {
-                NumberCodec.putText(target, death.description());
-            }
+            optionalTexts(death).forEach(text -> NumberCodec.putText(target, text));
         }
     }
 
@@ -484,6 +504,7 @@ public final class MessageRecord {
             throw new MalformedRecordException("unknown message extension flags " + extensions);
         }
         long publisherId = (extensions & PUBLISHER) == 0 ? ConnectionIdentity.NO_CONNECTION : NumberCodec.readLong(p);
+        ArrivalAddresses arrivals = (extensions & ARRIVALS) == 0 ? null : readArrivals(p);
         byte[] header = NumberCodec.readBytes(p, headerBytes & ~EXTENDED);
         if (chunked ? p.remaining() < Long.BYTES : p.remaining() != bodyBytes) {
             throw new MalformedRecordException(
@@ -513,7 +534,21 @@ public final class MessageRecord {
             }
             message = message.deadLettered(exchange, routingKey, extraKeys, deaths);
         }
-        return message.published(publishedMillis).publisherId(publisherId);
+        return message.published(publishedMillis).publisherId(publisherId).arrivals(arrivals);
+    }
+
+    private static ArrivalAddresses readArrivals(ByteBuffer p) throws MalformedRecordException {
+        List<String> addresses = readTexts(p);
+        if (addresses.isEmpty()) {
+            throw new MalformedRecordException("the list of arrival addresses is empty");
+        }
+        long[] queueIds = new long[NumberCodec.readVarint(p, p.remaining() / Long.BYTES)];
+        int[] indexes = new int[queueIds.length];
+        for (int i = 0; i < indexes.length; i++) {
+            queueIds[i] = NumberCodec.readLong(p);
+            indexes[i] = NumberCodec.readVarint(p, addresses.size() - 1);
+        }
+        return new ArrivalAddresses(addresses, queueIds, indexes);
     }
 
     private static List<String> readTexts(ByteBuffer p) throws MalformedRecordException {
@@ -537,7 +572,7 @@ public final class MessageRecord {
 
     private static DeadLetterEvent readDeath(ByteBuffer p) throws MalformedRecordException {
         int flags = NumberCodec.readByte(p);
-        if ((flags & ~(CLAIMED | EXPIRATION | DESCRIPTION)) != 0) {
+        if ((flags & ~(CLAIMED | EXPIRATION | DESCRIPTION | ARRIVAL_ADDRESS)) != 0) {
             throw new MalformedRecordException("unknown dead-letter history flags " + (flags & 0xFF));
         }
         DeadLetterEvent.Reason reason = reason(NumberCodec.readByte(p));
@@ -549,7 +584,8 @@ public final class MessageRecord {
         String expiration = (flags & EXPIRATION) == 0 ? null : NumberCodec.readText(p);
         return new DeadLetterEvent(
                 queue, reason, count, firstTimeMillis, exchange, routingKeys, expiration, (flags & CLAIMED) != 0,
-                (flags & DESCRIPTION) == 0 ? null : NumberCodec.readText(p));
+                (flags & DESCRIPTION) == 0 ? null : NumberCodec.readText(p),
+                (flags & ARRIVAL_ADDRESS) == 0 ? null : NumberCodec.readText(p));
     }
 
     private static DeadLetterEvent.Reason reason(int code) throws MalformedRecordException {

@@ -2,6 +2,7 @@ package io.sluicemq.broker.routing;
 
 import static java.util.Objects.requireNonNull;
 
+import io.sluicemq.api.message.Message;
 import io.vavr.collection.HashSet;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
@@ -121,6 +122,7 @@ public final class Exchange<Q> {
 
     private boolean matchKey(String key, MessageHeaderSupplier headers, TargetQueueSet<Q> out) {
         out.charge(TargetQueueSet.STEP_COST + key.length());
+        out.arriveBy(Message.addressOf(name(), key));
         boolean matched = index.match(key, headers, out);
         return (filtered != null && filtered.match(key, headers, out.candidates())) || matched;
     }

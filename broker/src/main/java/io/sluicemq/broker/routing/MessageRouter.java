@@ -99,6 +99,7 @@ public final class MessageRouter<Q> implements MessageHeaderSupplier {
      */
     public void route(RoutingTable<Q> table, RoutingRules rules, Exchange<Q> exchange, Message routed) {
         message = routed;
+        targets.publishAddress = steps == null ? routed.address() : null;
         diverted = false;
         filtered = false;
         missingTarget = null;
@@ -128,6 +129,7 @@ public final class MessageRouter<Q> implements MessageHeaderSupplier {
             endStep("", name);
         }
         if (scope.includesMulticast() && !divert(table, diverts, name, Side.TOPIC)) {
+            targets.arriveBy(name);
             table.subscriptionsOf(name).forEach(targets::add);
             endStep(TOPIC_EXCHANGE, name);
         }
@@ -205,6 +207,7 @@ public final class MessageRouter<Q> implements MessageHeaderSupplier {
                 endStep(exchange.name(), key);
                 if (named != null) {
                     // As for a producer, an exchange does not take the topic's messages from its subscribers.
+                    targets.arriveBy(address);
                     table.subscriptionsOf(address).forEach(targets::add);
                     endStep(TOPIC_EXCHANGE, address);
                 }

@@ -324,6 +324,7 @@ public final class RoutingTable<Q> {
         if (queue == null && hasAnycastMembers(name)) {
             out.addAnycast(requireNonNull(address(name)));
         } else if (queue != null && !out.hasAnycast(name)) {
+            out.arriveBy(name);
             out.add(queue);
         }
     }

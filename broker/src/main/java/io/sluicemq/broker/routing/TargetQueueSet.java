@@ -1,11 +1,14 @@
 package io.sluicemq.broker.routing;
 
+import io.sluicemq.api.message.ArrivalAddresses;
 import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.HashMap;
 import java.util.IdentityHashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.function.ToLongFunction;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -23,6 +26,16 @@ public final class TargetQueueSet<Q> {
     private final DistinctList<Q> queues = new DistinctList<>();
     private Map<Q, List<BindingFilter>> filters = Map.of();
     private Map<String, Address<Q>> anycast = Map.of();
+
+    /** The address that the producer named; null if arrival addresses are not recorded. */
+    @Nullable
+    String publishAddress;
+
+    /** The address whose queues are being added; null for the {@link #publishAddress}. */
+    private @Nullable String currentAddress;
+
+    /** The arrival address of each queue that the {@link #publishAddress} does not reach itself. */
+    private Map<Q, String> arrivals = Map.of();
 
     /** Receives the names of the visited exchanges; null unless the route is traced. */
     @Nullable
@@ -89,7 +102,33 @@ public final class TargetQueueSet<Q> {
 
     /** Returns false if the queue is already present. */
     public boolean add(Q queue) {
-        return queues.add(queue);
+        boolean added = queues.add(queue);
+        if (currentAddress != null && added) {
+            arrivals = arrivals.isEmpty() ? new IdentityHashMap<>(2) : arrivals;
+            arrivals.put(queue, currentAddress);
+        } else if (currentAddress == null && !arrivals.isEmpty()) {
+            arrivals.remove(queue);
+        }
+        return added;
+    }
+
+    /** Names the address by which the queues that are added next receive the message. */
+    public void arriveBy(String address) {
+        currentAddress = publishAddress == null || address.equals(publishAddress) ? null : address;
+    }
+
+    /** Returns null if the message arrives in all queues by the address that its producer named. */
+    public @Nullable ArrivalAddresses arrivals(ToLongFunction<Q> queueId) {
+        if (arrivals.isEmpty() || publishAddress == null) {
+            return null;
+        } else if (size() == 1) {
+            return ArrivalAddresses.of(arrivals.getOrDefault(get(0), publishAddress));
+        }
+        Map<Long, String> byQueueId = HashMap.newHashMap(size());
+        for (int i = 0; i < size(); i++) {
+            byQueueId.put(queueId.applyAsLong(get(i)), arrivals.getOrDefault(get(i), publishAddress));
+        }
+        return ArrivalAddresses.of(byQueueId);
     }
 
     /** Also resets scratch state left behind if routing threw an exception. */
@@ -101,6 +140,7 @@ public final class TargetQueueSet<Q> {
     /** Like {@link #clear}, but the work so far still counts against the limit. */
     void clearTargets() {
         delayed = false;
+        arrivals = Map.of();
         queues.clear();
         visited.clear();
         filters = Map.of();
@@ -141,6 +181,7 @@ public final class TargetQueueSet<Q> {
         if (candidates == null) {
             candidates = new TargetQueueSet<>(maxWork);
         }
+        candidates.currentAddress = currentAddress;
         return candidates;
     }
 
@@ -155,7 +196,8 @@ public final class TargetQueueSet<Q> {
         }
         for (int i = 0; i < candidates.size(); i++) {
             FilteredTarget<Q> target = candidates.get(i);
-            if (queues.add(target.queue()) || filters.containsKey(target.queue())) {
+            currentAddress = candidates.arrivals.get(target);
+            if (add(target.queue()) || filters.containsKey(target.queue())) {
                 filters.computeIfAbsent(target.queue(), _ -> new ArrayList<>(1))
                         .add(target.binding().arguments().filter());
             }
@@ -163,11 +205,18 @@ public final class TargetQueueSet<Q> {
         candidates.clear();
     }
 
+    @SuppressWarnings("unchecked") // the chunks hold only queues
     void addAll(BindingTargets<Q> targets) {
         charge(STEP_COST * (targets.queues().size() + targets.exchanges().size()));
         ImmutableMultiset<Q> all = targets.queues();
         for (int i = 0; i < all.chunkCount(); i++) {
-            queues.addAll(all.chunk(i));
+            if (currentAddress == null && arrivals.isEmpty()) {
+                queues.addAll(all.chunk(i));
+                continue;
+            }
+            for (Object queue : all.chunk(i)) {
+                add((Q) queue);
+            }
         }
         ImmutableMultiset<String> exchanges = targets.exchanges();
         for (int i = 0; i < exchanges.chunkCount(); i++) {

@@ -6,6 +6,7 @@ import io.sluicemq.api.Completion;
 import io.sluicemq.api.admin.Counter;
 import io.sluicemq.api.bridge.BridgeQueueSpec;
 import io.sluicemq.api.consumer.ConsumerOperations.ReplyAddress;
+import io.sluicemq.api.message.ArrivalAddresses;
 import io.sluicemq.api.message.BodyStore;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.producer.BlockedReason;
@@ -37,8 +38,10 @@ import io.sluicemq.broker.transaction.LocalTransaction;
 import io.sluicemq.broker.transaction.SessionTransactions;
 import io.sluicemq.broker.vhost.VirtualHost;
 import java.time.Duration;
+import java.util.HashMap;
 import java.util.LinkedHashSet;
 import java.util.List;
+import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
@@ -348,11 +351,13 @@ public final class SessionProducers
     @Override
     public PublishResult routeAll(List<Message> copies) {
         PublishResult all = PublishRefusal.NO_ACCESS;
+        Map<Long, String> arrivals = new HashMap<>();
         for (Message copy : copies) {
             PublishResult result = routeCache.find(host.table(), host.rules(), copy, authorizer);
             if (result instanceof RoutingResult route) {
                 budget.chargeWork(route.filterCost(copy));
                 RoutingResult matching = route.forMessage(copy, session.clientId());
+                matching.queues().forEach(queue -> arrivals.putIfAbsent(queue.id(), copy.arrivalAddress(queue.id())));
                 all = all instanceof RoutingResult earlier ? earlier.union(matching) : matching;
             } else if (result == PublishRefusal.NO_DIVERT_TARGET) {
                 return result;
@@ -360,6 +365,7 @@ public final class SessionProducers
                 all = result;
             }
         }
+        copies.getFirst().arrivals(arrivals.isEmpty() ? null : ArrivalAddresses.of(arrivals));
         return all;
     }
 

@@ -207,7 +207,7 @@ final class QueueJournalAdapter implements QueueJournal {
                 context.counters.increment(Counter.PAGED_IN);
                 context.counters.add(Counter.PAGED_IN_BYTES, payload.remaining());
                 try {
-                    Message message = queueHost.decode(payload);
+                    Message message = queueHost.decode(payload).forQueue(queue.id());
                     decodeError = corruption(message);
                     if (decodeError == null) {
                         batch.onMessage(message);

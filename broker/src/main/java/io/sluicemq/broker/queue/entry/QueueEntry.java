@@ -265,6 +265,11 @@ public final class QueueEntry implements Delivery, Runnable {
     }
 
     @Override
+    public String arrivalAddress() {
+        return message().arrivalAddress(queue.id());
+    }
+
+    @Override
     public boolean redelivered() {
         return redelivered;
     }

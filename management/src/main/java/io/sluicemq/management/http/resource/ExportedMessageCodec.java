@@ -27,7 +27,7 @@ final class ExportedMessageCodec {
 
     private static final List<String> DEATH_FIELDS = List.of(
             "queue", "reason", "count", "time_ms", "exchange", "routing_keys", "original_expiration",
-            "sender_supplied", "description");
+            "sender_supplied", "description", "arrival_address");
 
     private static final int MAX_HISTORY_CHARACTERS = 32 * 1024;
 
@@ -50,6 +50,7 @@ final class ExportedMessageCodec {
                     .put("count", each.count()).put("time_ms", each.firstTimeMillis()).put("exchange", each.exchange())
                     .put("original_expiration", each.originalExpiration())
                     .put("sender_supplied", each.senderSupplied()).put("description", each.description())
+                    .put("arrival_address", each.arrivalAddress())
                     .set("routing_keys", ApiJson.value(each.routingKeys()));
         }
         return json.put("header", message.header()).put("body_bytes", view.bodyBytes()).put("body", message.body());
@@ -82,7 +83,8 @@ final class ExportedMessageCodec {
         death.requireOnly(DEATH_FIELDS, _ -> false);
         DeadLetterEvent.Reason reason = DeadLetterEvent.Reason.fromLabel(death.text("reason"));
         List<String> keys = json.path("routing_keys").isEmpty() ? List.of() : death.texts("routing_keys");
-        if (reason == null || !Stream.concat(keys.stream(), Stream.of(death.text("queue"), death.text("exchange", "")))
+        if (reason == null || !Stream.concat(keys.stream(), Stream.of(death.text("queue"), death.text("exchange", ""),
+                death.text("arrival_address", "")))
                 .allMatch(FieldValueConverter::fitsShortString)) {
             throw ApiException.badRequest("an entry of deaths has an unknown reason, or a name above 255 bytes");
         }
@@ -90,6 +92,6 @@ final class ExportedMessageCodec {
                 death.text("queue"), reason, death.bodyNumber("count", 0, Long.MAX_VALUE, 1),
                 death.bodyNumber("time_ms", 0, MAX_MILLIS, 0), death.text("exchange", ""), keys,
                 death.textOrNull("original_expiration"), death.flag("sender_supplied", false),
-                death.textOrNull("description"));
+                death.textOrNull("description"), death.textOrNull("arrival_address"));
     }
 }

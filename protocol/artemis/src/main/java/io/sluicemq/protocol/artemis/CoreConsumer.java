@@ -147,7 +147,7 @@ final class CoreConsumer extends CreditedConsumer {
         }
         OutgoingCoreMessage outgoing = OutgoingCoreMessage.of(
                 message, delivery.expiresAtMillis(), connection.dialect(), session.options.largeMessageBytes(),
-                connection.session().addresses().isDiverted(message, delivery.queue()));
+                !delivery.arrivalAddress().equals(message.address()));
         long messageId = connection.nextMessageId();
         int count = 1 + Math.max(delivery.deliveryCount(), delivery.redelivered() ? 1 : 0);
         long bytes = outgoing.write(connection.writer(), session.options.channel(), id, messageId, address, count);

@@ -184,6 +184,11 @@ final class DeliveryTracker {
         InFlight entry = resent != null ? resent : new InFlight(qos == 0 ? 0 : nextPacketId(), qos, messageId);
         long expiresAt =
                 delivery != null ? delivery.expiresAtMillis() : message.publishedMillis() + message.ttlMillis();
+        String key = delivery != null ? delivery.arrivalAddress() : message.address();
+        if (!key.equals(lastKey)) {
+            lastKey = key;
+            lastTopic = TopicNames.toName(key).getBytes(UTF_8);
+        }
         byte[] start = encode(message, content, entry, match, resent != null, expiresAt);
         if (start == null) {
             connection.log().log(LogEvent.SESSION_ERROR,
@@ -231,10 +236,6 @@ final class DeliveryTracker {
     /** Returns a PUBLISH without its payload, or null if the packet would be too large for the client. */
     private byte @Nullable [] encode(Message message, ForeignMessageCache.Converted<byte[]> content, InFlight entry,
             Match match, boolean duplicate, long expiresAtMillis) {
-        if (!message.address().equals(lastKey)) {
-            lastKey = message.address();
-            lastTopic = TopicNames.toName(lastKey).getBytes(UTF_8);
-        }
         boolean expires = message.ttlMillis() != Message.NO_TTL && expiresAtMillis != Delivery.NEVER;
         int forwarded = content.header().length - MqttMessageFormat.PROPERTIES_AT;
         int properties = forwarded + match.ids().length + (expires ? 1 + Integer.BYTES : 0);

@@ -294,7 +294,7 @@ final class MqttSubscriptions {
 
     /** Returns null if the client must not receive a message of the session's queue. */
     private DeliveryTracker.@Nullable Match match(Delivery delivery, byte[] header) {
-        String topic = delivery.message().address();
+        String topic = delivery.arrivalAddress();
         Subscription named = exact.get(topic);
         boolean subscribed = named != null;
         DeliveryTracker.Match match = named == null ? null : merge(null, named, topic, header);
@@ -304,10 +304,8 @@ final class MqttSubscriptions {
                 match = merge(match, each, topic, header);
             }
         }
-        // The subscription has ended since the message was queued, or a divert or an operator has put it here.
-        return !subscribed
-                && (state.mayRead(topic)
-                        || connection.session().addresses().isDiverted(delivery.message(), delivery.queue()))
+        // The subscription has ended since the message was queued, or the message was sent to the queue itself.
+        return !subscribed && state.mayRead(topic)
                                 ? new DeliveryTracker.Match(1, false, NO_IDS)
                                 : match;
     }
@@ -356,7 +354,7 @@ final class MqttSubscriptions {
             ForeignMessageCache.Converted<byte[]> content = MqttMessageFormat.toMqtt(message);
             DeliveryTracker.Match match = this == own
                     ? match(delivery, content.header())
-                    : merge(null, subscription, message.address(), content.header());
+                    : merge(null, subscription, delivery.arrivalAddress(), content.header());
             if (match == null) {
                 connection.settleLater(delivery, Outcome.ACCEPTED);
                 return SKIPPED;

@@ -173,7 +173,7 @@ final class ConsumerSource extends CreditedConsumer {
     }
 
     private void write(Delivery delivery, long id, OpenWireHeader header, Body.Data body) {
-        byte[] target = destination == null ? topicOf(delivery.message()) : destination;
+        byte[] target = destination == null ? topicOf(delivery.arrivalAddress()) : destination;
         ByteBuf buffer = connection.out();
         int start = buffer.writerIndex();
         OpenWireWriter out = new OpenWireWriter(buffer).int32(0).command(OpenWireType.MESSAGE_DISPATCH);
@@ -234,10 +234,8 @@ final class ConsumerSource extends CreditedConsumer {
         }
     }
 
-    private static byte[] topicOf(Message message) {
-        String name = OpenWireHeader.isReadable(message.routingKey())
-                ? message.routingKey()
-                : AddressOperations.TOPIC_EXCHANGE;
+    private static byte[] topicOf(String address) {
+        String name = OpenWireHeader.isReadable(address) ? address : AddressOperations.TOPIC_EXCHANGE;
         return new OpenWireWriter().destination(new JmsDestination(name, true, false)).toBytes();
     }
 

@@ -12,6 +12,7 @@ import io.sluicemq.api.message.ChunkedBody;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.message.PortableMessage.Body;
 import io.sluicemq.api.session.ConnectionDetails;
+import io.sluicemq.api.topology.AddressOperations;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.protocol.common.address.JmsSourceResolver;
 import io.sluicemq.protocol.common.connection.FramedBody;
@@ -207,7 +208,7 @@ final class StompConsumer extends CreditedConsumer {
         StringBuilder head = new StringBuilder(256).append("MESSAGE\n");
         version.appendHeader(head, "subscription", options.id());
         version.appendHeader(head, "message-id", id);
-        version.appendHeader(head, "destination", destinationOf(delivery.message()));
+        version.appendHeader(head, "destination", destinationOf(delivery));
         version.appendHeader(head, "ack", version == StompVersion.V1_2 && options.mode() != AckMode.AUTO ? id : null);
         version.appendHeader(head, "redelivered", delivery.redelivered() ? "true" : null);
         version.appendHeader(head, "content-length", length < 0 ? null : Integer.toString(length));
@@ -215,12 +216,15 @@ final class StompConsumer extends CreditedConsumer {
         return head.append('\n');
     }
 
-    /** A subscription to a pattern reports where each message was sent. */
-    private String destinationOf(Message message) {
+    /** A subscription to a pattern reports the address by which each message arrived. */
+    private String destinationOf(Delivery delivery) {
         if (destination.key() != null) {
-            return new StompDestination(destination.kind(), destination.name(), message.routingKey()).toString();
+            String key = destination.name().equals(AddressOperations.TOPIC_EXCHANGE)
+                    ? delivery.arrivalAddress()
+                    : delivery.message().routingKey();
+            return new StompDestination(destination.kind(), destination.name(), key).toString();
         }
-        return wildcard ? destination.kind().prefix() + message.address() : destinationText;
+        return wildcard ? destination.kind().prefix() + delivery.arrivalAddress() : destinationText;
     }
 
     /** Returns the action for the end of the frame. A large body may fail before that, and must then be requeued. */

@@ -31,7 +31,7 @@ public record OutgoingCoreMessage(
      *
      * @param expiresAtMillis see {@link Delivery#expiresAtMillis}
      * @param largeBytes the body size above which the client expects a large message
-     * @param diverted whether a divert has brought the message to the consumer's queue
+     * @param diverted whether the message arrived by another address than the one that its producer named
      */
     public static OutgoingCoreMessage of(
             Message message, long expiresAtMillis, CoreDialect dialect, int largeBytes, boolean diverted) {
@@ -83,8 +83,7 @@ public record OutgoingCoreMessage(
             return;
         }
         DeadLetterEvent death = message.deaths().getFirst();
-        JmsDestination origin = JmsDestination.ofRoute(
-                death.exchange(), death.routingKeys().isEmpty() ? "" : death.routingKeys().getFirst());
+        JmsDestination origin = JmsDestination.ofRoute(death.exchange(), death.routingKey());
         String address = dialect == CoreDialect.HORNETQ ? dialect.prefixed(origin) : origin.name();
         properties.put("_AMQ_ORIG_ADDRESS", address);
         properties.put("_AMQ_ORIG_QUEUE", origin.topic() ? death.queue() : address);

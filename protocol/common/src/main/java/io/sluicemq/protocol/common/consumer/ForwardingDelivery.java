@@ -30,6 +30,11 @@ public abstract class ForwardingDelivery implements Delivery {
     }
 
     @Override
+    public String arrivalAddress() {
+        return original.arrivalAddress();
+    }
+
+    @Override
     public boolean redelivered() {
         return original.redelivered();
     }

@@ -1,0 +1,53 @@
+package io.sluicemq.api.message;
+
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+
+/**
+ * The address by which a message arrived in each of its queues. Diverts, bindings between exchanges, alternate
+ * exchanges and CC keys make it differ from the address that the producer named. The arrays must not be modified.
+ *
+ * @param addresses the distinct addresses; the first is that of every queue that is not in {@code queueIds}
+ * @param queueIds in ascending order
+ * @param indexes the index in {@code addresses} for each of the {@code queueIds}
+ */
+@SuppressWarnings("ArrayRecordComponent") // a route can have thousands of queues
+public record ArrivalAddresses(List<String> addresses, long[] queueIds, int[] indexes) {
+
+    private static final int OBJECT_BYTES = 104;
+    private static final int STRING_BYTES = 48;
+
+    public static ArrivalAddresses of(String address) {
+        return new ArrivalAddresses(List.of(address), new long[0], new int[0]);
+    }
+
+    /** Lists only the queues that do not have the most common address. The map must not be empty. */
+    public static ArrivalAddresses of(Map<Long, String> byQueueId) {
+        Map<String, Integer> numbers = new HashMap<>();
+        byQueueId.values().forEach(address -> numbers.merge(address, 1, Integer::sum));
+        List<String> addresses = new ArrayList<>(numbers.keySet());
+        addresses.sort((a, b) -> numbers.getOrDefault(b, 0) - numbers.getOrDefault(a, 0));
+        Map<String, Integer> indexes = new HashMap<>();
+        addresses.forEach(address -> indexes.put(address, indexes.size()));
+        long[] ids = byQueueId.keySet().stream().filter(id -> !addresses.getFirst().equals(byQueueId.get(id)))
+                .mapToLong(Long::longValue).sorted().toArray();
+        return new ArrivalAddresses(List.copyOf(addresses), ids,
+                Arrays.stream(ids).mapToInt(id -> indexes.getOrDefault(byQueueId.get(id), 0)).toArray());
+    }
+
+    String addressOf(long queueId) {
+        int at = Arrays.binarySearch(queueIds, queueId);
+        return addresses.get(at < 0 ? 0 : indexes[at]);
+    }
+
+    int memoryBytes() {
+        int bytes = OBJECT_BYTES + queueIds.length * (Long.BYTES + Integer.BYTES);
+        for (int i = 0; i < addresses.size(); i++) {
+            bytes += STRING_BYTES + addresses.get(i).length();
+        }
+        return bytes;
+    }
+}
