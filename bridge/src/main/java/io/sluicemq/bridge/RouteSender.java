@@ -363,7 +363,7 @@ final class RouteSender extends RouteLink implements PeerSender.Handler, BridgeC
         ErrorCondition cause = outcome instanceof Rejected rejected ? rejected.getError() : null;
         if (outcome instanceof Accepted || (route.linkQueue() != null && peer.dialect().isUnroutable(outcome))) {
             route.onTransferred(error() == null);
-            settleLater(delivery, Outcome.ACCEPTED);
+            settleLater(delivery, outcome instanceof Accepted ? Outcome.ACCEPTED : Outcome.FILTERED);
         } else if (cause != null && MESSAGE_ERRORS.contains(cause.getCondition())) {
             route.onMessageRefused(describe(cause));
             bridged(delivery).setRefusal(describe(cause));

@@ -14,19 +14,21 @@ final class StatisticsLogFormatter {
     /** The counters of rare events, which appear only when they have changed. */
     private static final List<Map.Entry<Counter, String>> RARE_EVENTS = List.of(
             Map.entry(Counter.DROPPED_BY_LIMIT, "dropped by length limit"),
-            Map.entry(Counter.DROPPED_BY_EXPIRY, "expired"),
-            Map.entry(Counter.DROPPED_BY_REJECTION, "rejected"),
+            Map.entry(Counter.DROPPED_BY_EXPIRY, "dropped as expired"),
+            Map.entry(Counter.DROPPED_BY_REJECTION, "dropped as rejected"),
+            Map.entry(Counter.DROPPED_BY_DELIVERY_LIMIT, "dropped by delivery limit"),
+            Map.entry(Counter.DROPPED_UNDELIVERABLE, "dropped as undeliverable"),
             Map.entry(Counter.DEAD_LETTERED, "dead-lettered"),
             Map.entry(Counter.DROPPED_IN_CYCLES, "dropped in dead-letter cycles"),
             Map.entry(Counter.DROPPED_REPLIES, "replies dropped"),
             Map.entry(Counter.DROPPED_BY_POLICY, "dropped by policy"),
-            Map.entry(Counter.REFUSED_BY_POLICY, "rejected by policy"),
+            Map.entry(Counter.REFUSED_BY_POLICY, "refused by policy"),
             Map.entry(Counter.DROPPED_UNCONFIRMED, "dropped on connection loss"),
             Map.entry(Counter.SLOW_CONSUMERS_FOUND, "slow consumers detected"),
             Map.entry(Counter.CONSUMERS_DISCONNECTED, "slow consumers disconnected"),
             Map.entry(Counter.FAILED_CHECKS, "failed checks"),
             Map.entry(Counter.REFUSED_ACCESSES, "access denied"),
-            Map.entry(Counter.REFUSED_BY_USER_LIMIT, "rejected by user limits"));
+            Map.entry(Counter.REFUSED_BY_USER_LIMIT, "refused by user limits"));
 
     private final long messageMemoryBytes;
     private BrokerCounters last = BrokerCounters.ZERO;

@@ -59,12 +59,16 @@ public enum Counter {
     QUARANTINED("sluicemq_messages_quarantined_total",
             "Messages removed from a queue because their journal record is corrupt."),
     DUPLICATES("sluicemq_duplicates_total", "Publishes discarded and commits rejected as duplicates."),
-    /** Messages dropped or rejected by a queue length limit and not dead-lettered. */
+    /** Messages displaced by a queue length limit and not dead-lettered. */
     DROPPED_BY_LIMIT,
     /** Messages that expired and were not dead-lettered. */
     DROPPED_BY_EXPIRY,
-    /** Messages rejected by a consumer or over the delivery limit, and not dead-lettered. */
+    /** Messages rejected by a consumer and not dead-lettered. */
     DROPPED_BY_REJECTION,
+    /** Messages over the delivery limit that were not dead-lettered. */
+    DROPPED_BY_DELIVERY_LIMIT,
+    /** Messages that their subscriber could not receive and that were not dead-lettered. */
+    DROPPED_UNDELIVERABLE,
     /** Messages dropped by the drop or ring policy. */
     DROPPED_BY_POLICY,
     /** Messages dropped to break a dead-letter cycle. */
@@ -90,7 +94,7 @@ public enum Counter {
     INPUT_BYTES("sluicemq_input_bytes", "Memory used by input that is not yet in a queue."),
     PARKED_BYTES("sluicemq_parked_bytes", "Size of parked messages."),
     REFUSED_BY_POLICY("sluicemq_messages_refused_total",
-            "Publishes rejected by the `fail` policy, by `block-timeout`, or as larger than the limit."),
+            "Publishes refused by `fail`, `reject-publish` or `block-timeout`, or as larger than the limit."),
     CONFIRMS_OUTSTANDING("sluicemq_confirms_outstanding", "Publishes awaiting a confirm or outcome."),
     /** Publishes answered with a positive confirm or outcome. */
     CONFIRMS_ACCEPTED,

@@ -2,6 +2,7 @@ package io.sluicemq.api.consumer;
 
 import io.sluicemq.api.Completion;
 import io.sluicemq.api.message.Message;
+import io.sluicemq.api.message.RemovalReason;
 import io.sluicemq.base.Loop;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
@@ -15,6 +16,19 @@ public interface Delivery {
     enum Outcome {
         /** Acknowledged: the message is removed from the queue. */
         ACCEPTED,
+        /** The message was sent to a client that does not acknowledge it, and is removed. */
+        SENT,
+        /** Used only by the broker: the message is removed because it has entered another queue. */
+        MOVED,
+        /** Used only by the broker: an operator removes the message. */
+        DELETED,
+        /** Like {@link #REJECTED}, but the client never received the message. Not valid in a transaction. */
+        UNDELIVERABLE,
+        /**
+         * Like {@link #REJECTED}, but the message is kept even if the queue has no dead-letter destination. Not valid
+         * in a transaction.
+         */
+        DEAD_LETTERED,
         /** The message is dead-lettered, or dropped if the queue has no dead-letter destination. */
         REJECTED,
         /**
@@ -22,7 +36,7 @@ public interface Delivery {
          * message is kept even if the queue has no dead-letter destination. Not valid in a transaction.
          */
         POISONED,
-        /** Used only by the broker: the queue's own filter excludes the message, which is removed. */
+        /** The subscription's own selector or options exclude the message, which is removed. */
         FILTERED,
         /** The message returns to its position and its delivery count is incremented. */
         REQUEUED,
@@ -35,7 +49,27 @@ public interface Delivery {
         /** Like {@link #RELEASED}, but never redelivered to this consumer. */
         RELEASED_ELSEWHERE,
         /** Like {@link #RETURNED}, but never redelivered to this consumer. */
-        RETURNED_ELSEWHERE
+        RETURNED_ELSEWHERE;
+
+        /** Returns why the message leaves its queue, or null if it returns there. */
+        public @Nullable RemovalReason removalReason() {
+            return switch (this) {
+                case ACCEPTED -> RemovalReason.ACKNOWLEDGED;
+                case SENT -> RemovalReason.AUTO_ACKNOWLEDGED;
+                case MOVED -> RemovalReason.MOVED;
+                case DELETED -> RemovalReason.DELETED;
+                case UNDELIVERABLE -> RemovalReason.UNDELIVERABLE;
+                case REJECTED, DEAD_LETTERED, POISONED -> RemovalReason.REJECTED;
+                case FILTERED -> RemovalReason.FILTERED;
+                case REQUEUED, RELEASED, RETURNED, REQUEUED_ELSEWHERE, RELEASED_ELSEWHERE, RETURNED_ELSEWHERE -> null;
+            };
+        }
+
+        /** Returns whether the message is removed, and is not dead-lettered whatever the queue's settings. */
+        public boolean isFinal() {
+            RemovalReason reason = removalReason();
+            return reason != null && reason != RemovalReason.REJECTED && reason != RemovalReason.UNDELIVERABLE;
+        }
     }
 
     /**
@@ -120,7 +154,7 @@ public interface Delivery {
         return null;
     }
 
-    /** Gives the dead-letter history the client's reason. Call on the {@link #origin}, just before rejecting it. */
+    /** Gives the dead-letter history the reason. Call on the {@link #origin}, just before rejecting it. */
     default void explainRejection(String reason) {}
 
     /** Marks it without counting a failure. Call on the {@link #origin}, just before releasing it. */

@@ -91,7 +91,7 @@ public record DeadLetterEvent(
         EXPIRED("expired"),
         MAX_LENGTH("maxlen"),
         DELIVERY_LIMIT("delivery_limit"),
-        /** {@code Delivery.Outcome.POISONED} in a queue without a dead-letter destination. */
+        /** A rejected message that is kept although its queue has no dead-letter destination. */
         POISONED("poisoned");
 
         private final String label;

@@ -3,25 +3,30 @@ package io.sluicemq.api.message;
 import java.util.Locale;
 
 /**
- * Why a message left a queue. Except for {@link #CORRUPT}, each reason is an acknowledgement, a request or a policy that
- * the user chose. A dead-lettered message is counted under its cause. {@code docs/reference/message-removal.md} lists
- * them all.
+ * Why a message left a queue. Only {@link #ACKNOWLEDGED} and {@link #AUTO_ACKNOWLEDGED} mean that it was consumed. A
+ * dead-lettered message is counted under its cause. {@code docs/reference/message-removal.md} lists all reasons.
  */
 public enum RemovalReason {
-    /** A consumer, a linked broker or an operator's get or move acknowledged the message. */
+    /** A consumer, a linked broker or an operator's get acknowledged the message. */
     ACKNOWLEDGED,
-    /** The message was dispatched to a consumer that asked for pre-settled deliveries. */
+    /** The message was sent to a consumer that does not acknowledge its deliveries. */
     AUTO_ACKNOWLEDGED,
     REJECTED,
+    /** The broker cannot or must not send the message to the subscriber for which it was queued. */
+    UNDELIVERABLE,
     DELIVERY_LIMIT,
     EXPIRED,
     LENGTH_LIMIT,
     /** The ring policy of the address or of its slow-consumer settings evicted the message. */
     RING,
-    /** The queue's own selector did not match the message. */
+    /** The subscription's own selector or options exclude the message. */
     FILTERED,
     /** A newer message with the same key replaced the message in a last-value queue. */
     REPLACED,
+    /** The message was moved to another queue, retried, or enqueued again before its delivery time. */
+    MOVED,
+    /** An operator deleted the message. */
+    DELETED,
     PURGED,
     QUEUE_DELETED,
     /** The message's journal record was quarantined. */

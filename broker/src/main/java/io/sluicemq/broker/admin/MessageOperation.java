@@ -174,7 +174,7 @@ final class MessageOperation {
         Completion removed = Completion.of(session.loop(), _ -> onApplied(pending.size()));
         for (Match each : pending) {
             removed.addPending();
-            requireNonNull(each.taken()).settle(Delivery.Outcome.ACCEPTED, removed);
+            requireNonNull(each.taken()).settle(Delivery.Outcome.DELETED, removed);
         }
         removed.seal();
     }
@@ -202,7 +202,7 @@ final class MessageOperation {
     private void commit(LocalTransaction transaction, int count) {
         transaction.decline(count == 1 ? DECLINED_ALWAYS : DECLINED_BY_BATCHES);
         transaction.settle(pending.stream().limit(count).map(Match::taken).filter(Objects::nonNull).toList(),
-                Delivery.Outcome.ACCEPTED);
+                Delivery.Outcome.MOVED);
         Loop.Timer timeout =
                 session.loop().schedule(BLOCK_TIMEOUT_NANOS, () -> admission.rejectBlocked(BLOCK_TIMEOUT_NANOS));
         transaction.commit(Callback.then(() -> {

@@ -62,7 +62,7 @@ public abstract class NetAdmissionRequest extends AdmissionRequest {
 
     /** A message that is dead-lettered frees nothing yet: it counts against its queue until it reaches its target. */
     protected static boolean freesCapacity(QueueEntry entry, Delivery.Outcome outcome) {
-        return outcome == Delivery.Outcome.ACCEPTED
+        return outcome.isFinal()
                 || (outcome == Delivery.Outcome.REJECTED
                         && !entry.owner().options().deadLetters(DeadLetterEvent.Reason.REJECTED));
     }

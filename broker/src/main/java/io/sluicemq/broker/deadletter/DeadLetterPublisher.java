@@ -8,6 +8,7 @@ import io.sluicemq.api.admin.Counter;
 import io.sluicemq.api.message.ConnectionIdentity;
 import io.sluicemq.api.message.DeadLetterEvent;
 import io.sluicemq.api.message.Message;
+import io.sluicemq.api.message.RemovalReason;
 import io.sluicemq.api.producer.Producer;
 import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
 import io.sluicemq.base.LoopOwned;
@@ -209,7 +210,7 @@ public final class DeadLetterPublisher {
     }
 
     void drop(SourceMessage source) {
-        context.counters.addDropped(source.reason());
+        context.counters.addDropped(RemovalReason.of(source.reason()));
         removeSource(source, source.charged());
     }
 
@@ -410,7 +411,7 @@ public final class DeadLetterPublisher {
                 router.hold(abandon(), host.table(), "a message exceeds the size limit of its target address");
                 return;
             }
-            context.counters.addDropped(source.reason());
+            context.counters.addDropped(RemovalReason.of(source.reason()));
             finish();
         }
 

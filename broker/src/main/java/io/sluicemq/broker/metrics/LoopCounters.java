@@ -1,7 +1,6 @@
 package io.sluicemq.broker.metrics;
 
 import io.sluicemq.api.admin.Counter;
-import io.sluicemq.api.message.DeadLetterEvent;
 import io.sluicemq.api.message.RemovalReason;
 import io.sluicemq.broker.queue.context.QueueCounters;
 import io.sluicemq.broker.queue.pending.RemovalCounts;
@@ -51,12 +50,15 @@ public final class LoopCounters implements QueueCounters {
     }
 
     @Override
-    public void addDropped(DeadLetterEvent.Reason reason) {
-        increment(switch (reason) {
-            case MAX_LENGTH -> Counter.DROPPED_BY_LIMIT;
-            case EXPIRED -> Counter.DROPPED_BY_EXPIRY;
-            case REJECTED, DELIVERY_LIMIT, POISONED -> Counter.DROPPED_BY_REJECTION;
-        });
+    public void addDropped(RemovalReason reason) {
+        switch (reason) {
+            case LENGTH_LIMIT -> increment(Counter.DROPPED_BY_LIMIT);
+            case EXPIRED -> increment(Counter.DROPPED_BY_EXPIRY);
+            case REJECTED -> increment(Counter.DROPPED_BY_REJECTION);
+            case DELIVERY_LIMIT -> increment(Counter.DROPPED_BY_DELIVERY_LIMIT);
+            case UNDELIVERABLE -> increment(Counter.DROPPED_UNDELIVERABLE);
+            default -> {}
+        }
     }
 
     /** Returns a copy that any thread may read. */

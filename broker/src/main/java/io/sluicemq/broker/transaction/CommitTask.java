@@ -195,16 +195,12 @@ final class CommitTask implements Runnable {
 
     private void addToRecord(Delivery delivery, Delivery.Outcome outcome) {
         if (delivery.origin() instanceof QueueEntry entry && entry.isJournaled()) {
-            if (outcome == Delivery.Outcome.ACCEPTED) {
+            if (outcome.isFinal()) {
                 settled.removed(entry.queueId(), entry.position());
             } else if (outcome == Delivery.Outcome.REJECTED) {
                 settled.failed(entry.queueId(), entry.position(), DeadLetterMark.REJECTED.encode());
             }
         }
-    }
-
-    private static boolean isJournaledAccept(Delivery delivery, Delivery.Outcome outcome) {
-        return outcome == Delivery.Outcome.ACCEPTED && isJournaled(delivery);
     }
 
     private static boolean isJournaled(Delivery delivery) {
@@ -249,8 +245,8 @@ final class CommitTask implements Runnable {
     }
 
     private void settle(Delivery delivery, Delivery.Outcome outcome) {
-        if (here.journal() != null && isJournaledAccept(delivery, outcome)) {
-            ((QueueEntry) delivery.origin()).settleCommitted(here.loop);
+        if (here.journal() != null && outcome.isFinal() && isJournaled(delivery)) {
+            ((QueueEntry) delivery.origin()).settleCommitted(here.loop, outcome);
             return;
         }
         if (outcome == Delivery.Outcome.REJECTED && delivery.origin() instanceof QueueEntry entry) {

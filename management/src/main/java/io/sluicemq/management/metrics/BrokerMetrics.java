@@ -78,7 +78,8 @@ final class BrokerMetrics {
                         "Messages removed from queues, by reason, including acknowledged and dead-lettered ones.",
                         BrokerMetrics::removed).by("reason"),
                 counter("sluicemq_messages_dropped_total",
-                        "Messages dropped, by reason: `length-limit`, `expired`, `rejected` (no dead-letter"
+                        "Messages dropped, by reason: `length-limit`, `expired`, `rejected`, `delivery-limit`,"
+                                + " `undeliverable` (no dead-letter"
                                 + " destination), `policy` (drop policy), `ring` (evicted by newer messages), `cycle`"
                                 + " (dead-letter loop), `reply` (slow direct reply-to consumer) or `unconfirmed`"
                                 + " (parked when the connection was lost).",
@@ -101,6 +102,8 @@ final class BrokerMetrics {
         points.add(data.counter(Counter.DROPPED_BY_LIMIT), "length-limit");
         points.add(data.counter(Counter.DROPPED_BY_EXPIRY), "expired");
         points.add(data.counter(Counter.DROPPED_BY_REJECTION), "rejected");
+        points.add(data.counter(Counter.DROPPED_BY_DELIVERY_LIMIT), "delivery-limit");
+        points.add(data.counter(Counter.DROPPED_UNDELIVERABLE), "undeliverable");
         points.add(data.counter(Counter.DROPPED_BY_POLICY) - data.removed(RemovalReason.RING), "policy");
         points.add(data.removed(RemovalReason.RING), "ring");
         points.add(data.counter(Counter.DROPPED_IN_CYCLES), "cycle");
@@ -421,7 +424,7 @@ final class BrokerMetrics {
                 counter("sluicemq_address_dropped_total", "Messages dropped by the address-full policy.",
                         perAddress(AddressMetrics::droppedMessages, data -> data.requireEngine().addressSums()[0]))
                         .by(ADDRESS_LABELS),
-                counter("sluicemq_address_refused_total", "Messages rejected by the address-full policy.",
+                counter("sluicemq_address_refused_total", "Publishes refused because the address was full.",
                         perAddress(AddressMetrics::rejectedMessages, data -> data.requireEngine().addressSums()[1]))
                         .by(ADDRESS_LABELS));
     }

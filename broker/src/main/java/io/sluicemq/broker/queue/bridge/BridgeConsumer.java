@@ -235,7 +235,7 @@ public final class BridgeConsumer {
 
     void onSettled(ForwardedDelivery delivery, Outcome outcome, @Nullable Completion completion) {
         if (unsettled.remove(delivery) && settleNumber(delivery, outcome)) {
-            if (outcome != Outcome.ACCEPTED) {
+            if (!outcome.isFinal()) {
                 stream.flush();
             }
             delivery.entry.settle(queueOutcome(delivery, outcome), completion);
@@ -246,7 +246,7 @@ public final class BridgeConsumer {
 
     /** Returns false if the message is now in doubt. */
     private boolean settleNumber(ForwardedDelivery delivery, Outcome outcome) {
-        if (delivery.number() == 0 || outcome == Outcome.ACCEPTED) {
+        if (delivery.number() == 0 || outcome.isFinal()) {
             return true;
         }
         if (outcome == Outcome.REQUEUED) {
@@ -261,9 +261,9 @@ public final class BridgeConsumer {
         QueueEntry entry = delivery.entry;
         entry.redelivered |= outcome == Outcome.REQUEUED;
         return switch (outcome) {
-            case ACCEPTED, FILTERED -> outcome;
+            case ACCEPTED, SENT, MOVED, DELETED, FILTERED -> outcome;
             case RELEASED, RETURNED, REQUEUED -> Outcome.RELEASED;
-            case REJECTED, POISONED -> refused(entry, delivery.deaths, delivery.refusal);
+            case REJECTED, DEAD_LETTERED, POISONED, UNDELIVERABLE -> refused(entry, delivery.deaths, delivery.refusal);
             case RELEASED_ELSEWHERE, RETURNED_ELSEWHERE, REQUEUED_ELSEWHERE -> skip(entry);
         };
     }

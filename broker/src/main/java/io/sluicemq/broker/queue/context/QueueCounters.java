@@ -1,7 +1,6 @@
 package io.sluicemq.broker.queue.context;
 
 import io.sluicemq.api.admin.Counter;
-import io.sluicemq.api.message.DeadLetterEvent;
 import io.sluicemq.api.message.RemovalReason;
 
 /** Counts queue activity for the broker's metrics. Called on the queue's loop. */
@@ -12,8 +11,8 @@ public interface QueueCounters {
     /** Counts messages that left a queue. */
     void addRemoved(RemovalReason reason, long messages);
 
-    /** Counts a message that was dropped instead of dead-lettered. */
-    void addDropped(DeadLetterEvent.Reason reason);
+    /** Counts a removed message that was not dead-lettered, if a setting could have dead-lettered it. */
+    void addDropped(RemovalReason reason);
 
     default void addPagedOut(long bytes) {
         add(Counter.PAGED_OUT, 1);

@@ -45,8 +45,12 @@ public final class AckHandler {
 
     /** Applies an outcome and returns whether the message was requeued. The caller must dispatch afterwards. */
     public boolean settle(QueueEntry entry, Outcome requested, @Nullable Completion completion, boolean committed) {
-        Outcome outcome = requested == Outcome.POISONED ? poisonOutcome(entry) : requested;
-        RemovalReason removal = requested == Outcome.POISONED ? RemovalReason.REJECTED : RemovalReason.FILTERED;
+        // Moving a message to its own queue would deliver it to the same consumer forever.
+        boolean circulates = requested.removalReason() instanceof RemovalReason reason
+                && queue.dequeue.deadLetterReason(entry, reason) == DeadLetterEvent.Reason.POISONED
+                && queue.name().equals(QueueOptions.POISON_QUEUE);
+        Outcome outcome = circulates ? Outcome.RETURNED_ELSEWHERE : requested;
+        RemovalReason removal = outcome.removalReason();
         QueueConsumer consumer = entry.assignedConsumer();
         consumer.onSettled(entry.message.sizeBytes());
         dispatcher.onSettled(entry);
@@ -54,41 +58,21 @@ public final class AckHandler {
         queue.counters().add(Counter.UNSETTLED_MESSAGES, -1);
         if (queue.isRemoved()) {
             // The queue's deletion record may not be durable yet. It does not cover a committed rejection.
-            queue.dequeue.remove(entry, RemovalReason.QUEUE_DELETED, !committed || outcome == Outcome.ACCEPTED,
+            queue.dequeue.remove(entry, RemovalReason.QUEUE_DELETED, !committed || outcome.isFinal(),
                     completion);
             return false;
         }
-        if (outcome != Outcome.ACCEPTED && entry.message.chunks() != null
+        if (!outcome.isFinal() && entry.message.chunks() != null
                 && queue.journal.quarantineIfCorrupt(entry.message)) {
-            outcome = Outcome.FILTERED;
             removal = RemovalReason.CORRUPT;
         }
         boolean acquiredBefore = entry.acquiredBefore();
-        boolean requeued = switch (outcome) {
-            case ACCEPTED -> {
-                queue.rates.countAcknowledged();
-                queue.dequeue.remove(entry, RemovalReason.ACKNOWLEDGED, committed, completion);
-                yield false;
-            }
-            case REJECTED -> {
-                queue.dequeue.deadLetter(entry, DeadLetterEvent.Reason.REJECTED, completion);
-                yield false;
-            }
-            case POISONED -> {
-                queue.dequeue.deadLetter(entry, DeadLetterEvent.Reason.POISONED, completion);
-                yield false;
-            }
-            case FILTERED -> {
-                queue.dequeue.remove(entry, removal, false, completion);
-                yield false;
-            }
-            case REQUEUED, REQUEUED_ELSEWHERE -> countFailure(entry, completion);
-            case RELEASED, RELEASED_ELSEWHERE -> true;
-            case RETURNED, RETURNED_ELSEWHERE -> {
-                entry.acquired = true;
-                yield true;
-            }
-        };
+        if (removal != null) {
+            queue.dequeue.remove(entry, removal, committed && outcome.isFinal(), completion);
+        }
+        entry.acquired |= outcome == Outcome.RETURNED || outcome == Outcome.RETURNED_ELSEWHERE;
+        boolean failed = outcome == Outcome.REQUEUED || outcome == Outcome.REQUEUED_ELSEWHERE;
+        boolean requeued = removal == null && (!failed || countFailure(entry, completion));
         if (requeued) {
             if (isUndeliverableHere(outcome)) {
                 queue.undeliverable.add(entry, consumer);
@@ -144,24 +128,10 @@ public final class AckHandler {
         if (queue.isRemoved()) {
             queue.dequeue.remove(entry, RemovalReason.QUEUE_DELETED, true, null);
         } else if (commit) {
-            queue.rates.countAcknowledged();
             queue.dequeue.remove(entry, RemovalReason.ACKNOWLEDGED, false, null);
         } else if (countFailure(entry, null)) {
             requeue(entry);
         }
-    }
-
-    private Outcome poisonOutcome(QueueEntry entry) {
-        if (queue.options().deadLetterExchange() != null) {
-            return Outcome.REJECTED;
-        }
-        if (!entry.message.durable()) {
-            // As in ActiveMQ, also in a queue whose other failures go to the default dead-letter queue.
-            queue.counters().addDropped(DeadLetterEvent.Reason.REJECTED);
-            return Outcome.FILTERED;
-        }
-        // Moving the message to its own queue would deliver it to the same consumer forever.
-        return queue.name().equals(QueueOptions.POISON_QUEUE) ? Outcome.RETURNED_ELSEWHERE : Outcome.POISONED;
     }
 
     private static boolean isUndeliverableHere(Outcome outcome) {
@@ -175,7 +145,7 @@ public final class AckHandler {
         entry.deliveryCount = Math.min(entry.deliveryCount + 1, MAX_DELIVERY_COUNT);
         QueueOptions options = queue.options();
         if (options.hasDeliveryLimit() && entry.deliveryCount > options.deliveryLimit()) {
-            queue.dequeue.deadLetter(entry, DeadLetterEvent.Reason.DELIVERY_LIMIT, completion);
+            queue.dequeue.remove(entry, RemovalReason.DELIVERY_LIMIT, false, completion);
             return false;
         }
         if (entry.isJournaled()) {

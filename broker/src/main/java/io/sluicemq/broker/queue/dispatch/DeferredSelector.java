@@ -53,12 +53,12 @@ final class DeferredSelector {
                     return markMatched(entry); // it may match, so dropping it could lose a confirmed message
                 }
                 entry.refusal = "the selector exceeds the matching work limit";
-                queue.dequeue.evict(entry, DeadLetterEvent.Reason.REJECTED);
+                queue.dequeue.evict(entry, RemovalReason.UNDELIVERABLE);
             } else if (pay(cost)) {
                 if (requireNonNull(queue.options().filter()).matches(entry.message)) {
                     return markMatched(entry);
                 }
-                queue.dequeue.discard(entry, RemovalReason.FILTERED);
+                queue.dequeue.evict(entry, RemovalReason.FILTERED);
             }
         }
         return null;

@@ -6,8 +6,8 @@ import io.sluicemq.api.Completion;
 import io.sluicemq.api.admin.Counter;
 import io.sluicemq.api.consumer.Delivery.Outcome;
 import io.sluicemq.api.message.ConnectionIdentity;
-import io.sluicemq.api.message.DeadLetterEvent;
 import io.sluicemq.api.message.Message;
+import io.sluicemq.api.message.RemovalReason;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.queue.entry.QueueConsumer;
 import io.sluicemq.broker.queue.entry.QueueEntry;
@@ -176,7 +176,7 @@ public final class Dispatcher {
     /** Evicts a resident message that has expired, or schedules one that is not due. Returns whether it did. */
     private boolean removeIfUntimely(QueueEntry entry) {
         if (queue.pending.hasExpiring() && isExpired(entry)) {
-            queue.dequeue.evict(entry, DeadLetterEvent.Reason.EXPIRED);
+            queue.dequeue.evict(entry, RemovalReason.EXPIRED);
         } else if (isEarly(entry)) {
             queue.pending.remove(entry);
             queue.reschedule(entry);
@@ -262,10 +262,7 @@ public final class Dispatcher {
         queue.consumers.onDelivered(consumer, queue.groups.anyReady());
         queue.groups.onDelivered(entry, consumer);
         if (consumer.isPresettled()) {
-            if (entry.refusedBy != null) {
-                queue.undeliverable.onRemoved(entry);
-            }
-            queue.dequeue.removePresettled(entry);
+            queue.dequeue.remove(entry, RemovalReason.AUTO_ACKNOWLEDGED, false, null);
             consumerMemory.updateInFlight(consumer);
         } else {
             awaitAck(entry, consumer);

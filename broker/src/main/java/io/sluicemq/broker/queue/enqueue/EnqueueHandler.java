@@ -3,7 +3,6 @@ package io.sluicemq.broker.queue.enqueue;
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.admin.Counter;
 import io.sluicemq.api.message.ConnectionIdentity;
-import io.sluicemq.api.message.DeadLetterEvent;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.message.MessageCapacityCharge;
 import io.sluicemq.api.producer.Producer;
@@ -68,14 +67,9 @@ public final class EnqueueHandler {
                 ? lastValues.checkRetained(message)
                 : overflow.rejection(message);
         if (rejection != null) {
-            if (queue.options().overflow() == QueueOptions.OverflowPolicy.REJECT_PUBLISH_DLX) {
-                queue.dequeue.deadLetter(message, DeadLetterEvent.Reason.MAX_LENGTH, position, share, QueueEntry.NEVER,
-                        null);
-                queue.memory.releaseUnretained(message);
-            } else {
-                queue.counters().addDropped(DeadLetterEvent.Reason.MAX_LENGTH);
-                queue.dequeue.releaseRejected(message, position, share, true);
-            }
+            queue.counters().add(Counter.REFUSED_BY_POLICY, 1);
+            queue.account().recordRejected();
+            queue.dequeue.refuse(message, position, share);
             return rejection;
         }
         add(message, position, share);

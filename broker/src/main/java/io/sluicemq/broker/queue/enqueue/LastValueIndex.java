@@ -220,7 +220,7 @@ public final class LastValueIndex {
         if (queue.ready.isPaged(value.level, value.sequence)) {
             pager.remover().drop(value.level, value.sequence, RemovalReason.REPLACED);
         } else {
-            queue.dequeue.discard(requireNonNull(queue.ready.find(value.level, value.sequence)),
+            queue.dequeue.evict(requireNonNull(queue.ready.find(value.level, value.sequence)),
                     RemovalReason.REPLACED);
         }
     }

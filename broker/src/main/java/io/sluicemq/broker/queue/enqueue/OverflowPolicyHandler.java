@@ -164,7 +164,7 @@ public final class OverflowPolicyHandler {
                 stopped = true;
                 pager.remover().dropFirst(level, RemovalReason.RING);
             } else {
-                queue.dequeue.discard(entry, RemovalReason.RING);
+                queue.dequeue.evict(entry, RemovalReason.RING);
             }
             queue.account().recordDropped();
             dropped++;
@@ -182,7 +182,7 @@ public final class OverflowPolicyHandler {
     public void evict(int level, long sequence) {
         long before = queue.ready.sizeBytes();
         if (queue.ready.find(level, sequence) instanceof QueueEntry entry) {
-            queue.dequeue.discard(entry, RemovalReason.RING);
+            queue.dequeue.evict(entry, RemovalReason.RING);
         } else if (queue.ready.isPaged(level, sequence)) {
             pager.remover().drop(level, sequence, RemovalReason.RING);
         } else {
@@ -227,14 +227,13 @@ public final class OverflowPolicyHandler {
             int level = queue.ready.lowest();
             QueueEntry entry = queue.ready.first(level);
             if (entry != null) {
-                queue.dequeue.evict(entry, DeadLetterEvent.Reason.MAX_LENGTH);
+                queue.dequeue.evict(entry, RemovalReason.LENGTH_LIMIT);
             } else if (pager.isLoading(level) || queue.options().deadLetters(DeadLetterEvent.Reason.MAX_LENGTH)) {
                 // It is dropped once it has been paged in.
                 pager.load(level);
                 return;
             } else {
                 pager.remover().dropFirst(level, RemovalReason.LENGTH_LIMIT);
-                queue.counters().addDropped(DeadLetterEvent.Reason.MAX_LENGTH);
             }
         }
     }

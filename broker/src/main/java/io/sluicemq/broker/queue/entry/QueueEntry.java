@@ -152,6 +152,10 @@ public final class QueueEntry implements Delivery, Runnable {
         return state == READY;
     }
 
+    public boolean isDelivering() {
+        return state == DELIVERING;
+    }
+
     public void assignTo(QueueConsumer to) {
         consumer = to;
         delivered = message;
@@ -326,6 +330,11 @@ public final class QueueEntry implements Delivery, Runnable {
         assignedConsumer().clientLoop().send(queue.loop(), this);
     }
 
+    /** Returns the outcome with which it was last settled. */
+    public Outcome outcome() {
+        return OUTCOMES[outcome];
+    }
+
     @Override
     public void markRedelivered() {
         redelivered = true;
@@ -384,13 +393,13 @@ public final class QueueEntry implements Delivery, Runnable {
         committed = true;
     }
 
-    /** Accepts a delivery whose commit record is already journaled. {@code loop} is the caller's loop. */
-    public void settleCommitted(Loop loop) {
+    /** Applies a final outcome whose commit record is already journaled. {@code loop} is the caller's loop. */
+    public void settleCommitted(Loop loop, Outcome outcome) {
         if (loop != assignedConsumer().clientLoop()) {
-            loop.send(assignedConsumer().clientLoop(), () -> settleCommitted(assignedConsumer().clientLoop()));
+            loop.send(assignedConsumer().clientLoop(), () -> settleCommitted(assignedConsumer().clientLoop(), outcome));
             return;
         }
         committed = true;
-        settle(Outcome.ACCEPTED, null);
+        settle(outcome, null);
     }
 }

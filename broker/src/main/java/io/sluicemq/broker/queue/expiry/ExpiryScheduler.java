@@ -2,6 +2,7 @@ package io.sluicemq.broker.queue.expiry;
 
 import io.sluicemq.api.message.DeadLetterEvent;
 import io.sluicemq.api.message.Message;
+import io.sluicemq.api.message.RemovalReason;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.queue.entry.QueueEntry;
@@ -69,7 +70,7 @@ public final class ExpiryScheduler {
         }
         long now = queue.loop().currentTimeMillis();
         if (entry.expiresAtMillis <= now && !mustSuspend()) {
-            queue.dequeue.evict(entry, DeadLetterEvent.Reason.EXPIRED);
+            queue.dequeue.evict(entry, RemovalReason.EXPIRED);
         } else if (entry.expiresAtMillis < timerMillis) {
             startTimer(entry.expiresAtMillis, now);
         }
@@ -130,7 +131,7 @@ public final class ExpiryScheduler {
             if (mustSuspend()) {
                 return;
             }
-            queue.dequeue.evict(entry, DeadLetterEvent.Reason.EXPIRED);
+            queue.dequeue.evict(entry, RemovalReason.EXPIRED);
             entry = queue.expiryIndex.first();
         }
         if (entry != null) {

@@ -114,12 +114,6 @@ public final class DeadLetterBacklog {
                 message.charge(), reason, description, completion));
     }
 
-    /** Like {@link #add}, for a message that expired in the paged index. */
-    public void addExpired(long location, int share, int sizeBytes, @Nullable MessageCapacityCharge charge) {
-        append(new WaitingDeadLetter(null, location, share, sizeBytes, charge, DeadLetterEvent.Reason.EXPIRED, null,
-                null));
-    }
-
     private void append(WaitingDeadLetter deadLetter) {
         waiting.add(deadLetter);
         addMemory(deadLetter.memoryBytes());

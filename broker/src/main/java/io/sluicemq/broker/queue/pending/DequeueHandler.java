@@ -2,6 +2,7 @@ package io.sluicemq.broker.queue.pending;
 
 import io.sluicemq.api.Completion;
 import io.sluicemq.api.admin.BrokerEvent;
+import io.sluicemq.api.consumer.Delivery.Outcome;
 import io.sluicemq.api.message.DeadLetterEvent;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.message.MessageCapacityCharge;
@@ -10,6 +11,7 @@ import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.journal.DeadLetterMark;
 import io.sluicemq.broker.queue.entry.QueueEntry;
 import io.sluicemq.broker.queue.index.PagedIndex;
+import io.sluicemq.broker.queue.options.QueueOptions;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
@@ -17,8 +19,9 @@ import org.jspecify.annotations.Nullable;
  * Removes messages from a queue permanently, releasing each exactly once from its accounts, message memory and the
  * journal. A dead-lettered message keeps its account share and record until it reaches its target.
  *
- * <p>Every removal passes through {@link #countRemoved}, so that the messages enqueued or recovered equal the ready,
- * scheduled and unacknowledged ones plus the {@link #removals}.
+ * <p>Every removal passes through {@link #remove}, except that a purge discards its paged and scheduled messages in bulk.
+ * The messages enqueued or recovered therefore equal the ready, scheduled and unacknowledged ones plus the
+ * {@link #removals}.
  */
 @LoopOwned
 public final class DequeueHandler {
@@ -46,21 +49,40 @@ public final class DequeueHandler {
         return removals.toMap();
     }
 
-    /** Counts removals. Other classes call this only for messages that they release in bulk or from the paged index. */
+    /** Counts removals. Only a purge calls this from outside. */
     public void countRemoved(RemovalReason reason, long messages) {
         removals.add(reason, messages);
         queue.counters().addRemoved(reason, messages);
     }
 
     /**
-     * Removes an entry that is no longer ready.
+     * Removes an entry that is no longer ready, counts the reason, and dead-letters the message if the queue's
+     * settings say so for that reason.
      *
      * @param recorded whether an earlier journal record covers the removal
      * @param completion has one obligation met when the removal is final; may be null
      */
     public void remove(QueueEntry entry, RemovalReason reason, boolean recorded, @Nullable Completion completion) {
         countRemoved(reason, 1);
-        markRemoved(entry);
+        if (!entry.isDelivering()) { // a pre-settled entry has yet to reach its consumer
+            entry.markRemoved();
+        }
+        if (entry.refusedBy != null) {
+            queue.undeliverable.onRemoved(entry);
+        }
+        if (reason == RemovalReason.ACKNOWLEDGED) {
+            queue.rates.countAcknowledged();
+        } else if (reason == RemovalReason.EXPIRED) {
+            queue.emit(BrokerEvent.Kind.MESSAGE_EXPIRED, entry.message, DeadLetterEvent.Reason.EXPIRED);
+        }
+        // A commit takes over the capacity only if the queue had no dead-letter address when it was admitted.
+        if (deadLetterReason(entry, reason) instanceof DeadLetterEvent.Reason cause && !entry.capacityTransferred
+                && deadLetters(cause)) {
+            releaseMemory(entry.message);
+            deadLetter(entry, cause, completion);
+            return;
+        }
+        queue.counters().addDropped(reason);
         if (!entry.capacityTransferred) {
             queue.account().release(queue.loop(), entry.message.sizeBytes(), 1);
         }
@@ -71,24 +93,46 @@ public final class DequeueHandler {
         removeFromJournal(entry.position, entry.share, recorded, completion);
     }
 
-    /** Removes a message that was taken out of the paged index and is not retained in message memory. */
-    public void removePaged(
-            RemovalReason reason, long location, int share, int sizeBytes, @Nullable MessageCapacityCharge charge) {
-        countRemoved(reason, 1);
-        removeFromJournal(location, share, false, null);
-        releaseAccounts(sizeBytes, charge);
+    /** Returns the reason for the dead-letter history, or null if no setting dead-letters such a removal. */
+    public DeadLetterEvent.@Nullable Reason deadLetterReason(QueueEntry entry, RemovalReason reason) {
+        return switch (reason) {
+            case EXPIRED -> DeadLetterEvent.Reason.EXPIRED;
+            case LENGTH_LIMIT -> DeadLetterEvent.Reason.MAX_LENGTH;
+            case DELIVERY_LIMIT -> DeadLetterEvent.Reason.DELIVERY_LIMIT;
+            case UNDELIVERABLE -> DeadLetterEvent.Reason.REJECTED;
+            case REJECTED -> rejectionReason(entry);
+            case ACKNOWLEDGED, AUTO_ACKNOWLEDGED, RING, FILTERED, REPLACED, MOVED, DELETED, PURGED, QUEUE_DELETED,
+                    CORRUPT -> null;
+        };
     }
 
-    public void removePresettled(QueueEntry entry) {
-        countRemoved(RemovalReason.AUTO_ACKNOWLEDGED, 1);
-        release(entry.message);
-        removeFromJournal(entry.position, entry.share, false, null);
+    private DeadLetterEvent.@Nullable Reason rejectionReason(QueueEntry entry) {
+        if (entry.outcome() == Outcome.POISONED && queue.options().deadLetterExchange() == null) {
+            // As in ActiveMQ, also in a queue whose other failures go to the default dead-letter queue.
+            return entry.message.durable() ? DeadLetterEvent.Reason.POISONED : null;
+        }
+        return entry.outcome() == Outcome.DEAD_LETTERED && !deadLetters(DeadLetterEvent.Reason.REJECTED)
+                ? DeadLetterEvent.Reason.POISONED
+                : DeadLetterEvent.Reason.REJECTED;
     }
 
-    private void markRemoved(QueueEntry entry) {
-        entry.markRemoved();
-        if (entry.refusedBy != null) {
-            queue.undeliverable.onRemoved(entry);
+    /** Producers keep causing overflow, so those dead letters must not accumulate without bound. */
+    private boolean deadLetters(DeadLetterEvent.Reason reason) {
+        return queue.options().deadLetters(reason)
+                && (reason != DeadLetterEvent.Reason.MAX_LENGTH || !isDeadLetterBacklogFull());
+    }
+
+    /** Releases an incoming message that the length limit refuses, and dead-letters it if the settings say so. */
+    public void refuse(Message message, long position, int share) {
+        if (queue.options().overflow() == QueueOptions.OverflowPolicy.REJECT_PUBLISH_DLX
+                && deadLetters(DeadLetterEvent.Reason.MAX_LENGTH)) {
+            QueueEntry entry = new QueueEntry(queue, message, 0, QueueEntry.NEVER);
+            entry.position = position;
+            entry.share = share;
+            deadLetter(entry, DeadLetterEvent.Reason.MAX_LENGTH, null);
+            queue.memory.releaseUnretained(message);
+        } else {
+            releaseRejected(message, position, share, true);
         }
     }
 
@@ -107,11 +151,6 @@ public final class DequeueHandler {
         if (position != QueueEntry.NOT_JOURNALED) {
             queue.journal.recordRemoval(position, share, null);
         }
-    }
-
-    private void release(Message message) {
-        releaseAccounts(message);
-        releaseMemory(message);
     }
 
     /** Releases a retained message, or the placeholder of a paged-out one, from message memory. */
@@ -162,66 +201,26 @@ public final class DequeueHandler {
         }
     }
 
-    /** Dead-letters or drops a resident ready entry. */
-    public void evict(QueueEntry entry, DeadLetterEvent.Reason reason) {
-        queue.pending.remove(entry);
-        deadLetter(entry, reason, null);
-        queue.expiryIndex.onRemoved(entry);
-    }
-
-    /** Removes a resident ready entry without dead-lettering it. */
-    public void discard(QueueEntry entry, RemovalReason reason) {
+    /** Takes a resident entry out of the ready messages and {@linkplain #remove removes} it. */
+    public void evict(QueueEntry entry, RemovalReason reason) {
         queue.pending.remove(entry);
         remove(entry, reason, false, null);
         queue.expiryIndex.onRemoved(entry);
     }
 
-    /** Dead-letters or drops an entry that is no longer ready. */
-    public void deadLetter(QueueEntry entry, DeadLetterEvent.Reason reason, @Nullable Completion completion) {
-        if (entry.capacityTransferred) {
-            // The queue had no dead-letter address when the commit that rejects the entry was admitted.
-            queue.counters().addDropped(reason);
-            remove(entry, RemovalReason.of(reason), false, completion);
-            return;
+    private void deadLetter(QueueEntry entry, DeadLetterEvent.Reason reason, @Nullable Completion completion) {
+        Message message = entry.message;
+        queue.journaled.addDeadLetter(
+                DeadLetterMark.of(reason, entry.refusal), queue.ready.level(message.priority()), entry.position,
+                entry.share, message.headerBytes(), message.bodyBytes(), entry.expiresAtMillis);
+        hasDeadLettered = true;
+        queue.emit(BrokerEvent.Kind.MESSAGE_DEAD_LETTERED, message, reason);
+        boolean recorded = entry.isCommitted() || queue.options().deadLettersAtLeastOnce(reason);
+        deadLetterBacklog.add(
+                message, reason, entry.refusal, entry.position, entry.share, recorded ? null : completion);
+        if (recorded) {
+            recordDeadLetter(entry.position, completion);
         }
-        countRemoved(RemovalReason.of(reason), 1);
-        markRemoved(entry);
-        releaseMemory(entry.message);
-        deadLetter(entry.message, reason, entry.refusal, entry.position, entry.share, entry.expiresAtMillis,
-                entry.isCommitted(), completion);
-    }
-
-    /** Dead-letters or drops a message that is not retained in message memory. Does not count a removal. */
-    public void deadLetter(
-            Message message, DeadLetterEvent.Reason reason, long position, int share, long expiresAtMillis,
-            @Nullable Completion completion) {
-        deadLetter(message, reason, null, position, share, expiresAtMillis, false, completion);
-    }
-
-    private void deadLetter(
-            Message message, DeadLetterEvent.Reason reason, @Nullable String description, long position, int share,
-            long expiresAtMillis, boolean committed, @Nullable Completion completion) {
-        if (reason == DeadLetterEvent.Reason.EXPIRED) {
-            queue.emit(BrokerEvent.Kind.MESSAGE_EXPIRED, message, reason);
-        }
-        // Producers keep causing overflow, so these dead letters must not accumulate without bound.
-        if (queue.options().deadLetters(reason)
-                && (reason != DeadLetterEvent.Reason.MAX_LENGTH || !isDeadLetterBacklogFull())) {
-            queue.journaled.addDeadLetter(
-                    DeadLetterMark.of(reason, description), queue.ready.level(message.priority()), position, share,
-                    message.headerBytes(), message.bodyBytes(), expiresAtMillis);
-            hasDeadLettered = true;
-            queue.emit(BrokerEvent.Kind.MESSAGE_DEAD_LETTERED, message, reason);
-            boolean recorded = committed || queue.options().deadLettersAtLeastOnce(reason);
-            deadLetterBacklog.add(message, reason, description, position, share, recorded ? null : completion);
-            if (recorded) {
-                recordDeadLetter(position, completion);
-            }
-            return;
-        }
-        releaseAccounts(message);
-        queue.counters().addDropped(reason);
-        removeFromJournal(position, share, false, completion);
     }
 
     /**

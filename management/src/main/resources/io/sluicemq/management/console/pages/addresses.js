@@ -118,7 +118,7 @@ export const addresses = {
                 {name: 'Bytes', sort: 'used_bytes', number: true, cell: each => f.bytes(each.used_bytes)},
                 {name: 'Messages', sort: 'used_messages', number: true, cell: each => f.count(each.used_messages)},
                 {name: 'Dropped', sort: 'dropped_messages', number: true, wide: true, cell: each => f.count(each.dropped_messages)},
-                {name: 'Rejected', sort: 'refused_messages', number: true, wide: true, cell: each => f.count(each.refused_messages)},
+                {name: 'Refused', sort: 'refused_messages', number: true, wide: true, cell: each => f.count(each.refused_messages)},
             ],
         }), pager(data, setParams, 'addresses')),
     ],

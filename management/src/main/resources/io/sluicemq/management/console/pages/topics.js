@@ -145,8 +145,8 @@ export const topic = {
             panel('Limits', account ? detailList([
                 ['Usage', usageMeter(account)],
                 ['Limits', describeLimits(account.limits)],
-                ['Dropped', f.count(account.dropped_messages)],
-                ['Rejected', f.count(account.refused_messages)],
+                ['Dropped by policy', f.count(account.dropped_messages)],
+                ['Refused publishes', f.count(account.refused_messages)],
             ]) : h('p', {class: 'muted'}, 'The topic has no limit, or has received no message since it got one.'),
             limitsButton(info.name, settings, context)),
             panel('Producers', info.producers === 0 ? h('p', {class: 'muted'}, 'None connected.') : h('ul', {class: 'plain-list'},

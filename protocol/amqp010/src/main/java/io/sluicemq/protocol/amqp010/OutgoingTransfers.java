@@ -73,7 +73,7 @@ final class OutgoingTransfers {
         if (owner.requiresAccept()) {
             in.add(id, delivery, owner);
         } else {
-            connection.settleLater(delivery, Outcome.ACCEPTED);
+            connection.settleLater(delivery, Outcome.SENT);
         }
     }
 

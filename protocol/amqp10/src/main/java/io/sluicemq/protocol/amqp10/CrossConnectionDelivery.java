@@ -52,7 +52,7 @@ final class CrossConnectionDelivery extends ReloadedDelivery {
     static boolean isUndeliverableHere(Outcome outcome) {
         return switch (outcome) {
             case REQUEUED_ELSEWHERE, RELEASED_ELSEWHERE, RETURNED_ELSEWHERE -> true;
-            case ACCEPTED, REJECTED, POISONED, FILTERED, REQUEUED, RELEASED, RETURNED -> false;
+            default -> false;
         };
     }
 

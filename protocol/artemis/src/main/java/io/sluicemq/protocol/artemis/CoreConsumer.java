@@ -159,7 +159,7 @@ final class CoreConsumer extends CreditedConsumer {
         if (!delivery.settled()) {
             delivery.releaseMessage();
             if (session.options.preAcknowledge() && large == null) {
-                connection.settleLater(delivery, Outcome.ACCEPTED);
+                connection.settleLater(delivery, Outcome.SENT);
             } else {
                 unacked.add(messageId, delivery, this);
             }
@@ -197,7 +197,7 @@ final class CoreConsumer extends CreditedConsumer {
                 chargeBody(out.bytes(part).bool(scheduled).int64(id).end());
                 if (!scheduled) {
                     if (session.options.preAcknowledge()) {
-                        take(messageId, false, delivery -> connection.settleLater(delivery, Outcome.ACCEPTED));
+                        take(messageId, false, delivery -> connection.settleLater(delivery, Outcome.SENT));
                     }
                     end();
                 }

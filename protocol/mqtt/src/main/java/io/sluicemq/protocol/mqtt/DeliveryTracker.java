@@ -191,9 +191,7 @@ final class DeliveryTracker {
         }
         byte[] start = encode(message, content, entry, match, resent != null, expiresAt);
         if (start == null) {
-            connection.log().log(LogEvent.SESSION_ERROR,
-                    "Rejected a message of topic '{}' that exceeds the client's maximum packet size", lastKey);
-            settleLater(delivery, Outcome.REJECTED);
+            refuse(delivery, key, "the message exceeds the client's maximum packet size");
             onDone.run();
             notifyLater();
             return;
@@ -218,6 +216,15 @@ final class DeliveryTracker {
     private void count(InFlight entry, Runnable onDone) {
         entry.onDone = onDone;
         inFlight++;
+    }
+
+    /** Removes a message that the client cannot receive. The delivery is null for a retained message. */
+    void refuse(@Nullable Delivery delivery, String key, String reason) {
+        connection.log().log(LogEvent.SESSION_ERROR, "Cannot deliver a message of topic '{}': {}", key, reason);
+        if (delivery != null) {
+            delivery.origin().explainRejection(reason);
+        }
+        settleLater(delivery, Outcome.UNDELIVERABLE);
     }
 
     private void settleLater(@Nullable Delivery delivery, Outcome outcome) {
@@ -302,7 +309,7 @@ final class DeliveryTracker {
             entry.delivery.releaseMessage();
         }
         if (entry.qos == 0) {
-            settleLater(entry.delivery, Outcome.ACCEPTED);
+            settleLater(entry.delivery, Outcome.SENT);
             requireNonNull(entry.onDone).run();
             notifyLater();
         }

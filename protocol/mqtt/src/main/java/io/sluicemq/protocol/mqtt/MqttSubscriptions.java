@@ -48,6 +48,9 @@ final class MqttSubscriptions {
     private static final int SUBSCRIPTION_BYTES = 128;
     private static final byte[] NO_IDS = {};
 
+    /** For a message whose subscription has ended since it was queued, or that was sent to the queue itself. */
+    private static final DeliveryTracker.Match UNSUBSCRIBED = new DeliveryTracker.Match(1, false, NO_IDS);
+
     private final MqttConnection connection;
     private final ResumableSession state;
     private final DeliveryTracker deliveries;
@@ -292,7 +295,7 @@ final class MqttSubscriptions {
                         withId(match.ids(), subscription));
     }
 
-    /** Returns null if the client must not receive a message of the session's queue. */
+    /** Returns null if the options of its subscriptions exclude a message of the session's queue. */
     private DeliveryTracker.@Nullable Match match(Delivery delivery, byte[] header) {
         String topic = delivery.arrivalAddress();
         Subscription named = exact.get(topic);
@@ -304,10 +307,7 @@ final class MqttSubscriptions {
                 match = merge(match, each, topic, header);
             }
         }
-        // The subscription has ended since the message was queued, or the message was sent to the queue itself.
-        return !subscribed && state.mayRead(topic)
-                                ? new DeliveryTracker.Match(1, false, NO_IDS)
-                                : match;
+        return subscribed ? match : UNSUBSCRIBED;
     }
 
     void cancel() {
@@ -356,7 +356,10 @@ final class MqttSubscriptions {
                     ? match(delivery, content.header())
                     : merge(null, subscription, delivery.arrivalAddress(), content.header());
             if (match == null) {
-                connection.settleLater(delivery, Outcome.ACCEPTED);
+                connection.settleLater(delivery, Outcome.FILTERED);
+                return SKIPPED;
+            } else if (match == UNSUBSCRIBED && !state.mayRead(delivery.arrivalAddress())) {
+                deliveries.refuse(delivery, delivery.arrivalAddress(), "the user may not read the topic");
                 return SKIPPED;
             }
             interrupted = true;

@@ -278,6 +278,7 @@ final class OpenWireConsumer {
         long first = count == 1 ? last : ack.first() == null ? 0 : deliveryId(ack.first());
         Outcome outcome = switch (ack.type()) {
             case POISON -> Outcome.POISONED;
+            case UNMATCHED -> Outcome.FILTERED;
             case EXPIRED -> Outcome.RELEASED_ELSEWHERE; // the queue expires it by its own clock
             default -> Outcome.ACCEPTED;
         };

@@ -233,7 +233,7 @@ final class StompConsumer extends CreditedConsumer {
             return options.mode() == AckMode.AUTO ? () -> {} : this::scheduleUpdate;
         }
         if (options.mode() == AckMode.AUTO && !large) {
-            return () -> connection.settleLater(delivery, Delivery.Outcome.ACCEPTED);
+            return () -> connection.settleLater(delivery, Delivery.Outcome.SENT);
         }
         delivery.releaseMessage();
         Unacknowledged entry = new Unacknowledged(id, delivery, length);
@@ -243,7 +243,7 @@ final class StompConsumer extends CreditedConsumer {
         return () -> {
             if (options.mode() == AckMode.AUTO && !entry.take().isEmpty()) {
                 entry.forget();
-                connection.settleLater(delivery, Delivery.Outcome.ACCEPTED);
+                connection.settleLater(delivery, Delivery.Outcome.SENT);
             }
         };
     }

@@ -235,7 +235,7 @@ final class StompSubscriptions {
         if (frame.header("requeue") != null) {
             return frame.isTrue("requeue") ? Delivery.Outcome.REQUEUED : Delivery.Outcome.REJECTED;
         }
-        return connection.options.nackRequeues() ? Delivery.Outcome.REQUEUED : Delivery.Outcome.POISONED;
+        return connection.options.nackRequeues() ? Delivery.Outcome.REQUEUED : Delivery.Outcome.DEAD_LETTERED;
     }
 
     /** Cancels all consumers. */

@@ -22,7 +22,7 @@ final class StompTransaction implements TransactionalPublisher {
     private final StompConnection connection;
     private final BrokerSession.Transaction work;
     private final List<StompConsumer.Unacknowledged> settled = new ArrayList<>(0);
-    private final List<Delivery> poisoned = new ArrayList<>(0);
+    private final List<Delivery> deadLettered = new ArrayList<>(0);
     private boolean open = true;
 
     StompTransaction(StompConnection connection) {
@@ -44,8 +44,8 @@ final class StompTransaction implements TransactionalPublisher {
     void settle(List<StompConsumer.Unacknowledged> entries, Delivery.Outcome outcome) {
         settled.addAll(entries);
         List<Delivery> deliveries = entries.stream().map(entry -> entry.delivery).toList();
-        if (outcome == Delivery.Outcome.POISONED) { // not valid in the broker's transactions
-            poisoned.addAll(deliveries);
+        if (outcome == Delivery.Outcome.DEAD_LETTERED) { // not valid in the broker's transactions
+            deadLettered.addAll(deliveries);
             work.markActive();
         } else if (!deliveries.isEmpty()) { // a repeated acknowledgement must not use memory
             work.settle(deliveries, outcome);
@@ -57,7 +57,7 @@ final class StompTransaction implements TransactionalPublisher {
         end();
         connection.beginCleanup();
         work.commit(Callback.then(() -> {
-            poisoned.forEach(delivery -> delivery.settle(Delivery.Outcome.POISONED));
+            deadLettered.forEach(delivery -> delivery.settle(Delivery.Outcome.DEAD_LETTERED));
             settled.forEach(StompConsumer.Unacknowledged::forget);
             done.accept(null);
             connection.endCleanup();

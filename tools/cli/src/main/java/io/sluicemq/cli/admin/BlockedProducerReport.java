@@ -173,7 +173,7 @@ final class BlockedProducerReport {
             lines.add("  " + UnitFormat.count(state.droppedMessages(), "message") + " dropped so far");
         }
         if (state.rejectedMessages() > 0) {
-            lines.add("  " + UnitFormat.count(state.rejectedMessages(), "message") + " rejected so far");
+            lines.add("  " + UnitFormat.count(state.rejectedMessages(), "message") + " refused so far");
         }
     }
 

@@ -99,8 +99,8 @@ final class ResourceDescription {
         out.field("Oldest", CellFormat.millis("oldest_message_age_ms"), queue);
         out.field("Enqueued", CellFormat.text("enqueued_messages"), queue);
         out.field("Removed", CellFormat.text("removed_messages"), queue);
-        out.field("Dropped", CellFormat.text("dropped_messages"), queue);
-        out.field("Rejected", CellFormat.text("refused_messages"), queue);
+        out.field("Dropped by policy", CellFormat.text("dropped_messages"), queue);
+        out.field("Refused publishes", CellFormat.text("refused_messages"), queue);
         out.rates(queue);
         out.partitions(queue);
         out.table("Consumers", ResourceKind.CONSUMERS.columns(), queue.path("consumer_details"));
