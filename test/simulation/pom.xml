@@ -32,6 +32,14 @@
       <artifactId>sluicemq-protocol-amqp10</artifactId>
     </dependency>
     <dependency>
+      <groupId>io.sluicemq</groupId>
+      <artifactId>sluicemq-protocol-mqtt</artifactId>
+    </dependency>
+    <dependency>
+      <groupId>io.sluicemq</groupId>
+      <artifactId>sluicemq-protocol-stomp</artifactId>
+    </dependency>
+    <dependency>
       <groupId>info.picocli</groupId>
       <artifactId>picocli</artifactId>
     </dependency>

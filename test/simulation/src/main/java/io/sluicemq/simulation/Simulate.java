@@ -4,6 +4,8 @@ import io.sluicemq.simulation.feature.FeatureSimulation;
 import java.time.Duration;
 import java.util.List;
 import java.util.Locale;
+import java.util.Map;
+import java.util.TreeMap;
 
 /** The command-line entry point: runs consecutive seeds until one fails. */
 public final class Simulate {
@@ -12,7 +14,7 @@ public final class Simulate {
 
     /**
      * Arguments: first seed, steps per seed, seed count, then any of {@code all}, {@code no-limits}, {@code credit},
-     * {@code filters} and {@code features}. Exits with 1 on failure.
+     * {@code filters}, {@code features} and {@code conservation}. Exits with 1 on failure.
      */
     public static void main(String[] arguments) {
         long first = Long.parseLong(arguments[0]);
@@ -29,8 +31,12 @@ public final class Simulate {
         SimulationStatistics statistics = new SimulationStatistics();
         long begun = System.nanoTime();
         long found = 0;
+        boolean conservation = others.contains("conservation");
+        Map<String, Long> events = new TreeMap<>();
         for (long seed = first; seed < first + count; seed++) {
-            String problem = problem(seed, steps, limited, credit, filters, statistics);
+            String problem = conservation
+                    ? ConservationSimulation.run(seed, steps, events)
+                    : problem(seed, steps, limited, credit, filters, statistics);
             if (problem != null) {
                 System.out.println(problem);
                 found++;
@@ -42,7 +48,7 @@ public final class Simulate {
                         Duration.ofNanos(System.nanoTime() - begun).toSeconds());
             }
         }
-        System.out.println(statistics);
+        System.out.println(conservation ? events : statistics);
         if (found > 0) {
             System.exit(1);
         }

@@ -55,6 +55,11 @@ public record SimulationProfile(
                 oneOf(random, 16, 400, 3000));
     }
 
+    SimulationProfile withMemoryBytes(long bytes) {
+        return new SimulationProfile(loops, clients, journal, bytes, publish, settle, consume, transact, topology,
+                disturb, audit, loopTurns, workerTurns, maxBodyBytes);
+    }
+
     public static int oneOf(RandomGenerator random, int... values) {
         return values[random.nextInt(values.length)];
     }
