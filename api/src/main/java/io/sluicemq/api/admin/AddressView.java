@@ -14,7 +14,7 @@ import org.jspecify.annotations.Nullable;
  * @param creditBytes the part of {@code usedBytes} reserved for unspent producer credit
  * @param creditMessages the part of {@code usedMessages} reserved for unspent producer credit
  * @param droppedMessages messages dropped by the address-full policy
- * @param rejectedMessages messages rejected by the address-full policy
+ * @param refusedMessages publishes refused because the address was full
  * @param blockedProducers in the order in which they wait at the gate
  * @param deferredMessages confirmed messages that wait outside the address for capacity
  */
@@ -29,7 +29,7 @@ public record AddressView(
         long creditBytes,
         long creditMessages,
         long droppedMessages,
-        long rejectedMessages,
+        long refusedMessages,
         List<BlockedProducer> blockedProducers,
         List<QueueUsage> queues,
         long deferredMessages) {

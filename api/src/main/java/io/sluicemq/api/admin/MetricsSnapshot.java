@@ -72,7 +72,7 @@ public record MetricsSnapshot(
             long creditBytes,
             long creditMessages,
             long droppedMessages,
-            long rejectedMessages,
+            long refusedMessages,
             int blockedProducers,
             long blockedMillis) {}
 }

@@ -37,7 +37,7 @@ public record QueueView(
         long usedMessages,
         LimitsView limits,
         long droppedMessages,
-        long rejectedMessages,
+        long refusedMessages,
         int blockedProducers,
         MessageRates rates,
         long enqueuedMessages,

@@ -341,7 +341,7 @@ public record AddressStateCollector(
                 AdminViewMapper.limits(account.baseLimits()),
                 account.usedBytes(), account.usedMessages(), account.peakBytes(),
                 reserved.stream().mapToLong(each -> each[0]).sum(), reserved.stream().mapToLong(each -> each[1]).sum(),
-                account.droppedMessages(), account.rejectedMessages(), producers, queues,
+                account.droppedMessages(), account.refusedMessages(), producers, queues,
                 BlockedProducerGate.deferredMessages(sample.tickets())));
     }
 

@@ -64,7 +64,7 @@ final class AdminViewMapper {
                 stats.residentMessages(), stats.residentBytes(), stats.consumers(),
                 queue.slowConsumerSettings() == null ? 0 : queue.gauges().slowConsumers(), stats.oldestMillis(),
                 stats.paused(), account.usedBytes(), account.usedMessages(), limits(account.limits()),
-                account.droppedMessages(), account.rejectedMessages(), blocked, stats.rates(),
+                account.droppedMessages(), account.refusedMessages(), blocked, stats.rates(),
                 stats.enqueuedMessages(), stats.removedMessages());
     }
 

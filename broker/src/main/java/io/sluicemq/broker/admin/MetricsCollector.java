@@ -53,7 +53,7 @@ record MetricsCollector(Collection<VirtualHost> hosts, LoopContext[] contexts, S
         static Optional<AccountSample> of(CapacityAccount account, long nowNanos) {
             List<CapacityRequest> tickets = account.hasWaiters() ? account.gate().tickets() : List.of();
             boolean relevant = !AdminViewMapper.isUnlimited(account.limits()) || !tickets.isEmpty()
-                    || account.droppedMessages() > 0 || account.rejectedMessages() > 0;
+                    || account.droppedMessages() > 0 || account.refusedMessages() > 0;
             return relevant
                     ? Optional.of(new AccountSample(
                             account, tickets.size(),
@@ -70,7 +70,7 @@ record MetricsCollector(Collection<VirtualHost> hosts, LoopContext[] contexts, S
             return new AddressMetrics(
                     account.virtualHost(), account.name(), account.kind().label(),
                     AdminViewMapper.limits(account.limits()), account.usedBytes(), account.usedMessages(), credit[0],
-                    credit[1], account.droppedMessages(), account.rejectedMessages(), waiting, waitingMillis);
+                    credit[1], account.droppedMessages(), account.refusedMessages(), waiting, waitingMillis);
         }
     }
 

@@ -439,7 +439,7 @@ public final class CapacityAccount {
         return dropped.sum();
     }
 
-    public long rejectedMessages() {
+    public long refusedMessages() {
         return rejected.sum();
     }
 

@@ -223,7 +223,7 @@ class FullAddressCasesTest {
         limit(rule("q", AddressFullPolicy.PAGE, 1));
         assertThat(paged.done).isTrue();
         assertThat(account("q").droppedMessages()).isEqualTo(2);
-        assertThat(account("q").rejectedMessages()).isOne();
+        assertThat(account("q").refusedMessages()).isOne();
         assertThat(taken("q")).containsExactly("newest", "paged");
     }
 

@@ -425,7 +425,7 @@ final class BrokerMetrics {
                         perAddress(AddressMetrics::droppedMessages, data -> data.requireEngine().addressSums()[0]))
                         .by(ADDRESS_LABELS),
                 counter("sluicemq_address_refused_total", "Publishes refused because the address was full.",
-                        perAddress(AddressMetrics::rejectedMessages, data -> data.requireEngine().addressSums()[1]))
+                        perAddress(AddressMetrics::refusedMessages, data -> data.requireEngine().addressSums()[1]))
                         .by(ADDRESS_LABELS));
     }
 

@@ -27,7 +27,7 @@ final class MetricsScrapeCache {
             queue -> new long[] {queue.rates().in(), queue.rates().out(), queue.rates().acknowledged()});
     private final MonotonicCounterAggregator<AddressMetrics> otherAddresses = new MonotonicCounterAggregator<>(
             2, address -> new SeriesKey(address.virtualHost(), address.kind(), address.address()),
-            address -> new long[] {address.droppedMessages(), address.rejectedMessages()});
+            address -> new long[] {address.droppedMessages(), address.refusedMessages()});
     private @Nullable CompletableFuture<MetricsScrapeData> latest;
     private long latestNanos;
 
@@ -70,7 +70,7 @@ final class MetricsScrapeCache {
                                     .thenComparing(AddressMetrics::address),
                             List.of(
                                     AddressMetrics::blockedProducers, AddressMetrics::usedBytes,
-                                    address -> address.droppedMessages() + address.rejectedMessages()));
+                                    address -> address.droppedMessages() + address.refusedMessages()));
                     return data(process, new MetricsScrapeData.Engine(metrics, queues, otherQueues.update(queues),
                             addresses, otherAddresses.update(addresses), System.nanoTime() - now));
                 }

@@ -5,6 +5,7 @@ import com.rabbitmq.client.Connection;
 import com.rabbitmq.client.ConnectionFactory;
 import com.rabbitmq.client.GetResponse;
 import com.rabbitmq.client.ShutdownSignalException;
+import io.sluicemq.testkit.conservation.ConservationWorkload;
 import java.io.IOException;
 import java.io.PrintStream;
 import java.util.ArrayList;
@@ -23,8 +24,9 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 
 /**
- * Runs random valid operations from many clients, then drains and deletes everything and checks for leaks. The seed
- * fixes each client's choices but not their interleaving, so it does not reproduce a failure exactly.
+ * Runs random valid operations from many clients, then drains and deletes everything and checks for leaks. Meanwhile,
+ * the {@link ConservationWorkload} accounts for every confirmed message on a second broker, which it reloads and restarts.
+ * The seed fixes each client's choices but not their interleaving, so it does not reproduce a failure exactly.
  */
 @Command(name = "random-operations", mixinStandardHelpOptions = true, sortOptions = false,
         description = "Runs random valid operations from many clients, drains all queues and checks for leaks.",
@@ -33,6 +35,7 @@ public final class RandomOperationsCampaign implements Callable<Integer> {
 
     private static final long DRAIN_TIMEOUT_NANOS = TimeUnit.SECONDS.toNanos(30);
     private static final long PAUSE_NANOS = TimeUnit.MILLISECONDS.toNanos(20);
+    private static final int CONSERVATION_STEPS = 300;
 
     @Option(names = "--seconds", defaultValue = "600", description = "Duration (default: ${DEFAULT-VALUE}).")
     private int seconds;
@@ -99,6 +102,12 @@ public final class RandomOperationsCampaign implements Callable<Integer> {
                 }
             }));
         }
+        if (uri == null) {
+            threads.add(Thread.ofPlatform().name("conservation").start(() -> {
+                checkConservation(chosen, stopped);
+                broken.countDown();
+            }));
+        }
         if (broken.await(seconds, TimeUnit.SECONDS)) {
             out.println("A client stopped early.");
         }
@@ -111,6 +120,19 @@ public final class RandomOperationsCampaign implements Callable<Integer> {
                     out.println("    at " + frame);
                 }
             }
+        }
+    }
+
+    private void checkConservation(long chosen, AtomicBoolean stopped) {
+        try (EmbeddedConservationBroker broker = new EmbeddedConservationBroker();
+                ConservationWorkload workload = new ConservationWorkload(
+                        broker, new Random(chosen), event -> results.count("conservation: " + event))) {
+            do {
+                workload.runRound(CONSERVATION_STEPS);
+            } while (!stopped.get());
+        } catch (IOException | RuntimeException | AssertionError e) {
+            e.printStackTrace(out);
+            results.fault("conservation: " + e);
         }
     }
 

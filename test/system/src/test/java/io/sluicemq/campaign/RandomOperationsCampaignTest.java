@@ -23,7 +23,7 @@ class RandomOperationsCampaignTest {
         int exit = run("--seconds", "10");
         assertThat(exit).as("output: %s", output.toString(StandardCharsets.UTF_8)).isZero();
         assertThat(output.toString(StandardCharsets.UTF_8)).contains("--seed ", "publish", "abort connection",
-                "drained");
+                "drained", "conservation: audit");
     }
 
     @Test

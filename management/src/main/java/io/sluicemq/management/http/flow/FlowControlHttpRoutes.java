@@ -51,7 +51,7 @@ public record FlowControlHttpRoutes(
             .key("peak_bytes", AddressView::peakBytes)
             .key("credit_bytes", AddressView::creditBytes)
             .key("dropped_messages", AddressView::droppedMessages)
-            .key("refused_messages", AddressView::rejectedMessages)
+            .key("refused_messages", AddressView::refusedMessages)
             .key("waiting_producers", address -> address.blockedProducers().size());
 
     public List<HttpRoute> routes() {

@@ -190,7 +190,7 @@ public final class QueueHttpRoutes {
                 .column("used_bytes", QueueView::usedBytes)
                 .column("used_messages", QueueView::usedMessages)
                 .column("dropped_messages", QueueView::droppedMessages)
-                .column("refused_messages", QueueView::rejectedMessages)
+                .column("refused_messages", QueueView::refusedMessages)
                 .column("waiting_producers", QueueView::blockedProducers)
                 .column("enqueued_messages", QueueView::enqueuedMessages)
                 .column("removed_messages", QueueHttpRoutes::removedMessages)

@@ -39,9 +39,7 @@ public final class RecordJson {
     @JsonDeserialize(using = QuantityReader.class)
     @interface Quantity {}
 
-    record AddressFields(
-            @JsonProperty("refused_messages") long rejectedMessages,
-            @JsonProperty("waiting") Object blockedProducers) {}
+    record AddressFields(@JsonProperty("waiting") Object blockedProducers) {}
 
     record LimitsFields(
             @Quantity @JsonProperty("max_size_bytes") long maxBytes,

@@ -576,7 +576,7 @@ final class ChannelConsumeHandler {
             case REJECTED, POISONED -> reject;
             case REQUEUED -> requeue;
             case RELEASED -> release;
-            case RETURNED, FILTERED, REQUEUED_ELSEWHERE, RELEASED_ELSEWHERE, RETURNED_ELSEWHERE ->
+            default ->
                 throw new IllegalArgumentException("outcome is not available in AMQP 0-9-1: " + outcome);
         };
     }

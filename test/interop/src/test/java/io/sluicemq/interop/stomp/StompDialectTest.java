@@ -73,6 +73,20 @@ class StompDialectTest extends StompTestBase {
                         outcome.equals("dead") ? queue : "true");
     }
 
+    @ParameterizedTest
+    @CsvSource({"false, false, DLQ", "false, true, DLQ", "true, false, ActiveMQ.DLQ", "true, true, ActiveMQ.DLQ"})
+    void shouldDeadLetterAPlainNackWithoutAnySettings(boolean declared, String persistent, String target)
+            throws Exception {
+        String queue = declared ? lab.queue() : "nacked." + persistent;
+        StompClient client = connect();
+        client.subscribe("work", "/queue/" + queue, "ack", "client-individual");
+        client.call("SEND", "destination", "/queue/" + queue, "persistent", persistent);
+        client.call("NACK", "id", client.receive("work").header("ack"));
+        client.subscribe("dead", "/queue/" + target);
+        assertThat(client.receive("dead").headers()).containsEntry("x-first-death-queue", queue);
+        client.disconnect();
+    }
+
     @Test
     void shouldKeepAMessageUnacknowledgedAfterAnAbort() throws Exception {
         String queue = lab.queue();

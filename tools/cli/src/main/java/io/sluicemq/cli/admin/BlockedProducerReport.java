@@ -172,8 +172,8 @@ final class BlockedProducerReport {
         if (state.droppedMessages() > 0) {
             lines.add("  " + UnitFormat.count(state.droppedMessages(), "message") + " dropped so far");
         }
-        if (state.rejectedMessages() > 0) {
-            lines.add("  " + UnitFormat.count(state.rejectedMessages(), "message") + " refused so far");
+        if (state.refusedMessages() > 0) {
+            lines.add("  " + UnitFormat.count(state.refusedMessages(), "message") + " refused so far");
         }
     }
 

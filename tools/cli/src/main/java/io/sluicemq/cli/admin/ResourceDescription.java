@@ -99,8 +99,8 @@ final class ResourceDescription {
         out.field("Oldest", CellFormat.millis("oldest_message_age_ms"), queue);
         out.field("Enqueued", CellFormat.text("enqueued_messages"), queue);
         out.field("Removed", CellFormat.text("removed_messages"), queue);
-        out.field("Dropped by policy", CellFormat.text("dropped_messages"), queue);
-        out.field("Refused publishes", CellFormat.text("refused_messages"), queue);
+        out.field("Dropped", json -> json.path("dropped_messages").asLong() + " by policy", queue);
+        out.field("Refused", json -> json.path("refused_messages").asLong() + " publishes", queue);
         out.rates(queue);
         out.partitions(queue);
         out.table("Consumers", ResourceKind.CONSUMERS.columns(), queue.path("consumer_details"));

@@ -35,7 +35,7 @@ enum ResourceKind {
             number("MAX BYTES", CellFormat.bytes("limits.max_size_bytes")).onlyWide(),
             number("MAX MESSAGES", CellFormat.text("limits.max_messages")).onlyWide(),
             number("DROPPED", CellFormat.text("dropped_messages")).onlyWide(),
-            number("REJECTED", CellFormat.text("refused_messages")).onlyWide(),
+            number("REFUSED", CellFormat.text("refused_messages")).onlyWide(),
             text("DURABLE", CellFormat.flag("durable")).onlyWide(),
             text("ARGUMENTS", CellFormat.text("arguments")).onlyWide()),
 
@@ -138,7 +138,7 @@ enum ResourceKind {
             text("POLICY", CellFormat.text("limits.policy")),
             number("BLOCKED", json -> Integer.toString(json.path("waiting").size())),
             number("DROPPED", CellFormat.text("dropped_messages")),
-            number("REJECTED", CellFormat.text("refused_messages")),
+            number("REFUSED", CellFormat.text("refused_messages")),
             number("PEAK", CellFormat.bytes("peak_bytes")).onlyWide(),
             number("CREDIT", CellFormat.bytes("credit_bytes")).onlyWide(),
             number("MEMORY LIMIT",

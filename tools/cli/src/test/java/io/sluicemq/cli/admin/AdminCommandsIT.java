@@ -105,7 +105,7 @@ class AdminCommandsIT {
                 "queue orders in virtual host /: 3 producers blocked",
                 "  usage: 970.0 KiB of 976.6 KiB, 97 messages; policy block",
                 "  2 messages and 2.0 KiB of that are reserved as producer credit",
-                "  3 messages rejected so far",
+                "  3 messages refused so far",
                 "  1. channel 2 of 10.0.0.1:5000 -> 10.0.0.2:5672 blocked for 4.2 s by max-size-bytes 1000000, with"
                         + " 12 messages, 120.0 KiB",
                 "  2. channel 1 of 10.0.0.3:6000 -> 10.0.0.2:5672 blocked for 3 min 20 s by max-size-bytes 1000000, with"
@@ -198,9 +198,9 @@ class AdminCommandsIT {
         assertThat(run(new ListResourcesCommand(), "addresses")).isZero();
 
         assertThat(out.toString().lines()).containsExactly(
-                "VHOST  ADDRESS  KIND     BYTES    LIMIT  MESSAGES  LIMIT  POLICY  BLOCKED  DROPPED  REJECTED",
-                "/      a        queue  2.0 MiB        -        10      -  page          0        0         0",
-                "/      b        queue  2.0 MiB  1.0 GiB        10      -  page          0        0         0");
+                "VHOST  ADDRESS  KIND     BYTES    LIMIT  MESSAGES  LIMIT  POLICY  BLOCKED  DROPPED  REFUSED",
+                "/      a        queue  2.0 MiB        -        10      -  page          0        0        0",
+                "/      b        queue  2.0 MiB  1.0 GiB        10      -  page          0        0        0");
     }
 
     @Test
@@ -266,9 +266,9 @@ class AdminCommandsIT {
         assertThat(run(new ListResourcesCommand(), "addresses")).isZero();
 
         assertThat(out.toString().lines()).containsExactly(
-                "VHOST   ADDRESS    KIND         BYTES     LIMIT  MESSAGES  LIMIT  POLICY  BLOCKED  DROPPED  REJECTED",
-                "/       a          queue          5 B         -         1      -  page          0        0         0",
-                "orders  long.name  exchange  10.0 MiB  20.0 MiB      1000   1000  drop          0       12         0");
+                "VHOST   ADDRESS    KIND         BYTES     LIMIT  MESSAGES  LIMIT  POLICY  BLOCKED  DROPPED  REFUSED",
+                "/       a          queue          5 B         -         1      -  page          0        0        0",
+                "orders  long.name  exchange  10.0 MiB  20.0 MiB      1000   1000  drop          0       12        0");
     }
 
     @Test

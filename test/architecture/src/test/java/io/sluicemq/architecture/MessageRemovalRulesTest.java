@@ -1,0 +1,61 @@
+package io.sluicemq.architecture;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.util.Set;
+import java.util.stream.Collectors;
+import org.junit.jupiter.api.Test;
+
+/** A message leaves a queue through one method that takes a reason, and only a consumer's receipt counts as consumed. */
+class MessageRemovalRulesTest {
+
+    /** Returns the methods that use a field or a method, as {@code Class.method}. */
+    private static Set<String> usersOf(String type, String member) {
+        return ProductionCode.CLASSES.stream().flatMap(each -> each.getAccessesFromSelf().stream())
+                .filter(access -> access.getName().equals(member)
+                        && access.getTargetOwner().isAssignableTo("io.sluicemq." + type)
+                        && !access.getOrigin().getName().matches("<clinit>|\\$values"))
+                .map(access -> access.getOriginOwner().getSimpleName() + "." + access.getOrigin().getName())
+                .collect(Collectors.toSet());
+    }
+
+    @Test
+    void shouldCountRemovalsInOneMethodExceptForTheBulkOfAPurge() {
+        assertThat(usersOf("broker.queue.context.QueueCounters", "addRemoved"))
+                .containsOnly("DequeueHandler.countRemoved");
+        assertThat(usersOf("broker.queue.pending.DequeueHandler", "countRemoved"))
+                .containsOnly("DequeueHandler.remove", "QueueCoordinator.purge");
+        assertThat(usersOf("broker.queue.pending.RateMeter", "countAcknowledged"))
+                .containsOnly("DequeueHandler.remove");
+    }
+
+    @Test
+    void shouldDeadLetterOnlyARemovedOrRefusedMessage() {
+        assertThat(usersOf("broker.queue.pending.DeadLetterBacklog", "add")).containsOnly("DequeueHandler.deadLetter");
+        assertThat(usersOf("broker.queue.pending.DequeueHandler", "deadLetter"))
+                .containsOnly("DequeueHandler.remove", "DequeueHandler.refuse");
+    }
+
+    /** The other callers handle a purge, a message that was never enqueued, or a dead letter that is already counted. */
+    @Test
+    void shouldDeleteNoRecordOfAQueuedMessageElsewhere() {
+        assertThat(usersOf("broker.queue.pending.DequeueHandler", "removeFromJournal")).containsOnly("@1");
+    }
+
+    @Test
+    void shouldJournalNoRemovalElsewhere() {
+        assertThat(usersOf("broker.queue.context.QueueJournal", "recordRemoval")).containsOnly("@2");
+    }
+
+    /** Add a method here only if it handles an acknowledgement that a client, a peer or an operator has sent. */
+    @Test
+    void shouldAcceptADeliveryOnlyForAnAcknowledgement() {
+        assertThat(usersOf("api.consumer.Delivery$Outcome", "ACCEPTED")).containsOnly("@3");
+    }
+
+    /** Add a method here only if it has written the message to the client. */
+    @Test
+    void shouldSettleAsSentOnlyWhatWasWritten() {
+        assertThat(usersOf("api.consumer.Delivery$Outcome", "SENT")).containsOnly("@4");
+    }
+}
