@@ -202,8 +202,9 @@ public final class MessageScan implements QueueJournal.MessageReadCallback {
 
     @Override
     public void onComplete(int messages, @Nullable IOException failure) {
-        // A record that compaction has moved is read again. The queue reports a corrupt one when it needs the message.
-        if (reading.peek() instanceof Candidate failed && failed.locate() instanceof Location now
+        // A record beyond the size limit of a read, or one that compaction has moved, is read again.
+        // The queue reports a corrupt one when it needs the message.
+        if (failure != null && reading.peek() instanceof Candidate failed && failed.locate() instanceof Location now
                 && now.position() == failed.readPosition) {
             batch.remove(failed);
             examined++;
