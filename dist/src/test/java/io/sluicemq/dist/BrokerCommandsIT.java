@@ -498,6 +498,8 @@ class BrokerCommandsIT {
         shell.runOk("receive", "q", "--count", "3", "--outcome", "reject");
         await().until(
                 () -> shell.runOk("get", "queue", "dead", "-o", "json").json().path("messages_ready").asInt() == 3);
+        assertThat(shell.runOk("describe", "queue", "q").out())
+                .contains("rejected=3", "moved=5").containsPattern("Refused: +0 publishes").doesNotContain("Rejected");
         assertThat(shell.runOk("retry", "dead", "--count", "2").err()).isEqualTo("2 messages retried, 1 remaining\n");
         assertThat(shell.runOk("get", "queue", "q", "-o", "json").json().path("messages_ready").asInt()).isEqualTo(6);
 

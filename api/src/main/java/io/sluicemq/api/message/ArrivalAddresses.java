@@ -2,9 +2,12 @@ package io.sluicemq.api.message;
 
 import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.Comparator;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.function.LongUnaryOperator;
+import java.util.stream.IntStream;
 
 /**
  * The address by which a message arrived in each of its queues. Diverts, bindings between exchanges, alternate
@@ -36,6 +39,14 @@ public record ArrivalAddresses(List<String> addresses, long[] queueIds, int[] in
                 .mapToLong(Long::longValue).sorted().toArray();
         return new ArrivalAddresses(List.copyOf(addresses), ids,
                 Arrays.stream(ids).mapToInt(id -> indexes.getOrDefault(byQueueId.get(id), 0)).toArray());
+    }
+
+    /** Returns a copy of the same size with the IDs that the queues have in another journal. */
+    public ArrivalAddresses renumber(LongUnaryOperator newId) {
+        long[] ids = Arrays.stream(queueIds).map(newId).toArray();
+        List<Integer> order = IntStream.range(0, ids.length).boxed().sorted(Comparator.comparing(i -> ids[i])).toList();
+        return new ArrivalAddresses(addresses, order.stream().mapToLong(i -> ids[i]).toArray(),
+                order.stream().mapToInt(i -> indexes[i]).toArray());
     }
 
     String addressOf(long queueId) {

@@ -53,7 +53,8 @@ public record RoutingResult(QueueProxy[] targets, long[] journaledIds, boolean i
         for (int i = 0; i < size; i++) {
             targets[i] = found.get(i);
         }
-        return filtered(targets, found.isDelayed(), found.filters(), anycast, found.arrivals(each -> each.queue().id()));
+        return filtered(targets, found.isDelayed(), found.filters(), anycast,
+                found.arrivals(each -> each.queue().id()));
     }
 
     public static RoutingResult of(QueueProxy... targets) {

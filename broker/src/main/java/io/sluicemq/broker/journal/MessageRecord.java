@@ -154,12 +154,7 @@ public final class MessageRecord {
             NumberCodec.putLong(target, message.publisherId());
         }
         if (message.arrivals() instanceof ArrivalAddresses arrivals) {
-            putTexts(target, arrivals.addresses());
-            NumberCodec.putVarint(target, arrivals.indexes().length);
-            for (int i = 0; i < arrivals.indexes().length; i++) {
-                NumberCodec.putLong(target, arrivals.queueIds()[i]);
-                NumberCodec.putVarint(target, arrivals.indexes()[i]);
-            }
+            putArrivals(target, arrivals);
         }
     }
 
@@ -269,6 +264,15 @@ public final class MessageRecord {
         encode(target, message, names, new long[0], 0, 0, null);
     }
 
+    private static void putArrivals(ByteBuffer target, ArrivalAddresses arrivals) {
+        putTexts(target, arrivals.addresses());
+        NumberCodec.putVarint(target, arrivals.indexes().length);
+        for (int i = 0; i < arrivals.indexes().length; i++) {
+            NumberCodec.putLong(target, arrivals.queueIds()[i]);
+            NumberCodec.putVarint(target, arrivals.indexes()[i]);
+        }
+    }
+
     private static void putTexts(ByteBuffer target, List<String> texts) {
         NumberCodec.putVarint(target, texts.size());
         for (int i = 0; i < texts.size(); i++) {
@@ -348,12 +352,20 @@ public final class MessageRecord {
     }
 
     /** Replaces the IDs that are specific to one journal, in a complete little-endian payload. */
-    public static void renumber(ByteBuffer p, LongUnaryOperator queueIds, LongUnaryOperator sequenceIds) {
+    public static void renumber(ByteBuffer p, LongUnaryOperator queueIds, LongUnaryOperator sequenceIds)
+            throws MalformedRecordException {
         for (int i = 0; i < queueCount(p); i++) {
             p.putLong(p.position() + QUEUES_AT + Long.BYTES * i, queueIds.applyAsLong(queueId(p, i)));
         }
         if (isChunked(p)) {
             p.putLong(p.limit() - Long.BYTES, sequenceIds.applyAsLong(sequenceId(p)));
+        }
+        ByteBuffer rest = p.duplicate().order(p.order());
+        int extensions = (skipToHeaderBytes(rest) & EXTENDED) == 0 ? 0 : NumberCodec.readByte(rest);
+        if ((extensions & ARRIVALS) != 0) {
+            int start = rest.position() + ((extensions & PUBLISHER) == 0 ? 0 : Long.BYTES);
+            ArrivalAddresses arrivals = readArrivals(rest.position(start));
+            putArrivals(rest.position(start), arrivals.renumber(queueIds));
         }
     }
 
@@ -427,21 +439,7 @@ public final class MessageRecord {
     public static int headerBytes(ByteBuffer p) throws MalformedRecordException {
         int start = p.position();
         try {
-            int flags = p.get(start);
-            p.position(start + (int) namesAt(p));
-            for (int names = 0; names < 3; names++) {
-                NumberCodec.skipText(p);
-            }
-            if ((flags & EXTRA_KEYS) != 0) {
-                skipTexts(p);
-            }
-            if ((flags & DEATHS) != 0) {
-                readDeaths(p);
-            }
-            if ((flags & FORWARDED) != 0) {
-                skipTexts(p);
-            }
-            int bytes = NumberCodec.readInt(p) & ~EXTENDED;
+            int bytes = skipToHeaderBytes(p) & ~EXTENDED;
             if (bytes > p.remaining()) {
                 throw new MalformedRecordException(
                         "invalid message header size " + bytes + "; " + p.remaining() + " bytes remain");
@@ -450,6 +448,25 @@ public final class MessageRecord {
         } finally {
             p.position(start);
         }
+    }
+
+    /** Advances from the start of a payload past the field headerBytes, and returns that field. */
+    private static int skipToHeaderBytes(ByteBuffer p) throws MalformedRecordException {
+        int flags = p.get(p.position());
+        p.position(p.position() + (int) namesAt(p));
+        for (int names = 0; names < 3; names++) {
+            NumberCodec.skipText(p);
+        }
+        if ((flags & EXTRA_KEYS) != 0) {
+            skipTexts(p);
+        }
+        if ((flags & DEATHS) != 0) {
+            readDeaths(p);
+        }
+        if ((flags & FORWARDED) != 0) {
+            skipTexts(p);
+        }
+        return NumberCodec.readInt(p);
     }
 
     private static void skipTexts(ByteBuffer p) throws MalformedRecordException {

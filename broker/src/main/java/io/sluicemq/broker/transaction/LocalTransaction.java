@@ -139,8 +139,11 @@ public final class LocalTransaction implements Transaction {
 
     /** Adds a message to one queue without routing it. The caller must have authorized that. */
     public void enqueue(Message message, QueueProxy queue) {
-        uncommitted.add(
-                new PendingPublish(message, RoutingResult.of(queue), MulticastAccounts.of(session.host(), message)));
+        RoutingResult route = RoutingResult.of(queue);
+        var _ = session.blockCommit(route, message.durable()); // notifies the session of an alarm, as routing does
+        MulticastAccounts reached = MulticastAccounts.of(session.host(), message);
+        uncommitted.add(new PendingPublish(
+                message, route, reached == null ? null : MulticastAccounts.of(reached.accountOf(queue.queue()))));
     }
 
     /** Makes the commit fail at a full address that has one of these policies. */

@@ -4,11 +4,17 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.sluicemq.api.admin.Counter;
 import io.sluicemq.api.consumer.Delivery;
+import io.sluicemq.api.message.ArrivalAddresses;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.topology.TopologyOperations.BindingSpec;
 import io.sluicemq.broker.engine.TestBroker.TestClient;
+import io.sluicemq.broker.journal.MalformedRecordException;
+import io.sluicemq.broker.journal.MessageRecord;
+import java.nio.ByteBuffer;
+import java.nio.ByteOrder;
 import java.util.List;
 import java.util.Map;
+import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
@@ -38,6 +44,20 @@ class ArrivalAddressTest {
         TOPICS.forEach(topic -> expect(consumer, "q" + topic, topic));
         expect(consumer, "q#", "own");
         assertThat(broker.counters().get(Counter.PAGED_IN)).isGreaterThan(MESSAGES);
+    }
+
+    @Test
+    void shouldFollowTheQueuesToTheirIdsInAnotherJournal() throws MalformedRecordException {
+        Map<Long, String> addresses = Map.of(1L, "common", 2L, "second", 3L, "third", 4L, "common");
+        Message message = TestBroker.persistent("x", "", "").publisherId(7).arrivals(ArrivalAddresses.of(addresses));
+        byte[] names = MessageRecord.names(message);
+        ByteBuffer record = ByteBuffer.allocate(MessageRecord.length(message, names, 0)).order(ByteOrder.LITTLE_ENDIAN);
+        MessageRecord.encode(record, message, names);
+
+        MessageRecord.renumber(record.flip(), id -> 10 - id, id -> id);
+
+        Message moved = MessageRecord.decode(record, _ -> message.format(), _ -> null);
+        addresses.forEach((id, address) -> assertThat(moved.arrivalAddress(10 - id)).isEqualTo(address));
     }
 
     private static void expect(TestClient consumer, String queue, String address) {

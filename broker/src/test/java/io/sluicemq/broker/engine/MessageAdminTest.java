@@ -288,6 +288,16 @@ class MessageAdminTest {
     }
 
     @Test
+    void shouldFindTheMessagesThatDoNotFitIntoOneRead() {
+        use(JournaledTestBroker.open(new Setup(2, new Setup(2).options().withReads(1, 1, 512, 256))));
+        client.declaresDurable("q", Map.of());
+        fill(numbers(0, 100), true);
+        use(broker.stopAndReopen());
+
+        assertThat(texts("q")).isEqualTo(numbers(0, 100));
+    }
+
+    @Test
     void shouldSkipADeadLetterWhoseOriginIsGone() {
         start();
         for (String origin : List.of("gone", "work")) {

@@ -2,6 +2,7 @@ package io.sluicemq.broker.engine;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.sluicemq.api.admin.Counter;
 import io.sluicemq.api.consumer.Delivery;
 import io.sluicemq.api.message.RemovalReason;
 import io.sluicemq.broker.engine.TestBroker.TestClient;
@@ -12,6 +13,21 @@ import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
 
 class RemovalReasonTest {
+
+    @Test
+    void shouldCountARefusedPublishApartFromTheRemovals() {
+        JournaledTestBroker broker = JournaledTestBroker.open(new JournaledTestBroker.Setup(1));
+        TestClient client = broker.connect(0);
+        client.declaresDurable("q", Map.of("x-max-length", 1, "x-overflow", "reject-publish", "x-delivery-limit", 0));
+        IntStream.range(0, 3).forEach(i -> client.publishes(TestBroker.persistent("", "q", "m")));
+        client.settles(client.gets("q"), Delivery.Outcome.REQUEUED);
+
+        assertThat(broker.queue("q").account().refusedMessages()).isEqualTo(2);
+        assertThat(broker.counters().removals()).containsEntry(RemovalReason.DELIVERY_LIMIT, 1L);
+        assertThat(broker.counters().values()).containsAllEntriesOf(Map.of(
+                Counter.REFUSED_BY_POLICY, 2L, Counter.DROPPED_BY_DELIVERY_LIMIT, 1L,
+                Counter.DROPPED_BY_LIMIT, 0L, Counter.DROPPED_BY_REJECTION, 0L));
+    }
 
     @Test
     void shouldCountRecoveredAndNewMessagesUnderTheReasonForWhichTheyLeft() {

@@ -39,23 +39,31 @@ class MessageRemovalRulesTest {
     /** The other callers handle a purge, a message that was never enqueued, or a dead letter that is already counted. */
     @Test
     void shouldDeleteNoRecordOfAQueuedMessageElsewhere() {
-        assertThat(usersOf("broker.queue.pending.DequeueHandler", "removeFromJournal")).containsOnly("@1");
-    }
-
-    @Test
-    void shouldJournalNoRemovalElsewhere() {
-        assertThat(usersOf("broker.queue.context.QueueJournal", "recordRemoval")).containsOnly("@2");
+        assertThat(usersOf("broker.queue.pending.DequeueHandler", "removeFromJournal")).containsOnly(
+                "DequeueHandler.remove", "PreparedMessages.discard", "ScheduledDeliveryHandler.discard",
+                "DeadLetterBacklog.dropFirst");
+        assertThat(usersOf("broker.queue.context.QueueJournal", "recordRemoval")).containsOnly(
+                "DequeueHandler.removeFromJournal", "DequeueHandler.releaseRejected", "EnqueueHandler.enqueuePaged",
+                "DeadLetterPublisher.removeSource", "QueueJournalAdapter.discardFirst");
     }
 
     /** Add a method here only if it handles an acknowledgement that a client, a peer or an operator has sent. */
     @Test
     void shouldAcceptADeliveryOnlyForAnAcknowledgement() {
-        assertThat(usersOf("api.consumer.Delivery$Outcome", "ACCEPTED")).containsOnly("@3");
+        assertThat(usersOf("api.consumer.Delivery$Outcome", "ACCEPTED")).containsOnly(
+                "Amqp091Connection.onAck", "ChannelConsumeHandler.<init>", "ChannelConsumeHandler.transactionFor",
+                "OutgoingTransfers.accept", "ConsumerDispositionHandler.outcome", "Transaction.finish",
+                "CoreConsumers.acknowledge", "CoreTransaction.commit", "OpenWireConsumer.acknowledge",
+                "OpenWireTransactions.acknowledge", "StompSubscriptions.outcomeOf", "DeliveryTracker.onAck",
+                "ServerResumableSession.put", "XaParticipant.acknowledge", "XaParticipant.complete",
+                "RouteSender.onOutcome", "OutboundStream.settleInDoubt", "GetOperation.settle");
     }
 
     /** Add a method here only if it has written the message to the client. */
     @Test
     void shouldSettleAsSentOnlyWhatWasWritten() {
-        assertThat(usersOf("api.consumer.Delivery$Outcome", "SENT")).containsOnly("@4");
+        assertThat(usersOf("api.consumer.Delivery$Outcome", "SENT")).containsOnly(
+                "OutgoingTransfers.hold", "CoreConsumer.send", "LargeDelivery.sendSlice", "StompConsumer.track",
+                "DeliveryTracker.write");
     }
 }

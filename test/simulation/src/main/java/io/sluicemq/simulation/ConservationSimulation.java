@@ -24,7 +24,9 @@ import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
 import io.sluicemq.api.transport.ProtocolEngine;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.WildcardPattern;
+import io.sluicemq.broker.engine.EngineInspector;
 import io.sluicemq.broker.metrics.BrokerCounters;
+import io.sluicemq.broker.queue.Queue;
 import io.sluicemq.broker.routing.Divert;
 import io.sluicemq.broker.routing.RoutingRules;
 import io.sluicemq.broker.settings.AddressConfigKeys;
@@ -75,7 +77,7 @@ final class ConservationSimulation implements ConservationBroker {
     private final SimulatedDisk disk = new SimulatedDisk();
     private AddressSettings settings = new AddressSettings(List.of(
             AddressRule.of("#").with(AddressConfigKeys.DEAD_LETTER_ADDRESS, "dead"),
-            AddressRule.of("audit").with(AddressConfigKeys.DEAD_LETTER_ADDRESS, "none")));
+            AddressRule.of("audit").with(AddressConfigKeys.DEAD_LETTER_ADDRESS, AddressConfigKeys.NO_ADDRESS)));
     private SimulatedBroker broker;
     private BrokerAdmin admin;
 
@@ -92,8 +94,8 @@ final class ConservationSimulation implements ConservationBroker {
 
     /** Runs one seed, and adds to the counts of {@code events}. Returns the failure report, or null. */
     static String run(long seed, long steps, Map<String, Long> events) {
+        ConservationSimulation simulation = new ConservationSimulation(seed);
         try {
-            ConservationSimulation simulation = new ConservationSimulation(seed);
             ConservationWorkload workload = new ConservationWorkload(
                     simulation, simulation.random, event -> events.merge(event, 1L, Long::sum));
             for (long step = 0; step < steps; step += STEPS_PER_ROUND) {
@@ -105,6 +107,10 @@ final class ConservationSimulation implements ConservationBroker {
         } catch (RuntimeException | AssertionError e) {
             StringWriter trace = new StringWriter();
             e.printStackTrace(new PrintWriter(trace));
+            for (Queue queue : new EngineInspector(simulation.broker.engine).queues()) {
+                trace.append("  " + queue.name() + ": " + queue.gauges().ready() + " ready, "
+                        + queue.gauges().unsettled() + " unacknowledged\n");
+            }
             return "FAILED: " + trace + "  repeat with: test/run simulate --conservation --seed " + seed + " --steps "
                     + steps;
         }

@@ -102,7 +102,8 @@ public final class DequeueHandler {
             case UNDELIVERABLE -> DeadLetterEvent.Reason.REJECTED;
             case REJECTED -> rejectionReason(entry);
             case ACKNOWLEDGED, AUTO_ACKNOWLEDGED, RING, FILTERED, REPLACED, MOVED, DELETED, PURGED, QUEUE_DELETED,
-                    CORRUPT -> null;
+                    CORRUPT ->
+                null;
         };
     }
 
@@ -133,6 +134,9 @@ public final class DequeueHandler {
             queue.memory.releaseUnretained(message);
         } else {
             releaseRejected(message, position, share, true);
+            if (!message.deaths().isEmpty()) { // a dead letter has no producer that could send it again
+                queue.counters().addDropped(RemovalReason.of(message.deaths().getFirst().reason()));
+            }
         }
     }
 
