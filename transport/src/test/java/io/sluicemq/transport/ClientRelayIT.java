@@ -26,10 +26,13 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
+import java.util.concurrent.TimeUnit;
 import javax.security.auth.x500.X500Principal;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 class ClientRelayIT {
 
@@ -124,6 +127,26 @@ class ClientRelayIT {
                 assertThat(forwarded.getInputStream().readAllBytes()).endsWith(FRAME);
             }
         }
+    }
+
+    @ParameterizedTest
+    @ValueSource(booleans = {true, false})
+    void shouldReportAResetToALeaderThatIsNotReadingAndForwardAllInput(boolean drains) throws Exception {
+        CompletableFuture<TransportConnection> opened = new CompletableFuture<>();
+        CompletableFuture<BlockedReader> reader = new CompletableFuture<>();
+        follower.route(follower.newService(loops, List.of(new StubProtocol("ECHO", wire -> {
+            opened.complete(wire);
+            return relay.open(wire);
+        })), false));
+        elect("a", new StubProtocol("ECHO", wire -> {
+            reader.complete(new BlockedReader(wire, drains));
+            return reader.join();
+        }));
+
+        BlockedReader.fillAndReset(connect(follower), opened.get());
+
+        assertThat(reader.get().total.get(30, TimeUnit.SECONDS)).isEqualTo(drains ? follower.counters().bytesIn() : 0);
+        await().until(() -> follower.counters().open() == 0);
     }
 
     @Test
