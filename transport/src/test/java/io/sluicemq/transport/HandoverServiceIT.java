@@ -255,7 +255,8 @@ class HandoverServiceIT {
         }
 
         @Override
-        public void renew(UserPrincipal principal, byte[] next, Peer peer, Loop loop, Callback<UserPrincipal> callback) {
+        public void renew(UserPrincipal principal, byte[] next, Peer peer, Loop loop,
+                Callback<UserPrincipal> callback) {
             throw new UnsupportedOperationException();
         }
     }

@@ -123,7 +123,12 @@ final class BridgedSluiceMq implements BridgedNode {
     }
 
     Connection connect() throws IOException, TimeoutException {
+        return connect("/");
+    }
+
+    Connection connect(String virtualHost) throws IOException, TimeoutException {
         ConnectionFactory factory = new ConnectionFactory();
+        factory.setVirtualHost(virtualHost);
         factory.setHost("127.0.0.1");
         factory.setPort(port);
         factory.setAutomaticRecoveryEnabled(false);

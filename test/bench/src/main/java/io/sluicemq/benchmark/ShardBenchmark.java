@@ -1,93 +1,103 @@
 package io.sluicemq.benchmark;
 
 import com.rabbitmq.client.Channel;
-import com.rabbitmq.client.Connection;
+import com.rabbitmq.client.ConfirmCallback;
 import com.rabbitmq.client.MessageProperties;
 import io.sluicemq.cli.UsageErrorHandler;
-import java.nio.ByteBuffer;
 import java.nio.file.Path;
 import java.util.ArrayList;
-import java.util.BitSet;
+import java.util.LinkedHashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.concurrent.Callable;
 import java.util.concurrent.Future;
-import java.util.concurrent.atomic.AtomicInteger;
+import java.util.concurrent.Semaphore;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.atomic.LongAdder;
 import java.util.concurrent.locks.LockSupport;
-import java.util.function.Consumer;
-import java.util.function.IntFunction;
+import java.util.function.Function;
 import java.util.stream.IntStream;
 import picocli.CommandLine;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
-import picocli.CommandLine.Parameters;
 
-/** {@code test/run shards}: measures what shards cost and what they hold, with broker processes on one machine. */
+/**
+ * {@code test/run shards}: measures the CPU time per persistent message, summed over broker processes. The cases take
+ * turns on one single broker and four shards, so that a change in the machine's speed affects all of them.
+ */
 @Command(name = "shards", sortOptions = false,
-        description = "Measure the crossing messages, CPU time, drain rate and capacity of shards. Use an idle machine.",
+        description = "Measure the CPU time of relayed clients and of partitions. Use an idle machine.",
         footer = {"", "Exit code: 0 on success, 1 if a run fails or misses a target, 2 on usage errors."})
 public final class ShardBenchmark implements Callable<Integer> {
 
     private static final String QUEUE = "work";
-    private static final String HEAP = "-Xmx512m";
-    private static final int PREFETCH = 1_000;
-    private static final int BATCH = 100;
-    private static final int BACKLOG = 50_000;
-    private static final int DISK_LIMIT_MEBIBYTES = 128;
+    private static final int SHARDS = 4;
+    private static final int IN_FLIGHT = 500;
+    private static final int BATCH = 50;
+    private static final String SHARD_CONFIG = """
+            virtual-hosts: [/, p1, p2, p4]
+            declarations:
+              - {virtual-host: /, queues: [{name: work}]}
+              - {virtual-host: p1, queues: [{name: work}]}
+              - {virtual-host: p2, queues: [{name: work}]}
+              - {virtual-host: p4, queues: [{name: work}]}
+            shards:
+              name: s%d
+              secret: the secret of the benchmark
+              members: %s
+              placements:
+                - {virtual-host: /, shards: [s0]}
+                - {virtual-host: p1, shards: [s0], partitioned: true}
+                - {virtual-host: p2, shards: [s0, s1], partitioned: true}
+                - {virtual-host: p4, partitioned: true}
+            """;
 
-    private enum Scenario {
-        SPREAD,
-        DRAIN,
-        CAPACITY
-    }
+    /**
+     * @param producers one entry for each producer, which connects there; likewise {@code consumers}
+     * @param measured the processes whose CPU time counts
+     * @param limit the highest allowed cost, relative to the first case of the comparison
+     */
+    private record Case(String name, String virtualHost, List<BridgedSluiceMq> producers,
+            List<BridgedSluiceMq> consumers, List<BridgedSluiceMq> measured, double limit) {}
 
-    private interface Measurement<T> {
-        T run(List<BridgedSluiceMq> brokers) throws Exception;
-    }
-
-    /** @param crossed the share of the messages that a consumer received from another shard */
-    private record Cost(double rate, double crossed, double microsPerMessage, double idleMillisPerSecond) {}
+    private record Sample(double rate, double microsPerMessage) {}
 
     @Option(names = {"-h", "--help"}, usageHelp = true, description = "Show this help message and exit.")
     private boolean help;
 
-    @Parameters(paramLabel = "SCENARIO", description = "spread, drain or capacity (default: all).")
-    private List<Scenario> scenarios = new ArrayList<>(List.of(Scenario.values()));
+    @Option(names = "--rounds", paramLabel = "N", defaultValue = "7",
+            description = "Samples of each case (default: ${DEFAULT-VALUE}).")
+    private int rounds;
 
-    @Option(names = "--shards", split = ",", paramLabel = "N", defaultValue = "1,2,4,8",
-            description = "Numbers of shards to compare with the first (default: ${DEFAULT-VALUE}).")
-    private List<Integer> sizes;
-
-    @Option(names = "--rate", paramLabel = "N", defaultValue = "1000",
-            description = "Messages per second for each shard (default: ${DEFAULT-VALUE}).")
-    private int rate;
-
-    @Option(names = "--total", description = "Divide the rate among the shards instead.")
-    private boolean constantTotal;
-
-    @Option(names = "--warm-up", paramLabel = "N", defaultValue = "250000",
-            description = "Messages for each shard before the measurement (default: ${DEFAULT-VALUE}).")
-    private int warmUp;
-
-    @Option(names = "--seconds", paramLabel = "N", defaultValue = "15",
-            description = "Duration of each measurement (default: ${DEFAULT-VALUE}).")
+    @Option(names = "--seconds", paramLabel = "N", defaultValue = "2",
+            description = "Duration of each sample (default: ${DEFAULT-VALUE}).")
     private int seconds;
 
-    private final Path checkout = Path.of(System.getProperty("sluicemq.checkout", "")).toAbsolutePath();
-    private final SluiceMqTarget target = new SluiceMqTarget(checkout);
+    @Option(names = "--warm-up", paramLabel = "N", defaultValue = "6",
+            description = "Rounds at full speed before the samples (default: ${DEFAULT-VALUE}).")
+    private int warmUp;
+
+    @Option(names = "--rate", paramLabel = "N", defaultValue = "5000",
+            description = "Messages per second for each partition (default: ${DEFAULT-VALUE}).")
+    private int rate;
+
+    private final SluiceMqTarget target =
+            new SluiceMqTarget(Path.of(System.getProperty("sluicemq.checkout", "")).toAbsolutePath());
     private final BridgeResults results = new BridgeResults(System.out);
+    private final List<ProcessSandbox> sandboxes = new ArrayList<>();
+    private final List<BridgedSluiceMq> brokers = new ArrayList<>();
 
     /** The system property {@code sluicemq.checkout} locates the source tree. */
     public static void main(String[] arguments) {
         System.exit(new CommandLine(new ShardBenchmark())
-                .setCaseInsensitiveEnumValuesAllowed(true)
                 .setParameterExceptionHandler(new UsageErrorHandler())
                 .execute(arguments));
     }
 
     @Override
     public Integer call() throws Exception {
-        if (rate < BATCH || seconds < 1 || warmUp < 0 || sizes.stream().anyMatch(size -> size < 1)) {
+        if (rate < BATCH || seconds < 1 || rounds < 1 || warmUp < 0) {
             throw new CommandLine.ParameterException(
                     new CommandLine(this), "--rate must be at least " + BATCH + ", and the other numbers positive");
         }
@@ -95,225 +105,159 @@ public final class ShardBenchmark implements Callable<Integer> {
         MachineInfo.busy().ifPresent(System.out::println);
         try (ProcessSandbox sandbox = new ProcessSandbox()) {
             target.prepare(sandbox);
-        }
-        for (Scenario scenario : scenarios) {
-            try {
-                switch (scenario) {
-                    case SPREAD -> spread();
-                    case DRAIN -> drain();
-                    case CAPACITY -> capacity();
-                }
-            } catch (BenchmarkTargetException e) {
-                results.require(false, scenario + " failed: " + e.getMessage());
-            }
-        }
-        return results.finish();
-    }
-
-    /**
-     * Every shard gets the same load, as when shards are added for more traffic. With a constant total instead, each
-     * writes smaller batches to its journal and sockets, which costs the same without shards.
-     */
-    private void spread() throws Exception {
-        results.table("Shards", "Messages per second", "Crossed, %", "Broker CPU per message, us", "Relative",
-                "Idle CPU per shard, ms per second");
-        Cost first = null;
-        for (int size : sizes) {
-            Cost cost = withShards(size, "", this::measureCost);
-            first = first == null ? cost : first;
-            double relative = cost.microsPerMessage() / first.microsPerMessage();
-            results.row(size, Math.round(cost.rate()), 100 * cost.crossed(), cost.microsPerMessage(), relative,
-                    cost.idleMillisPerSecond());
-            results.require(cost.crossed() < 0.05, "fewer than 5 % of the messages cross among " + size + " shards");
-            results.require(relative <= 1.2, "CPU per message rises by at most 20 % with " + size + " shards");
-        }
-    }
-
-    private Cost measureCost(List<BridgedSluiceMq> shards) throws Exception {
-        LongAdder received = new LongAdder();
-        List<Channel> producers = new ArrayList<>();
-        for (BridgedSluiceMq shard : shards) {
-            consume(shard, _ -> received.increment());
-            producers.add(producer(shard));
-        }
-        for (Channel producer : producers) { // one at a time, so that each JVM's compiler has a processor
-            publish(producer, warmUp, 0);
-        }
-        long sent = (long) warmUp * shards.size() + offer(producers, Math.ceilDiv(seconds, 2));
-        BridgeResults.await("the warm-up is consumed", () -> received.sum() == sent);
-
-        long crossed = -crossed(shards);
-        long cpu = -cpuNanos(shards);
-        long start = System.nanoTime();
-        long messages = offer(producers, seconds);
-        BridgeResults.await("all messages are consumed", () -> received.sum() == sent + messages);
-        cpu += cpuNanos(shards);
-        double elapsed = BridgeResults.secondsSince(start);
-
-        int idleSeconds = Math.ceilDiv(seconds, 3);
-        long idle = -cpuNanos(shards);
-        Thread.sleep(idleSeconds * 1_000L);
-        idle += cpuNanos(shards);
-        crossed += crossed(shards);
-        return new Cost(messages / elapsed, (double) crossed / messages, cpu / 1e3 / messages,
-                idle / 1e6 / idleSeconds / shards.size());
-    }
-
-    /** Sends at the configured rate on every channel, and returns the number of messages. */
-    private long offer(List<Channel> producers, int duration) throws Exception {
-        int own = constantTotal ? Math.ceilDiv(rate, producers.size()) : rate;
-        List<Future<Integer>> sending = producers.stream()
-                .map(producer -> BridgeResults.inBackground(() -> publish(producer, own * duration, own)))
-                .toList();
-        long total = 0;
-        for (Future<Integer> each : sending) {
-            total += each.get();
-        }
-        return total;
-    }
-
-    /** Waits for the confirms of each batch. A rate of 0 is unlimited. */
-    private static int publish(Channel channel, int count, int perSecond) throws Exception {
-        long start = System.nanoTime();
-        int batch = perSecond == 0 ? 10 * BATCH : BATCH / 10;
-        for (int i = 1; i <= count; i++) {
-            channel.basicPublish("", QUEUE, MessageProperties.PERSISTENT_BASIC, BridgeJmsClient.body(i));
-            if (i % batch == 0 || i == count) {
-                channel.waitForConfirmsOrDie(BridgeResults.TIMEOUT.toMillis());
-                LockSupport.parkNanos(perSecond == 0 ? 0 : start + i * 1_000_000_000L / perSecond - System.nanoTime());
-            }
-        }
-        return count;
-    }
-
-    private static long cpuNanos(List<BridgedSluiceMq> shards) {
-        return shards.stream().mapToLong(BridgedSluiceMq::cpuNanos).sum();
-    }
-
-    private static long crossed(List<BridgedSluiceMq> shards) throws Exception {
-        return shards.getFirst().get("/api/shards").valueStream()
-                .mapToLong(shard -> shard.required("received").asLong())
-                .sum();
-    }
-
-    /** The consumer is attached throughout, and the producers' side is paused while it is filled. */
-    private void drain() throws Exception {
-        results.table("All consumers on another broker", "Messages per second", "Samples, starting with the warm-up");
-        int[] ports = freePorts(2);
-        String bridge = "bridges: ["
-                + BridgedSluiceMq.entry("link", ports[0], "queues: [" + QUEUE + "], forward: always") + "]";
-        double bridged = withBrokers(ports, i -> i == 0 ? "" : bridge, brokers -> drainRate("Bridge", brokers));
-        double sharded = withShards(2, "", shards -> drainRate("Two shards", shards));
-        results.require(sharded >= 0.9 * bridged, "a shard's backlog drains at 90 % of the rate of a bridge");
-    }
-
-    private double drainRate(String label, List<BridgedSluiceMq> brokers) throws Exception {
-        BridgedSluiceMq source = brokers.getLast();
-        List<Double> rates = new ArrayList<>();
-        for (int i = 0; i < 5; i++) {
-            source.setPaused(QUEUE, true);
-            source.fill(QUEUE, BACKLOG);
-            AtomicInteger received = new AtomicInteger();
-            long start = System.nanoTime();
-            source.setPaused(QUEUE, false);
-            try (Connection _ = consume(brokers.getFirst(), _ -> received.incrementAndGet())) {
-                BridgeResults.await("the backlog is consumed", () -> received.get() == BACKLOG);
-                rates.add(BACKLOG / BridgeResults.secondsSince(start));
-                BridgeResults.await("it is acknowledged", () -> brokers.getFirst().messages(QUEUE) == 0);
-            }
-        }
-        double median = BridgeResults.median(rates.subList(2, rates.size()));
-        results.row(label, Math.round(median), rates.stream().map(Math::round).toList());
-        return median;
-    }
-
-    private void capacity() throws Exception {
-        results.table("Shards", "Disk limit of each, MiB", "Bodies held, MiB", "Times the limit", "Consumed once");
-        int bodyBytes = 16 << 10;
-        int each = Math.ceilDiv((int) (2.5 * (DISK_LIMIT_MEBIBYTES << 20) / bodyBytes), 3);
-        withShards(3, "storage: {max-size: " + DISK_LIMIT_MEBIBYTES + "MiB, segment-size: 4MiB}", shards -> {
-            int number = 0;
-            for (BridgedSluiceMq shard : shards) {
-                Channel channel = producer(shard);
-                for (int i = 0; i < each; i++) {
-                    byte[] body = ByteBuffer.allocate(bodyBytes).putInt(number++).array();
-                    channel.basicPublish("", QUEUE, MessageProperties.PERSISTENT_BASIC, body);
-                    if (i % BATCH == 0 || i == each - 1) {
-                        channel.waitForConfirmsOrDie(BridgeResults.TIMEOUT.toMillis());
-                    }
-                }
-            }
-            int total = number;
-            BitSet numbers = new BitSet();
-            AtomicInteger received = new AtomicInteger();
-            consume(shards.getFirst(), body -> {
-                numbers.set(ByteBuffer.wrap(body).getInt());
-                received.incrementAndGet();
-            });
-            BridgeResults.await("one consumer has all messages", () -> received.get() >= total);
-            double mebibytes = (double) total * bodyBytes / (1 << 20);
-            results.row(3, DISK_LIMIT_MEBIBYTES, mebibytes, mebibytes / DISK_LIMIT_MEBIBYTES, numbers.cardinality());
-            results.require(numbers.cardinality() == total, "each message is consumed once");
-            return null;
-        });
-    }
-
-    /** The connection ends with its broker. */
-    private static Channel producer(BridgedSluiceMq broker) throws Exception {
-        Channel channel = broker.connect().createChannel();
-        channel.confirmSelect();
-        return channel;
-    }
-
-    private static Connection consume(BridgedSluiceMq broker, Consumer<byte[]> bodies) throws Exception {
-        Connection connection = broker.connect();
-        Channel channel = connection.createChannel();
-        channel.basicQos(PREFETCH);
-        channel.basicConsume(QUEUE, false, (_, delivery) -> {
-            long tag = delivery.getEnvelope().getDeliveryTag();
-            if (tag % (BATCH / 10) == 0) {
-                channel.basicAck(tag, true);
-            }
-            bodies.accept(delivery.getBody());
-        }, _ -> {});
-        return connection;
-    }
-
-    private <T> T withShards(int size, String settings, Measurement<T> measurement) throws Exception {
-        int[] ports = freePorts(size);
-        List<String> members = IntStream.range(0, size)
-                .mapToObj(i -> "{name: s" + i + ", urls: ['amqp://127.0.0.1:" + ports[i] + "']}")
-                .toList();
-        IntFunction<String> config = i -> "shards: {name: s%d, secret: the secret of the benchmark, members: %s}%n%s"
-                .formatted(i, members, settings);
-        return withBrokers(ports, config, measurement);
-    }
-
-    private static int[] freePorts(int count) {
-        return IntStream.generate(ProcessSandbox::freePort).distinct().limit(count).toArray();
-    }
-
-    private <T> T withBrokers(int[] ports, IntFunction<String> config, Measurement<T> measurement) throws Exception {
-        List<ProcessSandbox> sandboxes = new ArrayList<>();
-        List<BridgedSluiceMq> brokers = new ArrayList<>();
-        try {
-            for (int i = 0; i < ports.length; i++) {
-                sandboxes.add(new ProcessSandbox());
-                Runtime.getRuntime().addShutdownHook(new Thread(sandboxes.getLast()::close));
-                brokers.add(new BridgedSluiceMq(target, sandboxes.getLast(), ports[i], HEAP, config.apply(i)));
-            }
-            if (config.apply(0).startsWith("shards:")) {
-                BridgeResults.await("the shards are connected", () -> brokers.getFirst().get("/api/shards")
-                        .valueStream()
-                        .allMatch(shard -> shard.required("reason").asString().isEmpty()));
-            }
-            for (BridgedSluiceMq broker : brokers) {
-                broker.declare(List.of(QUEUE));
-            }
-            return measurement.run(brokers);
+            run();
+        } catch (BenchmarkTargetException e) {
+            results.require(false, "the run failed: " + e.getMessage());
         } finally {
             brokers.forEach(BridgedSluiceMq::close);
             sandboxes.forEach(ProcessSandbox::close);
         }
+        return results.finish();
+    }
+
+    private void run() throws Exception {
+        List<BridgedSluiceMq> shards = startShards();
+        List<BridgedSluiceMq> single = List.of(start(ProcessSandbox.freePort(), "").call());
+        brokers.addAll(single);
+        single.getFirst().declare(List.of(QUEUE));
+        List<BridgedSluiceMq> one = shards.subList(0, 1);
+        List<BridgedSluiceMq> two = shards.subList(0, 2);
+        compare(0, List.of(
+                new Case("Single broker", "/", single, single, single, 1),
+                new Case("Both clients on the holder", "/", one, one, shards, 1.1),
+                new Case("Both clients relayed", "/", shards.subList(1, 2), shards.subList(2, 3), shards, 1.5)));
+        // Each partition gets the same load, as when shards are added for more traffic. At full speed, the shards would
+        // compete for the processors, which changes the size of their batches.
+        compare(rate, List.of(
+                new Case("1 partition", "p1", one, one, one, 1),
+                new Case("2 partitions", "p2", two, two, two, 1.2),
+                new Case("4 partitions", "p4", shards, shards, shards, 1.2)));
+    }
+
+    /** @param perSecond the rate of each producer; 0 for no limit */
+    private void compare(int perSecond, List<Case> cases) throws Exception {
+        Map<Case, List<Sample>> samples = new LinkedHashMap<>();
+        for (int round = -warmUp; round < rounds; round++) {
+            for (Case each : cases) {
+                // The last case runs on all shards, whose compilers need the time.
+                Sample sample =
+                        round >= 0 ? measure(each, perSecond) : measure(perSecond == 0 ? each : cases.getLast(), 0);
+                if (round >= 0) {
+                    samples.computeIfAbsent(each, _ -> new ArrayList<>()).add(sample);
+                }
+            }
+        }
+        results.table("Case", "Messages per second", "CPU per message, us", "Relative", "Limit", "Samples, us");
+        double first = median(samples.get(cases.getFirst()), Sample::microsPerMessage);
+        samples.forEach((each, taken) -> {
+            double cost = median(taken, Sample::microsPerMessage);
+            results.row(each.name(), Math.round(median(taken, Sample::rate)), cost, cost / first, each.limit(),
+                    taken.stream().map(sample -> Math.round(10 * sample.microsPerMessage()) / 10.0).toList());
+            results.require(cost / first <= each.limit(),
+                    each.name() + ": at most " + each.limit() + " times the CPU time");
+        });
+    }
+
+    private static double median(List<Sample> samples, Function<Sample, Double> value) {
+        return BridgeResults.median(samples.stream().map(value).toList());
+    }
+
+    private Sample measure(Case each, int perSecond) throws Exception {
+        LongAdder received = new LongAdder();
+        List<Channel> consumers = open(each.consumers(), each.virtualHost());
+        List<Channel> producers = open(each.producers(), each.virtualHost());
+        for (Channel consumer : consumers) {
+            consume(consumer, received);
+        }
+        long cpu = -cpuNanos(each.measured());
+        long start = System.nanoTime();
+        List<Future<Long>> sending = producers.stream()
+                .map(producer -> BridgeResults.inBackground(() -> publish(producer, perSecond)))
+                .toList();
+        LongAdder sent = new LongAdder();
+        for (Future<Long> count : sending) {
+            sent.add(count.get());
+        }
+        BridgeResults.await("each message is consumed once", () -> received.sum() == sent.sum());
+        cpu += cpuNanos(each.measured());
+        Sample sample = new Sample(sent.sum() / BridgeResults.secondsSince(start), cpu / 1e3 / sent.sum());
+        for (Channel consumer : consumers) {
+            consumer.basicAck(0, true);
+            consumer.getConnection().close();
+        }
+        for (Channel producer : producers) {
+            producer.getConnection().close();
+        }
+        return sample;
+    }
+
+    private static List<Channel> open(List<BridgedSluiceMq> entries, String virtualHost) throws Exception {
+        List<Channel> channels = new ArrayList<>();
+        for (BridgedSluiceMq entry : entries) {
+            channels.add(entry.connect(virtualHost).createChannel());
+        }
+        return channels;
+    }
+
+    /** Returns the number of messages, all of which are confirmed. */
+    private long publish(Channel channel, int perSecond) throws Exception {
+        Semaphore window = new Semaphore(IN_FLIGHT);
+        AtomicLong confirmed = new AtomicLong();
+        channel.confirmSelect();
+        ConfirmCallback release =
+                (tag, _) -> window.release((int) Math.max(0, tag - confirmed.getAndAccumulate(tag, Math::max)));
+        channel.addConfirmListener(release, release);
+        byte[] body = new byte[1024];
+        long start = System.nanoTime();
+        long count = 0;
+        while (BridgeResults.secondsSince(start) < seconds) {
+            if (!window.tryAcquire(BATCH, BridgeResults.TIMEOUT.toSeconds(), TimeUnit.SECONDS)) {
+                throw new BenchmarkTargetException("timed out waiting for confirms");
+            }
+            for (int i = 0; i < BATCH; i++, count++) {
+                channel.basicPublish("", QUEUE, MessageProperties.PERSISTENT_BASIC, body);
+            }
+            LockSupport.parkNanos(perSecond == 0 ? 0 : start + count * 1_000_000_000L / perSecond - System.nanoTime());
+        }
+        channel.waitForConfirmsOrDie(BridgeResults.TIMEOUT.toMillis());
+        return count;
+    }
+
+    private static void consume(Channel channel, LongAdder received) throws Exception {
+        channel.basicQos(IN_FLIGHT);
+        channel.basicConsume(QUEUE, false, (_, delivery) -> {
+            long tag = delivery.getEnvelope().getDeliveryTag();
+            if (tag % BATCH == 0) {
+                channel.basicAck(tag, true);
+            }
+            received.increment();
+        }, _ -> {});
+    }
+
+    private static long cpuNanos(List<BridgedSluiceMq> processes) {
+        return processes.stream().mapToLong(BridgedSluiceMq::cpuNanos).sum();
+    }
+
+    /** Starts the shards together, because none accepts a client before it has reached the others. */
+    private List<BridgedSluiceMq> startShards() throws Exception {
+        int[] ports = IntStream.generate(ProcessSandbox::freePort).distinct().limit(SHARDS).toArray();
+        List<String> members = IntStream.range(0, SHARDS)
+                .mapToObj(i -> "{name: s" + i + ", urls: ['amqp://127.0.0.1:" + ports[i] + "']}")
+                .toList();
+        List<Future<BridgedSluiceMq>> starting = new ArrayList<>();
+        for (int i = 0; i < SHARDS; i++) {
+            starting.add(BridgeResults.inBackground(start(ports[i], SHARD_CONFIG.formatted(i, members))));
+        }
+        for (Future<BridgedSluiceMq> shard : starting) {
+            brokers.add(shard.get());
+        }
+        return List.copyOf(brokers);
+    }
+
+    private Callable<BridgedSluiceMq> start(int port, String config) throws Exception {
+        ProcessSandbox sandbox = new ProcessSandbox();
+        sandboxes.add(sandbox);
+        Runtime.getRuntime().addShutdownHook(new Thread(sandbox::close));
+        return () -> new BridgedSluiceMq(target, sandbox, port, "-Xmx512m", config);
     }
 }
