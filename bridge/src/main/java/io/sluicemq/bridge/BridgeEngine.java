@@ -163,9 +163,9 @@ public final class BridgeEngine implements BridgeAdmin {
      * when the virtual hosts or the credentials change. The result does not wait for any connection.
      */
     public CompletableFuture<Void> applyShards(
-            ShardNetwork network, Collection<String> virtualHosts, String secret, BridgeTlsConfig tls) {
+            ShardNetwork network, Map<String, List<String>> partitions, String secret, BridgeTlsConfig tls) {
         shards.join(network);
-        ShardLinks.Settings settings = new ShardLinks.Settings(List.copyOf(virtualHosts), secret, tls);
+        ShardLinks.Settings settings = new ShardLinks.Settings(Map.copyOf(partitions), secret, tls);
         return on(home, () -> {
             shards.apply(settings);
             return CompletableFuture.completedFuture(null);

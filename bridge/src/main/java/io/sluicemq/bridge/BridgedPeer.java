@@ -166,6 +166,11 @@ final class BridgedPeer implements PeerConnection.Handler, RunningEntry {
         return dialect;
     }
 
+    @Nullable
+    StarvationRule starvationRule(String queue) {
+        return partitions == null ? null : partitions.starvationRule(queue);
+    }
+
     SharedReceiveWindow window() {
         return window;
     }

@@ -24,11 +24,14 @@ final class ExcessCapacityRule {
     private record Sample(long nanos, long consumed) {}
 
     private final ArrayDeque<Sample> samples = new ArrayDeque<>(0);
+    private final int reserve;
     private long consumed;
     private long networkNanos;
     private long storeNanos;
 
-    ExcessCapacityRule(long consumed) {
+    /** @param reserve the messages to keep ready for a consumer that is slower than the round trips */
+    ExcessCapacityRule(long consumed, int reserve) {
+        this.reserve = reserve;
         this.consumed = consumed;
     }
 
@@ -74,7 +77,9 @@ final class ExcessCapacityRule {
             consumed = demand.consumed();
         }
         // A consumer that is slower than the window still needs its next message.
-        long taken = samples.isEmpty() ? Math.min(1, consumed) : Math.max(0, consumed - samples.peekFirst().consumed());
+        long taken = samples.isEmpty()
+                ? Math.min(reserve, consumed)
+                : Math.max(0, consumed - samples.peekFirst().consumed());
         return Math.ceilDiv(Math.min(demand.freeCredit(), Integer.MAX_VALUE), Math.max(1, demand.upstreams())) + taken;
     }
 

@@ -43,6 +43,10 @@ final class PartitionRoutes {
     /** Keeps a frame with one further name below the smallest frame size that a broker can be configured with. */
     private static final int MAX_LIST_CHARS = 1024;
 
+    /** A queue, and the age of its oldest message in milliseconds; -1 if none waits. The shards' clocks may differ. */
+    private static final Symbol OLDEST_IN = LinkProperties.key("oldest-in");
+    private static final Symbol OLDEST_AGE = LinkProperties.key("oldest-age");
+
     private static final QueueDemand EVERYTHING =
             new QueueDemand(true, List.of(DemandSource.LOCAL), Integer.MAX_VALUE, 0, 0, 1);
 
@@ -58,7 +62,7 @@ final class PartitionRoutes {
     /** The peer's queues that it is draining to this shard. */
     private final Set<String> drained = new HashSet<>();
     /** The queues whose route has a demand. */
-    private final Set<String> routed = new HashSet<>();
+    private final Map<String, StarvationRule> routed = new HashMap<>();
 
     PartitionRoutes(BridgedPeer peer) {
         this.peer = peer;
@@ -160,9 +164,26 @@ final class PartitionRoutes {
         queues.clear();
     }
 
+    static void announceOldest(BridgedPeer peer, String queue, long readyMillis) {
+        long age = Math.max(-1, peer.loop().currentTimeMillis() - readyMillis);
+        peer.connection().sendProperties(new LinkProperties().put(OLDEST_IN, queue).put(OLDEST_AGE, age).map());
+    }
+
     // ---- the peer's supply
 
+    @Nullable
+    StarvationRule starvationRule(String queue) {
+        return routed.get(queue);
+    }
+
     void onProperties(LinkProperties properties) {
+        if (routed.get(properties.text(OLDEST_IN)) instanceof StarvationRule rule) {
+            try {
+                rule.onPeerAge(properties.number(OLDEST_AGE, -1, Long.MAX_VALUE), loop().currentTimeMillis());
+            } catch (IllegalArgumentException e) {
+                disconnect("invalid flow frame: " + e.getMessage());
+            }
+        }
         for (Offer offer : Offer.values()) {
             for (String queue : properties.list(offer.property())) {
                 if (offer == Offer.DRAIN ? drained.add(queue) : drained.remove(queue)) {
@@ -174,10 +195,11 @@ final class PartitionRoutes {
     }
 
     private void setDemand(String queue, @Nullable QueueDemand latest) {
-        boolean needsRoute = latest == null ? routed.remove(queue) : latest.hasDemand() || routed.contains(queue);
+        boolean needsRoute =
+                latest == null ? routed.remove(queue) != null : latest.hasDemand() || routed.containsKey(queue);
         if (needsRoute) {
             if (latest != null) {
-                routed.add(queue);
+                routed.computeIfAbsent(queue, _ -> new StarvationRule()).onDemand(latest);
             }
             peer.route(queue, queue, false).setDemand(latest);
         }

@@ -105,7 +105,7 @@ final class RouteReceiver extends RouteLink implements PeerReceiver.Handler {
         this.sources = demand == null ? null : demand.sources();
         this.capacity =
                 demand != null && route.linkQueue() == null && peer.entry().pullsExcessCapacity()
-                        ? new ExcessCapacityRule(demand.consumed())
+                        ? new ExcessCapacityRule(demand.consumed(), peer.entry().isShard() ? 0 : 1)
                         : null;
         this.reporter = new WithheldCreditReporter(route, this::state, this::blockedOn, this::onReportChanged);
     }
@@ -190,7 +190,7 @@ final class RouteReceiver extends RouteLink implements PeerReceiver.Handler {
             if (route.linkQueue() != null && !peer.isForeign()) {
                 interestWatch = peer.operations().watchInterests(route.linkQueue(), this::sendInterests);
                 // A link with one topic has nothing to isolate, so its subscriptions keep their exact limits.
-                if (route.linkQueue().hasSeveralTopics()
+                if ((route.linkQueue().hasSeveralTopics() || route.carriesReplies())
                         && new LinkProperties(remote().getProperties()).flag(LinkProperties.HOLDS_TOPICS)) {
                     stream().isolateTopics(peer.entry().policy().prefetchSize(), () -> {
                         heldTopicsChanged = true;
@@ -310,7 +310,10 @@ final class RouteReceiver extends RouteLink implements PeerReceiver.Handler {
         long bytes = Math.min(peer.window().bytesPerLink(), fixed > 0 ? fixed : Long.MAX_VALUE);
         long window = Math.clamp(bytes / messageBytes, 1, INITIAL_CREDIT + CREDIT_GROWTH * received);
         long ready = capacity == null ? 0 : requireNonNull(route.demand()).ready();
-        return ExcessCapacityRule.creditChange((int) Math.min(target, window), ready, storing, credit);
+        int change = ExcessCapacityRule.creditChange((int) Math.min(target, window), ready, storing, credit);
+        StarvationRule starvation = peer.starvationRule(route.queue());
+        int overtaken = (int) Math.min(window, starvation == null ? 0 : starvation.credit());
+        return overtaken == 0 ? change : Math.max(change, ExcessCapacityRule.creditChange(overtaken, 0, 0, credit));
     }
 
     private BridgeState state() {
@@ -421,6 +424,9 @@ final class RouteReceiver extends RouteLink implements PeerReceiver.Handler {
         schedule();
         if (received++ == 0 && capacity != null && grantNanos != UNSET) {
             capacity.onFirstMessage(loop.nanoTime() - grantNanos);
+        }
+        if (peer.starvationRule(route.queue()) instanceof StarvationRule starvation) {
+            starvation.onReceived();
         }
         long number = peer.numbersMessages() ? Math.max(0, tag) : 0;
         if (number != 0 && number <= lastNumber) {

@@ -410,6 +410,13 @@ final class RouteSender extends RouteLink implements PeerSender.Handler, BridgeC
     }
 
     @Override
+    public void onOldestMessage(long readyMillis) {
+        if (peer.isRunning()) {
+            PartitionRoutes.announceOldest(peer, route.queue(), readyMillis);
+        }
+    }
+
+    @Override
     public void onExcludedByPath() {
         // A link on demand takes such messages as soon as no local consumer does.
         if (purpose == Purpose.PUSH && flowingReasons.isEmpty()) {

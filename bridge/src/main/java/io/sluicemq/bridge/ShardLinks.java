@@ -22,19 +22,21 @@ import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Keeps one data connection to each connected shard for each virtual host. The shard whose name sorts first connects.
+ * Keeps one data connection to each other partition of a virtual host. The shard whose name sorts first connects.
  * The state belongs to the broker's home loop, except where a method says otherwise.
  */
 final class ShardLinks implements ShardNetwork.Listener {
 
+    /** The second hop lets replies reach a broker that is linked to another partition. */
     static final BridgePolicy POLICY = new BridgePolicy(
             BridgePolicy.Mode.SHARD, List.of(), List.of(), List.of(), BridgePolicy.DispatchType.ALWAYS_SYNC, 0, 1000,
-            true, 1);
+            true, 2);
 
     /** Retries are cheap, because they run only while the control connection is open. */
     static final Duration MAX_RETRY_INTERVAL = Duration.ofSeconds(1);
 
-    record Settings(List<String> virtualHosts, String secret, BridgeTlsConfig tls) {}
+    /** @param partitions the shards of each partitioned virtual host that this shard serves */
+    record Settings(Map<String, List<String>> partitions, String secret, BridgeTlsConfig tls) {}
 
     private record QueueKey(String virtualHost, String name) {}
 
@@ -45,7 +47,8 @@ final class ShardLinks implements ShardNetwork.Listener {
     private final Set<PartitionRoutes> connections = new LinkedHashSet<>();
     /** The queues whose drain has found a full target, so that all shards take their messages. */
     private final SnapshotRef<Set<QueueKey>> spreadQueues = new SnapshotRef<>(Set.of());
-    private Settings settings = new Settings(List.of(), "", BridgeTlsConfig.DEFAULT);
+    private final SnapshotRef<Settings> settings =
+            new SnapshotRef<>(new Settings(Map.of(), "", BridgeTlsConfig.DEFAULT));
     private @Nullable ShardList previous;
     private boolean stopped;
 
@@ -63,7 +66,7 @@ final class ShardLinks implements ShardNetwork.Listener {
     }
 
     void apply(Settings next) {
-        settings = next;
+        settings.publish(next);
         update();
     }
 
@@ -119,7 +122,9 @@ final class ShardLinks implements ShardNetwork.Listener {
         Set<BridgeConfig> wanted = new LinkedHashSet<>();
         for (ShardList.Shard peer : list.peers()) {
             if (list.self().compareTo(peer.name()) < 0 && network().unavailable(peer.name()) == null) {
-                settings.virtualHosts().forEach(host -> wanted.add(configOf(peer, host)));
+                settings.get().partitions().keySet().stream()
+                        .filter(host -> hasPartition(peer.name(), host))
+                        .forEach(host -> wanted.add(configOf(peer, host)));
             }
         }
         for (PeerDialer dialer : List.copyOf(dialers.values())) {
@@ -141,7 +146,7 @@ final class ShardLinks implements ShardNetwork.Listener {
 
     private BridgeConfig configOf(ShardList.Shard peer, String virtualHost) {
         BridgePeerConfig login = new BridgePeerConfig(
-                peer.urls(), ShardNetwork.USER, settings.secret(), settings.tls(), virtualHost, null,
+                peer.urls(), ShardNetwork.USER, settings.get().secret(), settings.get().tls(), virtualHost, null,
                 MAX_RETRY_INTERVAL);
         return new BridgeConfig(peer.name(), virtualHost, login, POLICY, null);
     }
@@ -163,6 +168,10 @@ final class ShardLinks implements ShardNetwork.Listener {
 
     ShardList list() {
         return network().list();
+    }
+
+    private boolean hasPartition(String shard, String virtualHost) {
+        return settings.get().partitions().getOrDefault(virtualHost, List.of()).contains(shard);
     }
 
     /** Returns why a data connection that claims to come from a shard is refused, or null. */
@@ -210,6 +219,7 @@ final class ShardLinks implements ShardNetwork.Listener {
         List<String> targets = list.peers().stream()
                 .filter(each -> !each.draining() && network().unavailable(each.name()) == null)
                 .map(ShardList.Shard::name)
+                .filter(shard -> hasPartition(shard, virtualHost))
                 .toList();
         boolean chosen = spreadQueues.get().contains(new QueueKey(virtualHost, queue))
                 || !targets.isEmpty() && targets.get(Math.floorMod(queue.hashCode(), targets.size())).equals(peer);

@@ -3,6 +3,7 @@ package io.sluicemq.server;
 import io.sluicemq.server.config.ShardsConfig;
 import io.sluicemq.shard.control.ShardMesh;
 import java.util.List;
+import java.util.Map;
 
 /** Connects one engine to the other shards. In a cluster, only the leader has one. Thread-safe. */
 final class ShardRuntime {
@@ -58,7 +59,7 @@ final class ShardRuntime {
     /** Call whenever the virtual hosts or the credentials have changed. */
     synchronized void applyDataConnections() {
         List<String> hosts = List.copyOf(engine.virtualHosts());
-        engine.await(_ -> engine.links().applyShards(network, hosts, config.secret(), config.tls()),
+        engine.await(_ -> engine.links().applyShards(network, Map.of(), config.secret(), config.tls()),
                 "connecting the shards");
     }
 

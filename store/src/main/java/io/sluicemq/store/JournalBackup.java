@@ -46,9 +46,36 @@ public final class JournalBackup implements Closeable {
 
     /** Copies the journal into an empty directory and syncs it. Corruption is copied too, so verify the result. */
     public static void copy(Path source, Path target, ProgressListener progress) throws IOException {
+        copy(source, target, Long.MAX_VALUE, progress);
+    }
+
+    /** @param end the result of {@link #pin}, if {@code source} is its directory */
+    public static void copy(Path source, Path target, long end, ProgressListener progress) throws IOException {
         try (JournalBackup backup = new JournalBackup(source)) {
             backup.openFiles();
-            backup.copyTo(new FileSystemDisk(target), backup.findEnd(), progress);
+            backup.copyTo(new FileSystemDisk(target), Math.min(end, backup.findEnd()), progress);
+        }
+    }
+
+    /** Keeps the journal's present files as hard links in an empty directory, and returns the position of its end. */
+    public static long pin(Path source, Path target) throws IOException {
+        for (int attempt = 1;; attempt++) {
+            List<Path> links = new ArrayList<>();
+            try (JournalBackup backup = new JournalBackup(source)) {
+                backup.openFiles();
+                long end = backup.findEnd();
+                for (DiskFile file : backup.filesBefore(end)) {
+                    links.add(Files.createLink(target.resolve(file.name()), source.resolve(file.name())));
+                }
+                return end;
+            } catch (NoSuchFileException e) {
+                if (attempt == MAX_LISTINGS) {
+                    throw e;
+                }
+                for (Path link : links) {
+                    Files.delete(link);
+                }
+            }
         }
     }
 
@@ -142,9 +169,12 @@ public final class JournalBackup implements Closeable {
         return new SegmentScanner(file, new JournalSegment(start, start + size), journalId, from);
     }
 
+    private List<DiskFile> filesBefore(long end) {
+        return Stream.concat(checkpoints.values().stream(), segments.headMap(end).values().stream()).toList();
+    }
+
     private void copyTo(Disk target, long end, ProgressListener progress) throws IOException {
-        List<DiskFile> files = new ArrayList<>(checkpoints.values());
-        files.addAll(segments.headMap(end).values());
+        List<DiskFile> files = filesBefore(end);
         long total = 0;
         for (DiskFile file : files) {
             total += file.sizeBytes();

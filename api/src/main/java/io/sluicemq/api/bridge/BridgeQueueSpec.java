@@ -5,6 +5,7 @@ import io.sluicemq.api.message.Message;
 import io.sluicemq.api.topology.AddressOperations;
 import io.sluicemq.api.topology.TopologyOperations;
 import io.sluicemq.base.WildcardPattern;
+import java.util.Objects;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
@@ -58,6 +59,11 @@ public record BridgeQueueSpec(
         boolean temporary = key.startsWith(TopologyOperations.QueueSpec.GENERATED_NAME_PREFIX)
                 || key.startsWith(ConsumerOperations.ReplyAddress.PREFIX);
         return temporary ? key : null;
+    }
+
+    /** Returns the topic under which a reply is held back. It is a hash, because a name may contain wildcards. */
+    public static String replyTopic(Message reply) {
+        return Integer.toHexString(Objects.hashCode(replyAddressOf(reply)));
     }
 
     public boolean isForReplies() {

@@ -54,6 +54,12 @@ public record Placement(
         return new Placement(epoch, shards, partitioned, next, declarations, move);
     }
 
+    /** Changes the partitions. The added shards have yet to create theirs. */
+    public Placement withShards(List<String> next) {
+        List<String> missing = next.stream().filter(each -> pending.contains(each) || !shards.contains(each)).toList();
+        return new Placement(epoch, next, partitioned, missing, declarations, move);
+    }
+
     public Placement withDeclarations(String next) {
         return new Placement(epoch, shards, partitioned, pending, next, move);
     }

@@ -1,9 +1,7 @@
 package io.sluicemq.broker.bridge;
 
-import static java.util.Objects.requireNonNull;
-
+import io.sluicemq.api.Completion;
 import io.sluicemq.api.bridge.BridgeOperations;
-import io.sluicemq.api.shard.ShardList;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.eventloop.QueueProxy;
 import io.sluicemq.broker.vhost.TopologyListener;
@@ -18,27 +16,36 @@ public final class PartitionRegistry implements TopologyListener {
     private final VirtualHost host;
     private final Set<QueueProxy> announced = new LinkedHashSet<>();
     private final Set<BridgeOperations.SupplyListener> listeners = new LinkedHashSet<>();
+    private boolean paused;
 
     PartitionRegistry(VirtualHost host) {
         this.host = host;
     }
 
-    /** Starts to track the present and future shared queues. */
-    public void start() {
+    /** Starts to track the present and future shared queues, or follows the start or end of a drain. */
+    public void update() {
         host.topologyListeners().add(this);
-        update();
+        host.table().queues().forEach(this::onQueueAdded);
     }
 
-    /** Follows a change of the list of shards. */
-    public void update() {
-        host.table().queues().forEach(this::onQueueAdded);
+    /** Runs {@code done} once the numbers of all messages in transit are durable. */
+    public void pauseTransfers(boolean pause, Runnable done) {
+        paused = pause;
+        update();
+        Completion durable = Completion.of(host.home().loop, _ -> done.run());
+        for (QueueProxy proxy : host.table().queues()) {
+            durable.addPending();
+            proxy.run(host.home().loop, () -> proxy.whenDurable(() -> durable.succeed(proxy.home().loop)));
+        }
+        durable.seal();
     }
 
     @Override
     public void onQueueAdded(QueueProxy proxy) {
         if (proxy.isShared()) {
-            ShardList list = requireNonNull(host.shards()).list();
-            proxy.run(host.home().loop, () -> proxy.queue().trackSupply(list,
+            boolean draining = host.partition().state().draining();
+            boolean pause = paused;
+            proxy.run(host.home().loop, () -> proxy.queue().trackSupply(draining, pause,
                     offered -> proxy.home().loop.send(host.home().loop, () -> onSupply(proxy, offered))));
         }
     }

@@ -58,6 +58,9 @@ final class QueueWatch implements BridgeOperations.Selection, SessionBridgeOpera
     public void select(String name, boolean selected) {
         Set<String> names = requireNonNull(selection);
         loop.send(host.home().loop, () -> {
+            if (selected) {
+                host.partition().onOffered(name);
+            }
             if (selected && names.add(name) && host.table().queue(name) instanceof QueueProxy proxy) {
                 onQueueAdded(proxy);
             } else if (!selected && names.remove(name)) {
@@ -140,6 +143,11 @@ final class QueueWatch implements BridgeOperations.Selection, SessionBridgeOpera
         @Override
         public QueueWatchSpec spec() {
             return spec;
+        }
+
+        @Override
+        public boolean isPartition() {
+            return selection != null;
         }
 
         @Override

@@ -18,6 +18,7 @@ import io.sluicemq.api.message.MessageEncoder;
 import io.sluicemq.api.placement.VirtualHostCopy;
 import io.sluicemq.api.placement.VirtualHostStore;
 import io.sluicemq.api.session.BrokerSession;
+import io.sluicemq.api.shard.PartitionStore;
 import io.sluicemq.api.shard.ShardList;
 import io.sluicemq.api.shard.ShardNetwork;
 import io.sluicemq.api.topology.TopologyOperations;
@@ -95,7 +96,6 @@ public final class BrokerEngine implements BridgeBroker {
     private final Map<String, VirtualHost> hosts = new CopyOnWriteMap<>();
 
     private final Map<VirtualHost, BridgeQueueRegistry> linkQueues = new CopyOnWriteMap<>();
-    private final SnapshotRef<@Nullable ShardNetwork> shards = new SnapshotRef<>(null);
     private final UUID secret;
     private final String brokerId;
     private @Nullable CheckpointCoordinator checkpoints;
@@ -164,27 +164,19 @@ public final class BrokerEngine implements BridgeBroker {
         contexts[0].duplicateIds.addVirtualHost(DuplicateId.hashOfVirtualHost(host.name()),
                 host.shares().of(Budget.DUPLICATE_IDS), host.shares().of(Budget.PRODUCER_SEQUENCES));
         linkQueues.put(host, new BridgeQueueRegistry(host));
-        if (shards.get() instanceof ShardNetwork network) {
-            join(host, network);
-        }
         hosts.put(host.name(), host);
     }
 
     /** Makes the broker a shard. Call once, before the network starts and before clients connect. */
     public void joinShards(ShardNetwork network) {
-        shards.publish(network);
-        hosts.values().forEach(host -> join(host, network));
         network.addListener(new ShardNetwork.Listener() {
             @Override
-            public void onListChanged(ShardList list) {
-                linkQueues.forEach((host, queues) -> host.home().loop.execute(queues.partitions()::update));
-            }
+            public void onListChanged(ShardList list) {}
         });
     }
 
-    private void join(VirtualHost host, ShardNetwork network) {
-        host.joinShards(network);
-        host.home().loop.execute(requireNonNull(linkQueues.get(host)).partitions()::start);
+    public PartitionStore partitions() {
+        return new EnginePartitionStore(this, config, hosts, linkQueues);
     }
 
     /** A live view of the virtual hosts' names. Thread-safe. */

@@ -10,7 +10,6 @@ import io.sluicemq.api.message.Message;
 import io.sluicemq.api.message.MessageFilter;
 import io.sluicemq.api.producer.Producer;
 import io.sluicemq.api.session.RetainedMessages;
-import io.sluicemq.api.shard.ShardList;
 import io.sluicemq.api.topology.TopologyOperations.QueueLocks;
 import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
 import io.sluicemq.api.topology.TopologyOperations.QueueStatus;
@@ -432,8 +431,8 @@ public final class Queue {
         return parts.bridges;
     }
 
-    /** Makes the queue a partition, or applies a new list of shards. Only the first listener is kept. */
-    public void trackSupply(ShardList list, SupplyTracker.Listener listener) {
+    /** Makes the queue a partition, or updates its state. Only the first listener is kept. */
+    public void trackSupply(boolean draining, boolean paused, SupplyTracker.Listener listener) {
         parts.loop().assertCurrent();
         if (parts.supply == null) {
             parts.supply = new SupplyTracker(parts, listener, parts.scheduled::releaseEarly, () -> {
@@ -442,6 +441,11 @@ public final class Queue {
                 }
             });
         }
-        parts.supply.setDraining(list.isDraining(list.self()));
+        parts.supply.update(draining, paused);
+    }
+
+    /** Returns whether this partition has a consumer of the link, or messages in doubt with it. */
+    public boolean transfersOver(String link) {
+        return parts.supply != null && parts.bridges != null && parts.bridges.hasStream(link);
     }
 }

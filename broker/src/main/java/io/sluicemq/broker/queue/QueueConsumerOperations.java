@@ -172,7 +172,7 @@ public final class QueueConsumerOperations {
     public void drain(QueueConsumer consumer, Runnable callback) {
         queue.loop().assertCurrent();
         if (queue.bridges != null && consumer.isLocal()) {
-            queue.bridges.demand().onDrain();
+            queue.bridges.demand().onDrain(consumer);
         }
         if (consumer.prefetchWindow != null) {
             consumer.prefetchWindow.admitOneMore(); // the client would conclude that the queue is empty
@@ -253,7 +253,7 @@ public final class QueueConsumerOperations {
             return;
         }
         if (queue.bridges != null && !receiver.isAdmin()) {
-            queue.bridges.demand().onGet();
+            queue.bridges.demand().onGet(receiver);
         }
         queue.dispatcher.get(receiver, ifEmpty);
     }

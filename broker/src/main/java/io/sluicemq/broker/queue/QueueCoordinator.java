@@ -11,7 +11,6 @@ import io.sluicemq.api.message.ConnectionIdentity;
 import io.sluicemq.api.message.DeadLetterEvent;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.message.RemovalReason;
-import io.sluicemq.api.topology.SubscriptionInfo;
 import io.sluicemq.base.LogEvent;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.LoopOwned;
@@ -136,9 +135,8 @@ final class QueueCoordinator extends QueueState {
     }
 
     @Override
-    public boolean collectsBacklog() {
-        return supply != null && slowConsumers.judgesBacklog()
-                && !SubscriptionInfo.of(facade.spec().arguments()).shared();
+    public boolean isPartition() {
+        return supply != null;
     }
 
     @Override

@@ -169,7 +169,8 @@ public final class ServerSession implements BridgeSession, UnsentMessageBudget.R
 
     @Override
     public XaSession openXa() {
-        return new ServerXaSession(host.xa(), producers, context, spec.user().id(), budget);
+        return new ServerXaSession(host.xa(), producers, context, spec.user().id(), budget,
+                host.partition().checkFeature("XA transactions"));
     }
 
     @Override
@@ -241,6 +242,10 @@ public final class ServerSession implements BridgeSession, UnsentMessageBudget.R
 
     @Override
     public void resume(boolean discard, long expiryMillis, Callback<ResumableSession> callback) {
+        if (expiryMillis != 0 && host.partition().checkFeature("persistent sessions") instanceof BrokerError refusal) {
+            callback.onFailure(refusal);
+            return;
+        }
         ClientSessionRegistry.Request request = new ClientSessionRegistry.Request(
                 this, clientId, discard, expiryMillis,
                 () -> host.home().loop.send(context.loop, spec.listener()::onTakenOver),
@@ -287,6 +292,10 @@ public final class ServerSession implements BridgeSession, UnsentMessageBudget.R
                     "access to vhost '" + host.name() + "' refused for user '" + spec.user().name() + "'");
             return null;
         }
+        if (!admin && !isShard() && host.partition().closeReason(isLink()) instanceof String reason) {
+            requestClose(reason);
+            return null;
+        }
         if (links != null) {
             links.accessChanged();
         }
@@ -308,6 +317,10 @@ public final class ServerSession implements BridgeSession, UnsentMessageBudget.R
     }
 
     // ---- links to other brokers
+
+    public boolean isLink() {
+        return links != null;
+    }
 
     public BridgeOperations links(BridgeQueueRegistry queues) {
         if (links == null) {

@@ -72,7 +72,8 @@ public final class SessionConsumers implements ConsumerOperations {
             return;
         }
         QueueProxy proxy = session.topology().accessibleQueue(consumerSpec.queue(), callback);
-        if (proxy == null || rejectIf(budget.reserve(SessionBudget.bytesOf(consumerSpec)), callback)) {
+        if (proxy == null || consumerSpec.exclusive() && rejectIf(host.partition().checkExclusiveUse(proxy), callback)
+                || rejectIf(budget.reserve(SessionBudget.bytesOf(consumerSpec)), callback)) {
             return;
         }
         CrossLoopCallback<ConsumerHandle> response = session.crossLoop(callback);

@@ -120,6 +120,11 @@ public final class SessionRegistry {
                     "access to vhost '" + spec.virtualHost() + "' refused for user '" + spec.user().name() + "'"));
             return;
         }
+        if (host.partition()
+                .checkOpen(spec.listener() instanceof ServerSession.AdminListener) instanceof BrokerError closed) {
+            callback.onFailure(closed);
+            return;
+        }
         Quota userQuota = spec.user().usage().connections();
         Quota hostQuota = connectionQuota(spec, host);
         if (!hostQuota.tryAcquire()) {

@@ -4,6 +4,7 @@ import static io.sluicemq.api.Callback.rejectIf;
 
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.Callback;
+import io.sluicemq.api.admin.TopologyDeclarations;
 import io.sluicemq.api.auth.Permission;
 import io.sluicemq.api.bridge.BridgeQueueSpec;
 import io.sluicemq.api.topology.AddressSpec;
@@ -17,9 +18,11 @@ import io.sluicemq.broker.queue.Queue;
 import io.sluicemq.broker.queue.options.ArgumentValidator;
 import io.sluicemq.broker.queue.options.Conventions;
 import io.sluicemq.broker.queue.options.QueueOptions;
+import io.sluicemq.broker.routing.Address;
 import io.sluicemq.broker.routing.Binding;
 import io.sluicemq.broker.routing.Exchange;
 import io.sluicemq.broker.routing.RoutingTable;
+import io.sluicemq.broker.routing.RoutingTableUpdateResult;
 import io.sluicemq.broker.settings.DeferralQueue;
 import io.sluicemq.broker.settings.SessionQueues;
 import io.sluicemq.broker.vhost.QueueRedeclarationCheck;
@@ -27,6 +30,7 @@ import io.sluicemq.broker.vhost.TopologyWriter;
 import io.sluicemq.broker.vhost.VirtualHost;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.function.BiConsumer;
 import org.jspecify.annotations.Nullable;
 
@@ -48,20 +52,26 @@ public final class SessionTopology implements TopologyOperations {
 
     @Override
     public void declareAddress(AddressSpec address, Callback<@Nullable Void> callback) {
-        define(authorizer.configureAddress(address.name()), callback,
+        add(address, authorizer.configureAddress(address.name()), callback,
                 (topology, response) -> topology.addresses().declare(session, address, response));
     }
 
     @Override
     public void deleteAddress(String name, Callback<@Nullable Void> callback) {
-        define(authorizer.configureAddress(name), callback,
-                (topology, response) -> topology.addresses().delete(name, response));
+        define(authorizer.configureAddress(name), callback, (topology, response) -> {
+            if (isPartitioned() && host.table().address(name) instanceof Address<?> found && !found.hasQueues()) {
+                removeEverywhere(found.toSpec(), BrokerError.Kind.ADDRESS, name, callback);
+            } else {
+                topology.addresses().delete(name, response);
+            }
+        });
     }
 
     @Override
     public void declareExchange(ExchangeSpec exchange, Callback<@Nullable Void> callback) {
         if (!rejectIf(authorizer.declareExchange(exchange), callback)) {
-            define(ArgumentValidator.EXCHANGE.check(exchange.name(), host.name(), exchange.arguments()), callback,
+            add(exchange, ArgumentValidator.EXCHANGE.check(exchange.name(), host.name(), exchange.arguments()),
+                    callback,
                     (topology, response) -> topology.declareExchange(session, exchange, response));
         }
     }
@@ -74,6 +84,51 @@ public final class SessionTopology implements TopologyOperations {
             CrossLoopCallback<@Nullable Void> response = session.crossLoop(callback);
             host.change(context.loop, topology -> change.accept(topology, response));
         }
+    }
+
+    /** Like {@link #define}, but an administrator declares on every partition. */
+    private void add(
+            Object spec, @Nullable BrokerError refusal, Callback<@Nullable Void> callback,
+            BiConsumer<TopologyWriter, CrossLoopCallback<@Nullable Void>> change) {
+        if (refusal == null && isPartitioned() && session.isAdmin()) {
+            changeEverywhere(List.of(spec), List.of(), callback);
+        } else {
+            define(refusal, callback, change);
+        }
+    }
+
+    private boolean isPartitioned() {
+        return host.partition().isPartitioned();
+    }
+
+    /** An administrator also removes a declaration that this partition could not apply. */
+    private boolean changesAllPartitions(String exchange, RoutingTableUpdateResult<QueueProxy> removal) {
+        return !host.partition().isTemporaryTopic(exchange) && (removal instanceof RoutingTableUpdateResult.Applied
+                || removal instanceof RoutingTableUpdateResult.Unchanged && session.isAdmin());
+    }
+
+    /** May be called on any loop, as may the next method. */
+    private void removeEverywhere(Object spec, BrokerError.Kind kind, String name, Callback<@Nullable Void> callback) {
+        if (session.isAdmin()) {
+            changeEverywhere(List.of(), List.of(spec), callback);
+        } else {
+            context.loop.execute(() -> callback.onFailure(host.partition().refuseClient(kind, name, "deletions")));
+        }
+    }
+
+    private void changeEverywhere(List<?> added, List<?> removed, Callback<@Nullable Void> callback) {
+        var _ = host.partition().state().writer()
+                .change(TopologyDeclarations.of(host.name(), added), TopologyDeclarations.of(host.name(), removed))
+                .whenComplete((rejections, error) -> context.loop.execute(() -> {
+                    if (error != null) {
+                        Throwable cause = Objects.requireNonNullElse(error.getCause(), error);
+                        callback.onFailure(new BrokerError.Unavailable(String.valueOf(cause.getMessage())));
+                    } else if (rejections.isEmpty()) {
+                        callback.onSuccess(null);
+                    } else {
+                        callback.onFailure(rejections.getFirst().error());
+                    }
+                }));
     }
 
     @Override
@@ -108,28 +163,41 @@ public final class SessionTopology implements TopologyOperations {
             callback.onFailure(authorizer.deny(Permission.READ, BrokerError.Kind.EXCHANGE, name));
         } else if (exchange == null) {
             callback.onFailure(host.noExchange(name));
-        } else {
+        } else if (!rejectIf(host.partition().checkVisible(BrokerError.Kind.EXCHANGE, name), callback)) {
             callback.onSuccess(exchange.spec().toDeclaration());
         }
     }
 
     @Override
     public void deleteExchange(String name, boolean ifUnused, Callback<@Nullable Void> callback) {
-        define(authorizer.deleteExchange(name), callback,
-                (topology, response) -> topology.deleteExchange(name, ifUnused, response));
+        define(authorizer.deleteExchange(name), callback, (topology, response) -> {
+            if (isPartitioned() && changesAllPartitions(name, host.table().deleteExchange(name, ifUnused))) {
+                removeEverywhere(
+                        new ExchangeSpec(name, "", true, false, false, Map.of()), BrokerError.Kind.EXCHANGE, name,
+                        callback);
+            } else {
+                topology.deleteExchange(name, ifUnused, response);
+            }
+        });
     }
 
     @Override
     public void bind(BindingSpec binding, Callback<@Nullable Void> callback) {
         if (!rejectIf(authorizer.bind(binding), callback)) {
-            define(ArgumentValidator.BINDING.check(binding.source(), host.name(), binding.arguments()), callback,
+            add(binding, ArgumentValidator.BINDING.check(binding.source(), host.name(), binding.arguments()), callback,
                     (topology, response) -> topology.bind(session, binding, response));
         }
     }
 
     @Override
     public void unbind(BindingSpec binding, Callback<@Nullable Void> callback) {
-        define(authorizer.bind(binding), callback, (topology, response) -> topology.unbind(session, binding, response));
+        define(authorizer.bind(binding), callback, (topology, response) -> {
+            if (isPartitioned() && changesAllPartitions(binding.source(), topology.withoutBinding(binding))) {
+                removeEverywhere(binding, BrokerError.Kind.EXCHANGE, binding.source(), callback);
+            } else {
+                topology.unbind(session, binding, response);
+            }
+        });
     }
 
     @Override
@@ -213,8 +281,13 @@ public final class SessionTopology implements TopologyOperations {
                 || rejectIf(ArgumentValidator.QUEUE.check(queue.name(), host.name(), queue.arguments()), callback)) {
             return;
         }
-        declareAuthorized(host.policies().withDefaultType(queue, session.addresses().queueSpec(queue.name())),
-                ownership, bound, callback);
+        QueueSpec typed = host.policies().withDefaultType(queue, session.addresses().queueSpec(queue.name()));
+        if (isPartitioned() && session.isAdmin() && bound == null) {
+            changeEverywhere(List.of(typed), List.of(),
+                    Callback.then(() -> callback.onSuccess(new QueueStatus(queue.name(), 0, 0)), callback::onFailure));
+        } else {
+            declareAuthorized(typed, ownership, bound, callback);
+        }
     }
 
     void declareAuthorized(QueueSpec queue, Ownership ownership, TopologyWriter.@Nullable InitialBinding bound,
@@ -250,7 +323,7 @@ public final class SessionTopology implements TopologyOperations {
             callback.onFailure(new BrokerError.Locked(name, host.name()));
             return null;
         }
-        return proxy;
+        return rejectIf(host.partition().checkVisible(BrokerError.Kind.QUEUE, name), callback) ? null : proxy;
     }
 
     @Override
@@ -310,7 +383,15 @@ public final class SessionTopology implements TopologyOperations {
         if (rejectIf(gone ? host.noQueue(name) : authorizer.deleteQueue(name), callback)) {
             return;
         }
-        if (accessibleQueue(name, callback) instanceof QueueProxy proxy) {
+        boolean partitioned = host.table().queue(name) instanceof QueueProxy found
+                ? host.partition().isPartitioned(found)
+                : isPartitioned() && session.isAdmin();
+        if (partitioned && session.isAdmin() && (ifUnused || ifEmpty)) {
+            callback.onFailure(host.partition().refuseConditionalDeletion(name));
+        } else if (partitioned) {
+            removeEverywhere(new QueueSpec(name, true, false, false, Map.of()), BrokerError.Kind.QUEUE, name,
+                    Callback.then(() -> callback.onSuccess(0L), callback::onFailure));
+        } else if (accessibleQueue(name, callback) instanceof QueueProxy proxy) {
             session.runOn(proxy, callback, (queue, response) -> {
                 long messages = queue.gauges().ready();
                 BrokerError locked = checkLock(queue);
@@ -335,6 +416,9 @@ public final class SessionTopology implements TopologyOperations {
                     response.failed(queue.loop(), host.noQueue(name));
                 } else if (checkLock(queue) instanceof BrokerError locked) {
                     response.failed(queue.loop(), locked);
+                } else if (host.partition().isPartitioned(proxy) && !session.isAdmin()) {
+                    response.failed(queue.loop(),
+                            host.partition().refuseClient(BrokerError.Kind.QUEUE, name, "purges"));
                 } else {
                     long messages = queue.purge();
                     proxy.whenDiscarded(() -> response.done(queue.loop(), messages));

@@ -185,7 +185,7 @@ public final class AddressSettings {
     }
 
     /** Returns whether the name is that of a configured, a per-address or a built-in dead-letter queue. */
-    boolean receivesDeadLetters(String queue) {
+    public boolean receivesDeadLetters(String queue) {
         return isDeadLetterOrExpiryAddress(queue) || matchesTemplate(queue) || isBuiltInTarget(queue);
     }
 

@@ -36,6 +36,8 @@ public final class ServerXaSession implements XaSession {
     final LoopContext here;
     final String user;
     private final ConnectionMemory memory;
+    /** Why no branch may start, or null. */
+    private final BrokerError.@Nullable NotAllowed unsupported;
     private final Map<XaId, XaParticipant> participants = new LinkedHashMap<>();
     /** The branches that this session is preparing, which may wait for capacity. */
     private final List<XaId> preparing = new ArrayList<>(0);
@@ -44,7 +46,8 @@ public final class ServerXaSession implements XaSession {
     private boolean closed;
 
     public ServerXaSession(XaBranchRegistry registry, LocalTransaction.Owner owner, LoopContext here, String user,
-            ConnectionMemory memory) {
+            ConnectionMemory memory, BrokerError.@Nullable NotAllowed unsupported) {
+        this.unsupported = unsupported;
         this.memory = memory;
         this.registry = registry;
         this.owner = owner;
@@ -54,6 +57,10 @@ public final class ServerXaSession implements XaSession {
 
     @Override
     public void start(XaId xid, StartMode mode, long timeoutMillis, Consumer<XaResult> callback) {
+        if (unsupported != null) {
+            reply(callback).accept(new XaResult(XaResult.Code.XAER_RMERR, unsupported.reason()));
+            return;
+        }
         XaParticipant existing = participants.get(xid);
         if (existing == null && memory.reserve(PARTICIPANT_BYTES) instanceof BrokerError refusal) {
             reply(callback).accept(new XaResult(XaResult.Code.XAER_RMERR, XaParticipant.describe(refusal)));

@@ -83,7 +83,7 @@ public final class StreamMarkRegistry {
         }
         if (!streams.containsKey(name)) {
             // All shards share one user, and each has at most one stream per queue.
-            boolean fromShard = host.shards() != null && user.equals(ShardNetwork.USER);
+            boolean fromShard = host.partition().isPartitioned() && user.equals(ShardNetwork.USER);
             if (!fromShard && bytesByUser.getOrDefault(user, 0L) + sizeBytes(name) > MAX_BYTES_PER_USER) {
                 home.metrics.limitExceeded(
                         "link streams of '" + user + "' over the limit of " + MAX_BYTES_PER_USER + " bytes");

@@ -95,10 +95,21 @@ public final class TopologyWriter {
         return false;
     }
 
+    /** Fails the response if there is a refusal, and returns whether it did. */
+    private boolean refuse(@Nullable BrokerError refusal, CrossLoopCallback<?> response) {
+        if (refusal != null) {
+            response.failed(home.loop, refusal);
+        }
+        return refusal != null;
+    }
+
     // ---- exchanges and bindings
 
     public void declareExchange(QueueOwner session, ExchangeSpec spec, CrossLoopCallback<@Nullable Void> response) {
-        declareExchange(session, spec, Ownership.ORDINARY, response);
+        boolean isNew = published.get().exchange(spec.name()) == null;
+        if (!refuse(host.partition().checkDeclaration(session, Kind.EXCHANGE, spec.name(), isNew), response)) {
+            declareExchange(session, spec, Ownership.ORDINARY, response);
+        }
     }
 
     /** Creates a fanout exchange that the session owns. Fails if the name is in use. */
@@ -178,6 +189,10 @@ public final class TopologyWriter {
             return;
         }
         RoutingTableUpdateResult<QueueProxy> outcome = published.get().bind(binding);
+        boolean isNew = outcome instanceof RoutingTableUpdateResult.Applied;
+        if (refuse(host.partition().checkBinding(session, spec, isNew), response)) {
+            return;
+        }
         TopologyRecord record = isDurable(published.get(), binding) ? Bound.of(host.name(), effective) : null;
         if (outcome instanceof RoutingTableUpdateResult.Applied<QueueProxy> applied) {
             if (charge(session, TopologyBudget.bytesOf(binding, published.get()), spec.destination(), response)) {
@@ -234,6 +249,13 @@ public final class TopologyWriter {
         return queue != null
                 && queue.queue().isJournaled()
                 && !binding.arguments().asMap().containsKey(TRANSIENT_BINDING);
+    }
+
+    /** Returns the effect that {@link #unbind} would have. */
+    public RoutingTableUpdateResult<QueueProxy> withoutBinding(BindingSpec spec) {
+        QueueProxy queue = spec.toExchange() ? null : published.get().queue(spec.destination());
+        return published.get()
+                .unbind(BindingFactory.of(queue == null ? spec : BindingFactory.inheritNoLocal(spec, queue.queue())));
     }
 
     public void unbind(QueueOwner session, BindingSpec spec, CrossLoopCallback<@Nullable Void> response) {
@@ -365,10 +387,15 @@ public final class TopologyWriter {
                 response.failed(home.loop, TopologyErrors.clash(Kind.QUEUE, name, host.name(), clash));
                 return;
             }
-            host.deadLetterQueues.createFor(named);
             QueueSpec stored = QueueSettings.withCreationDefaults(host.settings(), named, options, ownership);
-            create(session, stored, ownership,
-                    options.withArguments(named, stored.arguments(), options.redelivery(), false), bound, response);
+            QueueOptions effective = options.withArguments(named, stored.arguments(), options.redelivery(), false);
+            if (!refuse(host.partition().checkNewQueue(session, stored, ownership, effective, bound), response)) {
+                host.deadLetterQueues.createFor(named);
+                create(session, stored, ownership, effective, bound, response);
+            }
+            return;
+        }
+        if (refuse(host.partition().checkDeclaration(session, Kind.QUEUE, name, false), response)) {
             return;
         }
         Queue queue = existing.queue();

@@ -5,7 +5,6 @@ import static java.util.Objects.requireNonNull;
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.auth.ResourceQuotas;
 import io.sluicemq.api.message.MessageFilter;
-import io.sluicemq.api.shard.ShardNetwork;
 import io.sluicemq.api.topology.AddressOperations;
 import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
 import io.sluicemq.base.ConcurrentCounter;
@@ -84,7 +83,7 @@ public final class VirtualHost implements RoutingView {
     private final ArrayDeque<Runnable> postponed = new ArrayDeque<>(0);
     private boolean journalFull;
     private final ConcurrentCounter queueIds;
-    private final SnapshotRef<@Nullable ShardNetwork> shards = new SnapshotRef<>(null);
+    private final PartitionRules partition = new PartitionRules(this);
     private final SnapshotRef<Boolean> deleted = new SnapshotRef<>(false);
     private final SnapshotRef<@Nullable CapacityAccount> account;
 
@@ -186,13 +185,8 @@ public final class VirtualHost implements RoutingView {
         return nodeId;
     }
 
-    /** Returns the connections to the other shards, or null if the broker is not a shard. */
-    public @Nullable ShardNetwork shards() {
-        return shards.get();
-    }
-
-    public void joinShards(ShardNetwork network) {
-        shards.publish(network);
+    public PartitionRules partition() {
+        return partition;
     }
 
     public XaBranchRegistry xa() {

@@ -106,7 +106,7 @@ public final class DataDirectoryBackup {
         return allowStale;
     }
 
-    private static List<Path> list(Path directory) throws IOException {
+    static List<Path> list(Path directory) throws IOException {
         try (Stream<Path> files = Files.list(directory)) {
             return files.toList();
         }

@@ -68,6 +68,17 @@ final class ForwardingRule implements Predicate<QueueEntry> {
         return false;
     }
 
+    boolean isBetweenShards() {
+        return spec.isBetweenShards();
+    }
+
+    /** Returns the demand as if local consumers had it. A link that forwards regardless of demand takes everything. */
+    List<DemandSource> localSources() {
+        return spec.sources().isEmpty() && !isBetweenShards()
+                ? List.of(DemandSource.LOCAL)
+                : sources.stream().map(each -> new DemandSource(each.selector(), List.of())).toList();
+    }
+
     private boolean allowsPath(Message message) {
         List<String> path = message.path();
         if (links.supplyFor(spec) instanceof SupplyTracker supply) {
@@ -79,14 +90,15 @@ final class ForwardingRule implements Predicate<QueueEntry> {
     }
 
     private boolean isStranded(QueueEntry entry) {
-        if (links.demand().hasRecentGet()) {
+        if (isBetweenShards() ? links.demand().hasWaitingGet() : links.demand().hasRecentGet()) {
             return false;
         }
         for (QueueConsumer other : links.queue.consumers.all()) {
             boolean candidate = other.linkRule instanceof ForwardingRule rule
                     ? !rule.sources.isEmpty() && rule.allowsPath(entry.message)
                     : other.isLocal() && links.queue.consumers.isEligible(other);
-            if (candidate && other.matches(entry)) {
+            // A partition pulls only for free credit, so a message cannot circulate among stalled consumers.
+            if (candidate && (!isBetweenShards() || other.freeCredit(1) > 0) && other.matches(entry)) {
                 return false;
             }
         }

@@ -42,7 +42,7 @@ public final class QueueBridges {
         this.supply = supply;
         this.queue = queue;
         this.dispatcher = dispatcher;
-        this.demand = new DemandTracker(queue, this::rescan);
+        this.demand = new DemandTracker(this);
     }
 
     public DemandTracker demand() {
@@ -80,6 +80,16 @@ public final class QueueBridges {
     @Nullable
     SupplyTracker supplyFor(BridgeConsumerSpec link) {
         return link.isBetweenShards() ? supply.get() : null;
+    }
+
+    /** Returns null unless the queue is a partition. */
+    @Nullable
+    SupplyTracker supply() {
+        return supply.get();
+    }
+
+    public boolean hasStream(String link) {
+        return streams.containsKey(link);
     }
 
     /** Pauses or resumes the links to other shards. */

@@ -5,6 +5,7 @@ import io.sluicemq.base.LoopOwned;
 import io.sluicemq.broker.queue.entry.QueueEntry;
 import io.sluicemq.broker.queue.options.QueueOptions;
 import io.sluicemq.broker.queue.pending.QueueState;
+import io.sluicemq.broker.queue.slowconsumer.OldestMessageAge;
 import java.util.concurrent.TimeUnit;
 import java.util.function.IntConsumer;
 import org.jspecify.annotations.Nullable;
@@ -22,6 +23,7 @@ public final class SupplyTracker {
     private static final long WAIT_NANOS = TimeUnit.MILLISECONDS.toNanos(100);
     private static final long IDLE_NANOS = TimeUnit.SECONDS.toNanos(30);
 
+    private static final long AGE_NANOS = TimeUnit.MILLISECONDS.toNanos(500);
     private static final int SCHEDULED_BATCH = 256;
 
     /** Called on the queue's loop. */
@@ -32,7 +34,7 @@ public final class SupplyTracker {
     private final QueueState queue;
     private final Listener listener;
     private final IntConsumer releaseScheduled;
-    private final Runnable onOpenChanged;
+    private final Runnable updateLinks;
     private Loop.@Nullable Timer waitTimer;
     private Loop.@Nullable Timer idleTimer;
     private long lastSurplusNanos;
@@ -41,16 +43,23 @@ public final class SupplyTracker {
     private boolean announced;
     private boolean draining;
     private boolean scheduled;
+    private boolean paused;
+    private boolean measuring;
+    private @Nullable OldestMessageAge ages;
+    private long oldestMillis = Long.MAX_VALUE;
+
+    /** Whether a link to another broker pulls on demand. The other shards show their demand only for an offer. */
+    private boolean hasUpstream;
 
     /**
      * @param releaseScheduled makes up to the given number of scheduled messages ready
-     * @param onOpenChanged runs when {@link #isOpen} or {@link #isDraining} has changed
+     * @param updateLinks runs when the links must examine this tracker and the ready messages again
      */
-    public SupplyTracker(QueueState queue, Listener listener, IntConsumer releaseScheduled, Runnable onOpenChanged) {
+    public SupplyTracker(QueueState queue, Listener listener, IntConsumer releaseScheduled, Runnable updateLinks) {
         this.queue = queue;
         this.listener = listener;
         this.releaseScheduled = releaseScheduled;
-        this.onOpenChanged = onOpenChanged;
+        this.updateLinks = updateLinks;
     }
 
     /** Returns whether links to other shards may take messages. */
@@ -62,10 +71,29 @@ public final class SupplyTracker {
         return draining;
     }
 
-    public void setDraining(boolean value) {
-        draining = value;
-        queue.mayHaveEarly = !value;
-        onOpenChanged.run();
+    /** Returns whether a backup has paused the transfers. */
+    boolean isPaused() {
+        return paused;
+    }
+
+    /** Returns when the oldest message of the surplus became ready, or {@link Long#MAX_VALUE}. */
+    long oldestMillis() {
+        return oldestMillis;
+    }
+
+    void setHasUpstream(boolean value) {
+        hasUpstream = value;
+        if (value) {
+            announce();
+        }
+    }
+
+    public void update(boolean drain, boolean pause) {
+        draining = drain;
+        paused = pause;
+        open &= !pause;
+        queue.mayHaveEarly = !drain;
+        updateLinks.run();
         evaluate();
     }
 
@@ -92,23 +120,32 @@ public final class SupplyTracker {
         surplus = waiting && (surplus || isUnattended() || draining);
         if (surplus) {
             announce();
+            if (!measuring && queue.consumers.size() > queue.consumers.sizeWithoutShards()) {
+                measuring = true;
+                queue.loop().schedule(AGE_NANOS, this::measureAge);
+            }
         } else if (waitTimer == null && !isUnattended()) {
             long[] ends = queue.ready.nextSequences();
             waitTimer = queue.loop().schedule(WAIT_NANOS, () -> afterWait(ends));
         }
-        boolean next = draining || isUnattended() || surplus && !hasSingleConsumer();
+        boolean next = !paused && (draining || isUnattended() || surplus);
         if (next != open) {
             open = next;
-            onOpenChanged.run();
+            updateLinks.run();
         }
         if (draining && queue.ready.size() == 0 && queue.scheduledCount() > 0 && movableAtOnce() > 0) {
             releaseScheduled.accept(movableAtOnce());
         }
     }
 
-    /** An exclusive or single active consumer receives all messages of its partition. */
-    private boolean hasSingleConsumer() {
-        return queue.consumers.active() != null || queue.consumers.hasExclusive();
+    /** Runs periodically while another shard has consumers for a surplus. */
+    private void measureAge() {
+        measuring = false;
+        if (ages == null) {
+            ages = new OldestMessageAge(queue.ready, queue.loop(), queue.journal);
+        }
+        oldestMillis = surplus ? ages.oldestReadyMillis() : Long.MAX_VALUE;
+        updateLinks.run();
     }
 
     /**
@@ -153,7 +190,7 @@ public final class SupplyTracker {
     }
 
     private void checkIdle() {
-        long remaining = surplus ? IDLE_NANOS : lastSurplusNanos + IDLE_NANOS - queue.loop().nanoTime();
+        long remaining = surplus || hasUpstream ? IDLE_NANOS : lastSurplusNanos + IDLE_NANOS - queue.loop().nanoTime();
         idleTimer = remaining > 0 && !queue.isRemoved() ? queue.loop().schedule(remaining, this::checkIdle) : null;
         if (idleTimer == null) {
             announced = false;

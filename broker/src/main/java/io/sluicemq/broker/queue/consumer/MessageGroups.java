@@ -132,14 +132,7 @@ public final class MessageGroups {
             return true;
         }
         QueueConsumer owner = owners[bucket(entry)];
-        return owner == null || owner == consumer || !owner.hasEnded() && !owner.matches(entry)
-                || takesOverFromShard(consumer, owner);
-    }
-
-    /** The links to other shards stay paused while a partition has an exclusive or single active consumer. */
-    private boolean takesOverFromShard(QueueConsumer consumer, QueueConsumer owner) {
-        return owner.linkRule != null && owner.client().isShard() && consumer.isLocal()
-                && (consumers.active() != null || consumers.hasExclusive());
+        return owner == null || owner == consumer || !owner.hasEnded() && !owner.matches(entry);
     }
 
     /**

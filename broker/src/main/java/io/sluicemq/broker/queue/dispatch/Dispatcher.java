@@ -501,7 +501,7 @@ public final class Dispatcher {
         if (queue.isRemoved()) {
             return true;
         }
-        if (dispatching || suspended) {
+        if (dispatching || suspended || consumer.awaitsTransfer && consumer.hasDemand()) {
             return false; // checked again when dispatch ends
         }
         if (queue.ready.size() == 0 || !consumer.hasDemand() || !queue.consumers.isEligible(consumer)
@@ -523,6 +523,10 @@ public final class Dispatcher {
     public void get(QueueConsumer receiver, Runnable ifEmpty) {
         gets.add(receiver, ifEmpty);
         serveGets();
+    }
+
+    public int pendingGets() {
+        return gets.size();
     }
 
     /** Completes the pending gets whose result is known. */

@@ -101,6 +101,9 @@ public final class QueueConsumer {
     /** Whether its constraint or link rule has excluded a message. Until then it takes the head of the queue. */
     public boolean scans;
 
+    /** Whether its get or drain waits for a message from another partition. */
+    public boolean awaitsTransfer;
+
     /** @param client the identity of its connection */
     public QueueConsumer(ConsumerSpec spec, ConsumerTarget sink, Loop clientLoop, ConnectionIdentity client) {
         this.spec = spec;

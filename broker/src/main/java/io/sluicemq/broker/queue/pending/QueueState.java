@@ -149,11 +149,11 @@ public abstract class QueueState implements QueueEntryOwner, TopicRing.Member {
     /** Returns whether deliveries are paused by an operator or because too many redeliveries are delayed. */
     public abstract boolean isPaused();
 
+    /** Returns whether other shards have parts of the queue, in which case only an operator deletes it. */
+    public abstract boolean isPartition();
+
     /** Returns the account of the topic or exchange through which a message reaches this queue, or null. */
     public abstract @Nullable CapacityAccount multicastAccountOf(Message message);
-
-    /** Returns whether the queue is a partition of an unshared subscription that a slow-consumer policy monitors. */
-    public abstract boolean collectsBacklog();
 
     /** Returns the number of messages that wait for their delivery time. */
     public abstract int scheduledCount();

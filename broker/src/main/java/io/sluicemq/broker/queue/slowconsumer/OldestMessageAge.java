@@ -33,21 +33,21 @@ public final class OldestMessageAge {
     /** Ready time of the cached head of each level; 0 if none is cached. */
     private long[] knownMillis = NONE_KNOWN;
 
-    OldestMessageAge(ReadyMessages ready, Loop loop, QueueJournal journal) {
+    public OldestMessageAge(ReadyMessages ready, Loop loop, QueueJournal journal) {
         this.ready = ready;
         this.loop = loop;
         this.journal = journal;
     }
 
     /** Returns when a message became deliverable, in epoch milliseconds; {@link Long#MAX_VALUE} if unknown. */
-    static long readySinceMillis(Message message) {
+    public static long readySinceMillis(Message message) {
         return message.publishedMillis() == 0
                 ? Long.MAX_VALUE
                 : Math.max(message.publishedMillis(), message.notBeforeMillis());
     }
 
     /** Returns the ready time of the oldest message, in epoch milliseconds; {@link Long#MAX_VALUE} if none. */
-    long oldestReadyMillis() {
+    public long oldestReadyMillis() {
         long oldest = Long.MAX_VALUE;
         int unknown = 0;
         for (int level = 0; level < ready.levels(); level++) {

@@ -145,7 +145,7 @@ public final class SlowConsumerDetector {
     }
 
     private boolean deletesQueue() {
-        return activeSettings().policy() == SlowConsumerPolicy.DELETE
+        return activeSettings().policy() == SlowConsumerPolicy.DELETE && !queue.isPartition()
                 && (kind == SubscriptionKind.TRANSIENT
                         || kind == SubscriptionKind.DURABLE && activeSettings().deletesDurable());
     }
@@ -177,11 +177,6 @@ public final class SlowConsumerDetector {
         return !consumer.filters()
                 || (consumer.mayMatch && !consumer.canTake()
                         && consumer.delivered() == progress(consumer).deliveredBefore);
-    }
-
-    /** Returns whether the queue is a subscription whose backlog can make its consumer too slow. */
-    public boolean judgesBacklog() {
-        return settings != null && kind != SubscriptionKind.NONE;
     }
 
     /** Checks all consumers; called once per period. */
@@ -362,7 +357,7 @@ public final class SlowConsumerDetector {
     private Action action() {
         return switch (activeSettings().policy()) {
             case DELETE ->
-                kind == SubscriptionKind.DURABLE && !activeSettings().deletesDurable()
+                kind == SubscriptionKind.DURABLE && !deletesQueue()
                         ? Action.DISCONNECT_AND_KEEP
                         : Action.DISCONNECT;
             case FLOW -> Action.BLOCK;

@@ -12,6 +12,7 @@ import jakarta.jms.MessageConsumer;
 import jakarta.jms.Session;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -126,5 +127,24 @@ class LinkedRepliesTest extends LinkedBrokers {
 
         a.consume(healthy, 1, true).awaitInOrder(20);
         a.consume(full, 1, true).awaitInOrder(20);
+    }
+
+    @Test
+    void shouldHoldBackTheRepliesToAFullQueue() throws Exception {
+        Node a = start("a", "address-settings: [{match: 'amq.*', max-size-messages: 1, address-full-policy: block}]");
+        Node b = start("b", entry("bridges", a.port(), "forward: always, queues: [q]"));
+        awaitReplyRoute(b, a);
+        String full = a.channel.queueDeclare().getQueue();
+        String healthy = a.channel.queueDeclare().getQueue();
+
+        for (int i = 0; i < 300; i++) {
+            b.channel.basicPublish("", full, null, new byte[100_000]);
+        }
+        b.publish(healthy, 0, 20);
+
+        a.consume(healthy, 1, true).awaitInOrder(20);
+        CountDownLatch replies = new CountDownLatch(300);
+        a.channel.basicConsume(full, true, (_, _) -> replies.countDown(), _ -> {});
+        assertThat(replies.await(60, TimeUnit.SECONDS)).isTrue();
     }
 }

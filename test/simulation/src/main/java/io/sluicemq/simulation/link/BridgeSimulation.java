@@ -53,7 +53,7 @@ public final class BridgeSimulation extends SimulatedBrokers {
         return run(seed, steps, false);
     }
 
-    /** Like {@link #run(long, int)}; if {@code shards}, the brokers are shards, and drains are among the faults. */
+    /** Like {@link #run(long, int)}; if {@code shards}, the brokers are shards, which also drain and pause for backups. */
     public static Totals run(long seed, int steps, boolean shards) {
         BridgeSimulation simulation = new BridgeSimulation(seed, shards);
         try {
@@ -108,6 +108,7 @@ public final class BridgeSimulation extends SimulatedBrokers {
                 crash(node);
             } else {
                 node.repairDisk();
+                resumeTransfers(node);
             }
             if (layout.isSharded() && random.nextInt(4) == 0) {
                 connectShard(node);
@@ -126,7 +127,9 @@ public final class BridgeSimulation extends SimulatedBrokers {
             case 4, 5 -> node.engine.finalCheckpoint();
             case 6, 7 -> node.setLimits(randomLimits());
             case 8 -> {
-                if (layout.isSharded()) {
+                if (layout.isSharded() && random.nextBoolean()) {
+                    expectSuccess(node.engine.partitions().pauseTransfers(true));
+                } else if (layout.isSharded()) {
                     drain(draining < 0 && node.index > 0 ? node.index : -1);
                 } else {
                     reloadLinks(node);
@@ -139,10 +142,17 @@ public final class BridgeSimulation extends SimulatedBrokers {
         }
     }
 
+    private void resumeTransfers(SimulatedNode node) {
+        expectSuccess(node.engine.partitions().pauseTransfers(false));
+    }
+
     /** @param shard -1 to cancel the drain */
     private void drain(int shard) {
         draining = shard;
-        nodes.forEach(node -> node.shards.setList(shardList(node.index)));
+        for (SimulatedNode node : nodes) {
+            node.shards.setList(shardList(node.index));
+            node.configurePartition(shardList(node.index));
+        }
     }
 
     private void cut(SimulatedNode node) {
@@ -186,8 +196,8 @@ public final class BridgeSimulation extends SimulatedBrokers {
             }
             node.repairDisk();
             node.setLimits(AddressSettings.NONE);
+            resumeTransfers(node);
         }
-        // A shard that has restarted holds its client's connection until it has caught up.
         for (int round = 0; nodes.stream().anyMatch(node -> node.client.session == null); round++) {
             InvariantViolationError.unless(round < 10_000, "a client cannot connect");
             nodes.forEach(this::connectShard);

@@ -8,6 +8,7 @@ import io.sluicemq.api.consumer.ConsumerSpec;
 import io.sluicemq.api.consumer.Delivery;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.topology.AddressOperations;
+import io.sluicemq.api.topology.TopologyOperations.BindingSpec;
 import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
 import io.sluicemq.simulation.InvariantViolationError;
 import io.sluicemq.simulation.SimulatedMessageFormat;
@@ -63,6 +64,16 @@ final class BridgeWorkload extends SimulatedSession {
                 "x-max-length", oneOf(random, 3, 50, 50),
                 "x-max-length-bytes", 2 * MAX_BODY_BYTES,
                 "x-overflow", "reject-publish");
+        if (simulation.layout.isSharded()) {
+            node.declare(List.of(
+                    new QueueSpec(BridgeLayout.WORK, true, false, false, priorities),
+                    new QueueSpec(BridgeLayout.BOUNDED, true, false, false, limit),
+                    new QueueSpec(BridgeLayout.SUBSCRIPTION, true, false, false, Map.of()),
+                    new BindingSpec(
+                            AddressOperations.TOPIC_EXCHANGE, BridgeLayout.SUBSCRIPTION, false, BridgeLayout.TOPIC,
+                            Map.of())));
+            return;
+        }
         session.topology().declareQueue(new QueueSpec(BridgeLayout.WORK, true, false, false, priorities),
                 expect(status -> {}));
         session.topology().declareQueue(new QueueSpec(BridgeLayout.BOUNDED, true, false, false, limit),
@@ -72,6 +83,14 @@ final class BridgeWorkload extends SimulatedSession {
                 session.topology().declareBoundQueue(new QueueSpec(queue, true, false, false, Map.of()),
                         AddressOperations.TOPIC_EXCHANGE, topic, expect(status -> {}));
             }
+        }
+    }
+
+    /** The client of a draining partition keeps working, like one that is slow to close. */
+    @Override
+    public void onCloseRequested(String reason) {
+        if (!reason.contains("is draining")) {
+            super.onCloseRequested(reason);
         }
     }
 

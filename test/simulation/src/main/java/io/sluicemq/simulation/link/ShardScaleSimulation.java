@@ -79,7 +79,9 @@ public final class ShardScaleSimulation extends SimulatedBrokers {
                 0, 0, 0, 0, 0, 0, 0);
         measure("connect",
                 () -> IntStream.range(0, shards).forEach(i -> nodes.add(new SimulatedNode(this, i, profile))));
-        measure("declare all queues", () -> forEachQueue(1, queue -> client(queue).declare(queue)));
+        measure("declare all queues", () -> nodes.forEach(node -> node.declare(
+                IntStream.range(0, queues).mapToObj(i -> new QueueSpec("q" + i, true, false, false, Map.of()))
+                        .toList())));
         measure("one consumer per queue", () -> forEachQueue(1, queue -> client(queue).subscribe(queue)));
         checkIdle("idle");
         measure("one local message per queue", () -> forEachQueue(1, queue -> client(queue).publish(queue)));
@@ -140,11 +142,6 @@ public final class ShardScaleSimulation extends SimulatedBrokers {
 
         ShardClient(SimulatedNode node) {
             super(node, node.pickLoop());
-        }
-
-        void declare(int queue) {
-            loop.execute(() -> session.topology()
-                    .declareQueue(new QueueSpec("q" + queue, true, false, false, Map.of()), expect(_ -> {})));
         }
 
         void publish(int queue) {

@@ -1,9 +1,11 @@
 package io.sluicemq.simulation.link;
 
+import io.sluicemq.api.admin.TopologyDeclarations;
 import io.sluicemq.api.bridge.BridgeStatus;
 import io.sluicemq.api.bridge.BridgeTlsConfig;
 import io.sluicemq.api.bridge.OutboundConnector;
 import io.sluicemq.api.message.MessageFormat;
+import io.sluicemq.api.shard.PartitionStore;
 import io.sluicemq.api.shard.ShardList;
 import io.sluicemq.api.shard.ShardNetwork;
 import io.sluicemq.base.Loop;
@@ -31,6 +33,7 @@ import java.io.UncheckedIOException;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.Set;
 import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
@@ -105,10 +108,27 @@ final class SimulatedNode {
                 Duration.ZERO));
         if (list != null) {
             shards = new SimulatedShardNetwork(simulation, engine.homeLoop(), list);
-            engine.joinShards(shards);
-            simulation.expectSuccess(links.applyShards(shards, List.of("/"), "secret", BridgeTlsConfig.DEFAULT));
+            configurePartition(list);
+            simulation.expectSuccess(links.applyShards(
+                    shards, Map.of("/", list.shards().stream().map(ShardList.Shard::name).toList()), "secret",
+                    BridgeTlsConfig.DEFAULT));
         }
         simulation.onStarted(this);
+    }
+
+    void configurePartition(ShardList list) {
+        simulation.expectSuccess(engine.partitions().configure("/", new PartitionStore.State(
+                index == 0, list.isDraining(list.self()), false, null, TopologyDeclarations.of("/", List.of()),
+                (_, _) -> {
+                    throw new InvariantViolationError("a client has changed the catalog");
+                })));
+    }
+
+    /** Creates resources as the catalog does on every partition. */
+    void declare(List<?> specs) {
+        simulation.expectSuccess(engine.partitions()
+                .apply(TopologyDeclarations.of("/", specs), TopologyDeclarations.of("/", List.of()))
+                .thenAccept(failures -> InvariantViolationError.unless(failures.isEmpty(), "%s", failures)));
     }
 
     ManualLoop pickLoop() {

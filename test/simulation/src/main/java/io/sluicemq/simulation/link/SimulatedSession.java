@@ -27,15 +27,7 @@ abstract class SimulatedSession implements SessionListener {
         Broker.SessionSpec spec = new Broker.SessionSpec(
                 "/", UserPrincipal.named("client", UserAccess.ALL), "client", "test", "test", this);
         // Like a real connection, this one is registered after the tasks that restore the queues.
-        loop.execute(() -> connect(node.engine, spec));
-    }
-
-    /** A shard refuses clients if its catch-up takes too long. The client then tries again, like one with failover. */
-    private void connect(Broker broker, Broker.SessionSpec spec) {
-        broker.connect(spec, loop, Callback.of(opened -> session = opened, error -> {
-            InvariantViolationError.unless(error instanceof BrokerError.Unavailable, "a connection failed: %s", error);
-            loop.schedule(SimulatedBrokers.TICK_NANOS, () -> connect(broker, spec));
-        }));
+        loop.execute(() -> node.engine.connect(spec, loop, expect(opened -> session = opened)));
     }
 
     Completion completion(Consumer<BrokerError> result) {
