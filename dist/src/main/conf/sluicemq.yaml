@@ -814,17 +814,27 @@ federations:
   #secret: "change this secret"
   # File whose first line is the secret, instead of `secret`. A reload reads it again.
   #secret-file: shards.secret
-  # The shard that owns the definitions when the shards first start; `sluicemq shard owner` changes it later.
+  # The shard that holds the catalog when the shards first start; `sluicemq shard catalog` changes it later.
   # Defaults to the first member.
-  #owner: a
-  # All shards, including this one. A reload on the owner changes the list for all shards.
+  #catalog: a
+  # All shards, including this one. A reload on the catalog shard changes the list for all shards.
   #members:
     # Name of the shard.
     #- name: a
-      # Messaging listener of each node of the shard, as the other shards reach it.
-      #urls: [amqp://a.example:5672]
+      # Messaging listener of each node of the shard, as the other shards reach it. Only a loopback address
+      # may be unencrypted.
+      #urls: [amqps://a.example:5671]
       # Addresses of the shard that are announced to clients, or `[]` for none. Defaults to `urls`.
       #client-urls: [amqps://a.example.com]
+  # Where virtual hosts are created. An entry does not move a virtual host that exists.
+  #placements:
+    # The virtual host, one of `virtual-hosts`.
+    #- virtual-host: /
+      # Its shard, or the shards of its partitions. Defaults to the least loaded shard, or to all shards if it
+      # is partitioned.
+      #shards: [a]
+      # Whether each of the shards has a partition of every queue.
+      #partitioned: false
   # Settings for `amqps` URLs. The peer's certificate must always match the host in the URL.
   #tls:
     # PEM file with the CAs trusted to issue the peer's certificate. If unset, the JVM's trust store.

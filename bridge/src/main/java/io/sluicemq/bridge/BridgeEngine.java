@@ -113,18 +113,23 @@ public final class BridgeEngine implements BridgeAdmin {
      * reconnect, and the in-doubt messages of removed ones are requeued. The result does not wait for any connection.
      */
     public CompletableFuture<Void> apply(List<BridgeConfig> configs) {
+        return apply(configs, configs);
+    }
+
+    /** Like {@link #apply(List)}, but an entry that is not in {@code running} only keeps its queues and messages. */
+    public CompletableFuture<Void> apply(List<BridgeConfig> configs, List<BridgeConfig> running) {
         return on(home, () -> {
             change = change.exceptionally(reportedToItsCaller -> null)
-                    .thenCompose(done -> on(home, () -> stopOutdated(configs)))
-                    .thenCompose(done -> on(home, () -> start(configs)));
+                    .thenCompose(done -> on(home, () -> stopOutdated(configs, running)))
+                    .thenCompose(done -> on(home, () -> start(configs, running)));
             return change;
         });
     }
 
-    private CompletableFuture<Void> stopOutdated(List<BridgeConfig> configs) {
+    private CompletableFuture<Void> stopOutdated(List<BridgeConfig> configs, List<BridgeConfig> running) {
         List<CompletableFuture<?>> steps = new ArrayList<>();
         configured.forEach((name, dialer) -> {
-            if (!configs.contains(dialer.config())) {
+            if (!running.contains(dialer.config())) {
                 boolean removed = configs.stream().noneMatch(config -> config.name().equals(name));
                 steps.add(on(dialer.loop(), () -> dialer.stop(removed)));
             }
@@ -132,15 +137,15 @@ public final class BridgeEngine implements BridgeAdmin {
         return allOf(steps);
     }
 
-    private CompletableFuture<Void> start(List<BridgeConfig> configs) {
+    private CompletableFuture<Void> start(List<BridgeConfig> configs, List<BridgeConfig> running) {
         if (stopped) {
             return CompletableFuture.completedFuture(null);
         }
-        configured.values().removeIf(dialer -> !configs.contains(dialer.config()));
+        configured.values().removeIf(dialer -> !running.contains(dialer.config()));
         entryUsers.publish(
                 configs.stream().map(BridgeEntry::of).map(BridgeEntry::label).toList());
         List<CompletableFuture<?>> steps = new ArrayList<>();
-        for (BridgeConfig config : configs) {
+        for (BridgeConfig config : running) {
             if (!configured.containsKey(config.name())) {
                 PeerDialer dialer = newDialer(config);
                 configured.put(config.name(), dialer);

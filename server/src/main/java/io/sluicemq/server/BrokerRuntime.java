@@ -3,6 +3,7 @@ package io.sluicemq.server;
 import io.sluicemq.api.admin.BrokerAdmin;
 import io.sluicemq.api.admin.ClusterAdmin;
 import io.sluicemq.api.admin.ClusterUnavailableException;
+import io.sluicemq.api.admin.NotReadyReason;
 import io.sluicemq.api.admin.ServerAdmin.ListenerView;
 import io.sluicemq.api.admin.StorageWarning;
 import io.sluicemq.api.blocking.BlockingHistory;
@@ -24,6 +25,7 @@ import io.sluicemq.server.data.DataDirectoryException;
 import io.sluicemq.server.data.JournalLoader;
 import io.sluicemq.server.data.SegmentQuarantine;
 import io.sluicemq.server.users.UserRegistry;
+import io.sluicemq.shard.catalog.LocalShard;
 import io.sluicemq.store.replica.Epoch;
 import io.sluicemq.transport.ClientPolicy;
 import io.sluicemq.transport.ListenException;
@@ -100,6 +102,7 @@ final class BrokerRuntime {
     }
 
     private void open(ServerConfig config) {
+        SettingsDocuments.checkShardFiles(config.data(), started.shards() != null);
         try {
             data = config.data() == null ? null : DataDirectory.open(config.data());
             openSettings(config);
@@ -141,7 +144,10 @@ final class BrokerRuntime {
 
     void startEngine(EngineRuntime engine, ServerConfig config, Consumer<String> onJournalFailed) {
         CoreClusterView cluster = node == null ? CoreClusterView.SINGLE_BROKER : node.router();
-        engine.start(config, cluster, users().authenticator(), failures, onJournalFailed);
+        List<String> held = started.shards() == null
+                ? config.virtualHosts()
+                : engine.unplacedVirtualHosts(config, settings().documents().readShard(started.shards().list()));
+        engine.start(config, held, cluster, users().authenticator(), failures, onJournalFailed);
     }
 
     /**
@@ -158,10 +164,11 @@ final class BrokerRuntime {
             history = saver;
         }
         if (started.shards() != null) {
-            next.joinShards(new ShardRuntime(this, next, reloader().shards()));
+            next.joinShards(new ShardRuntime(this, next, reloader().shards()), reloader().links());
+        } else {
+            next.declare(effectiveConfig());
+            reloader().startLinks(next); // the queues of static bridges must exist before clients publish
         }
-        next.declare(effectiveConfig());
-        reloader().startLinks(next); // the queues of static bridges must exist before clients publish
     }
 
     /** Called after an epoch has ended and before its event loops stop, even if its engine was never attached. */
@@ -342,6 +349,15 @@ final class BrokerRuntime {
     /** Empty unless the broker is a shard, and on a cluster node that does not lead. */
     Optional<ShardRuntime> shards() {
         return serving().flatMap(EngineRuntime::shards);
+    }
+
+    /** A follower reports what its leader has found. */
+    List<NotReadyReason> shardNotReadyReasons() {
+        if (started.shards() == null) {
+            return List.of();
+        }
+        return shards().map(each -> each.catalog().applied()).map(LocalShard::notReadyReasons)
+                .orElseGet(settings().documents()::readiness);
     }
 
     ShardRuntime requireShards() {

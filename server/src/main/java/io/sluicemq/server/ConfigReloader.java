@@ -103,7 +103,7 @@ final class ConfigReloader {
         if (runtime.shards().orElse(null) instanceof ShardRuntime serving) {
             serving.reload(next, applied);
         } else if (!next.list().equals(before.list())) {
-            applied.add("shards.members (not applied: reload the leader of the owner)");
+            applied.add("shards.members (not applied: reload the leader of the catalog shard)");
         }
         if (!next.secret().equals(before.secret())) {
             runtime.users().setShardSecret(next.secret());
@@ -113,6 +113,10 @@ final class ConfigReloader {
             applied.add("shards.tls");
         }
         shards = next;
+    }
+
+    synchronized List<BridgeConfig> links() {
+        return current.links();
     }
 
     synchronized void startLinks(EngineRuntime engine) {

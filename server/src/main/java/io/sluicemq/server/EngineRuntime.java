@@ -26,6 +26,7 @@ import io.sluicemq.server.config.StorageConfigKeys;
 import io.sluicemq.server.config.declaration.DeclaredTopology;
 import io.sluicemq.server.config.declaration.SelectorFilters;
 import io.sluicemq.server.data.SegmentQuarantine;
+import io.sluicemq.shard.catalog.LocalShard;
 import io.sluicemq.shard.control.ShardMesh;
 import io.sluicemq.store.Journal;
 import io.sluicemq.store.JournalState;
@@ -92,6 +93,7 @@ final class EngineRuntime {
     private List<Protocol> messagingProtocols = List.of();
     private @Nullable List<Protocol> protocols;
 
+    private volatile List<BridgeConfig> configuredLinks = List.of();
     /** Null unless the broker is a shard. */
     private volatile @Nullable ShardRuntime shards;
 
@@ -101,9 +103,13 @@ final class EngineRuntime {
         this.quarantine = quarantine;
     }
 
-    /** @param onJournalFailed receives the reason, on an event loop */
+    /**
+     * @param held the virtual hosts to create, besides those that the journal has placed here
+     * @param onJournalFailed receives the reason, on an event loop
+     */
     void start(
             ServerConfig config,
+            List<String> held,
             CoreClusterView cluster,
             Authenticator authenticator,
             TaskFailureHandler failures,
@@ -111,7 +117,7 @@ final class EngineRuntime {
         loops = new NettyLoopGroup(config.ioThreads(), SocketIoBackend.preferred(), failures, config.maxReadDelay());
         virtualHosts.addAll(config.virtualHosts());
         ProtocolFactory factory = new ProtocolFactory(config, virtualHosts, cluster, this::links);
-        BrokerConfig brokerConfig = new BrokerConfig(config.virtualHosts(), config.limits().messageMemory())
+        BrokerConfig brokerConfig = new BrokerConfig(held, config.limits().messageMemory())
                 .withFormats(factory.formats())
                 .withMaxTransactionBytes(maxTransactionBytes(config))
                 .withTransactionTimeoutMillis(config.limits().transactionTimeout().toMillis())
@@ -177,9 +183,9 @@ final class EngineRuntime {
     }
 
     /** Starts to connect to the other shards. Call before the listeners use {@link #protocols}. */
-    void joinShards(ShardRuntime joined) {
+    void joinShards(ShardRuntime joined, List<BridgeConfig> configs) {
+        configuredLinks = configs;
         shards = joined;
-        protocols = Stream.concat(protocols().stream(), Stream.of(joined.network())).toList();
         joined.start();
     }
 
@@ -205,6 +211,15 @@ final class EngineRuntime {
 
     Optional<Journal> journal() {
         return Optional.ofNullable(store).map(RecoveredBrokerState::journal);
+    }
+
+    /** Returns the virtual hosts that a shard recovers without a placement: the first shard keeps all that it had. */
+    List<String> unplacedVirtualHosts(ServerConfig config, LocalShard shard) {
+        RecoveredBrokerState recovered = Objects.requireNonNull(store);
+        if (!shard.joined()) {
+            return recovered.recovery().hasUnplacedData() ? config.virtualHosts() : List.of();
+        }
+        return Stream.concat(recovered.virtualHosts().stream(), shard.pending().keySet().stream()).distinct().toList();
     }
 
     List<StorageWarning> storageWarnings() {
@@ -238,21 +253,38 @@ final class EngineRuntime {
 
     /** Waits until changed entries have drained and new ones have started, but not until they are connected. */
     void applyLinks(List<BridgeConfig> configs) {
-        await(_ -> links().apply(configs), "applying bridges and federations");
+        configuredLinks = configs;
+        refreshLinks();
+        shards().ifPresent(each -> each.catalog().onCopiesChanged());
+    }
+
+    List<BridgeConfig> configuredLinks() {
+        return configuredLinks;
+    }
+
+    /** A shard runs only the entries of its own virtual hosts. */
+    synchronized void refreshLinks() {
+        List<BridgeConfig> all = configuredLinks;
+        List<BridgeConfig> running =
+                all.stream().filter(each -> shards == null || shards.runsLinksOf(each.virtualHost())).toList();
+        await(_ -> links().apply(all, running), "applying bridges and federations");
+    }
+
+    void addVirtualHost(String name, ServerConfig config) {
+        if (!engine().virtualHosts().contains(name)) {
+            await(each -> each.addVirtualHost(name, config.addressSettings(), config.virtualHostLimits()),
+                    "creating a virtual host");
+        }
     }
 
     /** Adds missing virtual hosts and applies their limits. Returns the hosts whose size limits need a restart. */
     List<String> applyVirtualHosts(ServerConfig config) {
         virtualHosts.addAll(config.virtualHosts());
         virtualHosts.retainAll(Set.copyOf(config.virtualHosts()));
-        for (String name : config.virtualHosts()) {
-            if (!engine().virtualHosts().contains(name)) {
-                await(each -> each.addVirtualHost(name, config.addressSettings(), config.virtualHostLimits()),
-                        "creating a virtual host");
-            }
+        if (shards == null) { // a shard creates only those that the catalog places on it
+            config.virtualHosts().forEach(name -> addVirtualHost(name, config));
         }
         engine().hostLimits(config.hostLimits());
-        shards().ifPresent(ShardRuntime::applyDataConnections);
         return engine().virtualHostLimits(config.virtualHostLimits());
     }
 
@@ -261,8 +293,13 @@ final class EngineRuntime {
      * broker: operators need it to resolve a conflict, and consumers to empty a full journal.
      */
     List<String> declare(ServerConfig config) {
+        return declare(config.declarations().stream()
+                .filter(each -> shards == null || shards.servesAlone(each.resources().virtualHost())).toList());
+    }
+
+    List<String> declare(List<DeclaredTopology> declarations) {
         List<String> failures = new ArrayList<>();
-        for (DeclaredTopology declared : config.declarations()) {
+        for (DeclaredTopology declared : declarations) {
             try {
                 await(_ -> operations().declare(declared.resources()), "creating resources")
                         .forEach(rejection -> failures.add(declared.problem(rejection).toString()));
@@ -309,6 +346,7 @@ final class EngineRuntime {
 
     /** Stops the journal and the event loops, and returns whether the journal has closed. */
     boolean close() {
+        shards().ifPresent(ShardRuntime::stop);
         if (management != null) {
             management.close();
         }

@@ -21,7 +21,8 @@ import io.sluicemq.api.auth.Authenticator.Peer;
 import io.sluicemq.api.auth.SaslStep;
 import io.sluicemq.api.blocking.BlockingHistory;
 import io.sluicemq.api.bridge.BridgeAdmin;
-import io.sluicemq.api.shard.ShardMembership;
+import io.sluicemq.api.shard.PlacementRequest;
+import io.sluicemq.api.shard.ShardAdmin;
 import io.sluicemq.api.shard.ShardNetwork;
 import io.sluicemq.api.users.IdentityProviderStatus;
 import io.sluicemq.api.users.PermissionPatterns;
@@ -116,8 +117,8 @@ final class LocalServerAdmin implements ServerAdmin {
     }
 
     @Override
-    public Optional<ShardMembership> shardMembership() {
-        return broker.shards().map(ShardRuntime::membership);
+    public Optional<ShardAdmin> shardAdmin() {
+        return broker.shards().map(ShardRuntime::node);
     }
 
     @Override
@@ -131,7 +132,7 @@ final class LocalServerAdmin implements ServerAdmin {
             return List.of(NotReadyReason.STOPPING);
         }
         return Stream.concat(metrics.notReadyReasons().stream(),
-                Stream.of(NotReadyReason.DRAINING).filter(_ -> broker.settings().isDraining())).toList();
+                broker.shardNotReadyReasons().stream()).toList();
     }
 
     @Override
@@ -221,8 +222,9 @@ final class LocalServerAdmin implements ServerAdmin {
     }
 
     @Override
-    public boolean putVirtualHost(AdminCaller actor, String name, VirtualHostMetadata metadata) {
-        boolean created = broker.settings().putVirtualHost(name, metadata);
+    public boolean putVirtualHost(AdminCaller actor, String name, VirtualHostMetadata metadata,
+            PlacementRequest placement) {
+        boolean created = broker.settings().putVirtualHost(name, metadata, placement);
         AuditLogger.logChange(
                 LogEvent.VIRTUAL_HOST_AUDIT, actor.toString(),
                 (created ? "created" : "updated") + " vhost '" + name + "'");

@@ -1,14 +1,16 @@
 package io.sluicemq.server;
 
 import io.sluicemq.api.admin.ClusterUnavailableException;
+import io.sluicemq.api.admin.NotReadyReason;
 import io.sluicemq.api.shard.ShardList;
 import io.sluicemq.base.FileErrorFormatter;
 import io.sluicemq.base.LogEvent;
 import io.sluicemq.cluster.ClusterDirectory;
-import io.sluicemq.server.config.stored.ShardState;
 import io.sluicemq.server.config.stored.StoredSettings;
 import io.sluicemq.server.config.user.UserConfigKeys;
 import io.sluicemq.server.users.UsersFile;
+import io.sluicemq.shard.ShardOrigin;
+import io.sluicemq.shard.catalog.LocalShard;
 import io.sluicemq.store.replica.Epoch;
 import io.sluicemq.store.replica.EpochEndedException;
 import io.sluicemq.store.replica.Replica;
@@ -17,8 +19,10 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Arrays;
+import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -31,6 +35,8 @@ import org.slf4j.LoggerFactory;
 final class SettingsDocuments {
     static final String SETTINGS = StoredSettings.FILE;
     static final String USERS = UserConfigKeys.DEFAULT_USERS_FILE;
+    static final String EARLIER_SHARD_FILE = "shards.json";
+    private static final String READINESS = "shard-readiness";
 
     private static final Logger LOG = LoggerFactory.getLogger(SettingsDocuments.class);
 
@@ -61,23 +67,86 @@ final class SettingsDocuments {
                 : StoredSettings.parse(Files.readString(data.resolve(SETTINGS)));
     }
 
+    /** Refuses, before anything is written, a data directory that this configuration would misread. */
+    static void checkShardFiles(@Nullable Path data, boolean shard) {
+        if (data != null && Files.exists(data.resolve(EARLIER_SHARD_FILE))) {
+            throw earlierShard(data);
+        }
+        if (data != null && !shard && Files.exists(data.resolve(LocalShard.FILE))) {
+            throw new StartupException("data directory " + data + " belongs to a shard, but the configuration has no"
+                    + " shards section; add it, or delete " + LocalShard.FILE + " to run this broker alone", null);
+        }
+    }
+
+    static StartupException earlierShard(@Nullable Path data) {
+        return new StartupException("data directory " + data + " belongs to a shard of an earlier build ("
+                + EARLIER_SHARD_FILE + "); nothing was changed. Export its messages with that build, and import them"
+                + " into new shards", null);
+    }
+
     /**
      * Returns the stored state of this shard, or a new one.
      *
      * @throws StartupException if it is unreadable or belongs to another shard
      */
-    ShardState readShardState(ShardList configured) {
+    LocalShard readShard(ShardList configured) {
         try {
-            byte[] content = read(ShardState.FILE);
-            ShardState state = content == null ? ShardState.initial(configured) : ShardState.parse(content);
-            if (state.joined() && !state.name().equals(configured.self())) {
+            byte[] content = read(LocalShard.FILE);
+            LocalShard state = content == null ? LocalShard.initial(configured) : LocalShard.parse(content);
+            if (!state.name().equals(configured.self())) {
                 throw new IllegalArgumentException(
                         "the directory belongs to shard " + state.name() + ", but shards.name is " + configured.self());
             }
             return state;
         } catch (IOException | IllegalArgumentException e) {
-            throw new StartupException("cannot use " + ShardState.FILE + " in " + data + ": " + e.getMessage(), e);
+            throw new StartupException("cannot use " + LocalShard.FILE + " in " + data + ": " + e.getMessage(), e);
         }
+    }
+
+    /** Like {@link #readShard}, for an engine that starts. A copy of a data directory counts as restored. */
+    LocalShard openShard(ShardList configured) {
+        LocalShard state = readShard(configured);
+        if (state.confirmed() && isCopy()) {
+            state = state.withConfirmed(false);
+            put(LocalShard.FILE, state.text());
+        }
+        recordOrigin();
+        return state;
+    }
+
+    boolean isCopy() {
+        try {
+            return new ShardOrigin(Objects.requireNonNull(data)).isCopy();
+        } catch (IOException e) {
+            throw unusableOrigin(e);
+        }
+    }
+
+    void recordOrigin() {
+        try {
+            new ShardOrigin(Objects.requireNonNull(data)).record();
+        } catch (IOException e) {
+            throw unusableOrigin(e);
+        }
+    }
+
+    private StartupException unusableOrigin(IOException e) {
+        return new StartupException(
+                "cannot use " + ShardOrigin.FILE + " in " + data + ": " + FileErrorFormatter.describe(e), e);
+    }
+
+    /** Tells the followers, if there are any, why their shard cannot serve. */
+    void putReadiness(List<NotReadyReason> reasons) {
+        if (runtime.node().isPresent() && !reasons.equals(readiness())) {
+            put(READINESS, reasons.toString());
+        }
+    }
+
+    List<NotReadyReason> readiness() {
+        return runtime.node().flatMap(node -> Optional.ofNullable(node.cluster().documents().get(READINESS)))
+                .map(content -> new String(content, StandardCharsets.UTF_8))
+                .map(text -> Stream.of(NotReadyReason.values()).filter(each -> text.contains(each.name())).toList())
+                .orElse(List.of(NotReadyReason.CATALOG_UNCONFIRMED));
     }
 
     /** Returns null if the document does not exist. A node reads its file until it is a member of a cluster. */
@@ -105,7 +174,7 @@ final class SettingsDocuments {
         try {
             if (runtime.node().isPresent()) {
                 Optional.ofNullable(epoch).orElseThrow(runtime.node().get()::unavailable).putDocument(name, content);
-                if (!name.equals(HistorySaver.DOCUMENT)) {
+                if (!name.equals(HistorySaver.DOCUMENT) && !name.equals(READINESS)) {
                     mirror(name, content);
                 }
             } else if (data != null) {

@@ -3,7 +3,9 @@ package io.sluicemq.server;
 import io.sluicemq.api.admin.PolicyDefinition;
 import io.sluicemq.api.admin.ProvisioningAdmin.SettingDefinitions;
 import io.sluicemq.api.admin.VirtualHostMetadata;
-import io.sluicemq.api.shard.ShardList;
+import io.sluicemq.api.shard.Placement;
+import io.sluicemq.api.shard.PlacementRequest;
+import io.sluicemq.api.shard.ShardUnavailableException;
 import io.sluicemq.base.LogEvent;
 import io.sluicemq.base.option.ConfigLocation;
 import io.sluicemq.base.option.ConfigProblem;
@@ -13,6 +15,7 @@ import io.sluicemq.broker.settings.AddressConfigKeys;
 import io.sluicemq.broker.settings.AddressRule;
 import io.sluicemq.broker.settings.AddressSettings;
 import io.sluicemq.management.http.route.ApiJson;
+import io.sluicemq.management.http.route.RecordJson;
 import io.sluicemq.server.config.ServerConfig;
 import io.sluicemq.server.config.ServerConfigKeys;
 import io.sluicemq.server.config.address.VhostConfigKeys;
@@ -20,22 +23,28 @@ import io.sluicemq.server.config.declaration.DeclaredTopology;
 import io.sluicemq.server.config.declaration.PolicyMapper;
 import io.sluicemq.server.config.format.ConfigException;
 import io.sluicemq.server.config.stored.SettingOverrides;
-import io.sluicemq.server.config.stored.ShardDefinitions;
-import io.sluicemq.server.config.stored.ShardState;
 import io.sluicemq.server.config.stored.SharedConfiguration;
 import io.sluicemq.server.config.stored.StoredSettings;
 import io.sluicemq.server.users.UsersFile;
+import io.sluicemq.server.users.UsersFileContents;
+import io.sluicemq.shard.ShardNode;
+import io.sluicemq.shard.catalog.Catalog;
+import io.sluicemq.shard.catalog.LocalShard;
 import io.sluicemq.store.replica.Epoch;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
-import java.util.function.BiFunction;
+import java.util.Set;
 import java.util.function.Consumer;
+import java.util.function.Predicate;
+import java.util.function.Supplier;
+import java.util.function.UnaryOperator;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -73,20 +82,21 @@ final class SharedSettings {
     private volatile ReloadableConfig.LoadedConfig local;
     private volatile State state;
 
-    /** Whether the state came from the cluster or from the owner of the shards. */
+    /** Whether the state came from the cluster or from the catalog. */
     private volatile boolean replicated;
 
-    /** The drain state of the shard on a follower, which has no control connections. */
-    private volatile boolean draining;
+    /** The texts in the catalog from which the settings and the users in effect were read. */
+    private volatile String catalogSettings = "";
+    private volatile String catalogUsers = "";
 
     SharedSettings(BrokerRuntime runtime, ReloadableConfig.LoadedConfig started) {
         this.runtime = runtime;
         this.started = started;
         this.local = started;
         this.documents = new SettingsDocuments(runtime);
-        ShardState shard = started.shards() == null || started.cluster() != null
+        LocalShard shard = started.shards() == null || started.cluster() != null
                 ? null
-                : documents.readShardState(started.shards().list());
+                : documents.readShard(started.shards().list());
         boolean joined = shard != null && shard.joined();
         try {
             StoredSettings found = joined ? StoredSettings.empty() : documents.readSettings();
@@ -103,11 +113,14 @@ final class SharedSettings {
                     + e.getMessage() + "; correct the file or restore a backup", e);
         }
         if (shard != null && joined) {
-            load(stateOf(shard.definitions().settings()), shard.definitions().users());
+            load(shard.catalog());
+        }
+        if (started.shards() != null && !documents.isCopy()) {
+            documents.recordOrigin(); // also on a follower, whose copy may lead later
         }
         if (started.cluster() != null || started.shards() != null) {
             runtime.users().replicateWith(
-                    users -> put(SettingsDocuments.USERS, UsersFile.text(users), ShardDefinitions::withUsers));
+                    this::storeUsers, () -> runtime.shards().ifPresent(each -> each.node().awaitOtherShards()));
         }
     }
 
@@ -140,9 +153,9 @@ final class SharedSettings {
         initial.put(SettingsDocuments.SETTINGS, SettingsDocuments.encode(SettingsDocuments.SETTINGS, stored.text()));
         runtime.users().storedText().ifPresent(
                 text -> initial.put(SettingsDocuments.USERS, SettingsDocuments.encode(SettingsDocuments.USERS, text)));
-        if (started.shards() != null && documents.readShardState(started.shards().list()) instanceof ShardState shard
+        if (started.shards() != null && documents.readShard(started.shards().list()) instanceof LocalShard shard
                 && shard.joined()) {
-            initial.put(ShardState.FILE, SettingsDocuments.encode(ShardState.FILE, shard.text()));
+            initial.put(LocalShard.FILE, SettingsDocuments.encode(LocalShard.FILE, shard.text()));
         }
         return initial;
     }
@@ -157,20 +170,18 @@ final class SharedSettings {
         if (settings == null) {
             return;
         }
+        if (all.containsKey(SettingsDocuments.EARLIER_SHARD_FILE)) {
+            throw SettingsDocuments.earlierShard(started.config().data());
+        }
         byte[] users = all.getOrDefault(SettingsDocuments.USERS, new byte[0]);
-        load(stateOf(new String(settings, StandardCharsets.UTF_8)), new String(users, StandardCharsets.UTF_8));
+        if (started.shards() != null && all.get(LocalShard.FILE) instanceof byte[] shard) {
+            load(LocalShard.parse(shard).catalog());
+            documents.mirror(LocalShard.FILE, shard);
+        } else {
+            load(stateOf(new String(settings, StandardCharsets.UTF_8)), new String(users, StandardCharsets.UTF_8));
+        }
         documents.mirror(SettingsDocuments.SETTINGS, settings);
         documents.mirror(SettingsDocuments.USERS, users);
-        if (started.shards() != null && all.get(ShardState.FILE) instanceof byte[] shard) {
-            ShardList list = ShardState.parse(shard).list();
-            draining = list.isDraining(list.self());
-        }
-    }
-
-    /** Returns whether this process belongs to a shard that is draining. */
-    boolean isDraining() {
-        return runtime.shards().map(each -> each.network().list()).map(list -> list.isDraining(list.self()))
-                .orElse(draining);
     }
 
     private State stateOf(String settings) {
@@ -193,7 +204,7 @@ final class SharedSettings {
         }
     }
 
-    /** The settings that a shard starts with until it joins the others. */
+    /** The settings of a new catalog. */
     String sharedText() {
         StoredSettings stored = stored().copy();
         if (!replicated) {
@@ -202,51 +213,66 @@ final class SharedSettings {
         return stored.text();
     }
 
-    /**
-     * Applies the definitions of the shards' owner to the running engine.
-     *
-     * @param joined whether the owner's deletions apply to this shard's virtual hosts
-     * @param commit stores the definitions; it runs after they have been validated
-     */
-    synchronized void adopt(ShardDefinitions definitions, boolean joined, Runnable commit) {
-        State next = stateOf(definitions.settings());
-        EngineRuntime serving = runtime.requireServing();
-        List<String> removed = new ArrayList<>(serving.virtualHosts());
-        removed.removeAll(next.effective().virtualHosts());
-        for (String name : removed) {
-            if (!(joined && definitions.deletedVirtualHosts().contains(name))
-                    && serving.await(_ -> serving.operations().virtualHost(name), "counting messages")
-                            .filter(host -> host.readyMessages() + host.unsettledMessages() + host.delayedMessages()
-                                    > 0)
-                            .isPresent()) {
-                throw new IllegalStateException("a shard holds messages in vhost '" + name
-                        + "', which the owner does not have; create that vhost on the owner");
+    /** Puts the users and settings of the catalog into effect. It is read under the locks that every change holds. */
+    synchronized void adopt(Supplier<Catalog> latest) {
+        synchronized (runtime.users()) {
+            Catalog catalog = latest.get();
+            if (!isInEffect(catalog) || !catalog.users().equals(catalogUsers)) {
+                load(catalog);
             }
+            documents.copy(SettingsDocuments.SETTINGS, stored().text());
+            documents.copy(SettingsDocuments.USERS, catalog.users());
         }
-        removed.forEach(name -> serving.await(engine -> engine.deleteVirtualHost(name), "deleting a virtual host"));
-        commit.run();
-        documents.copy(SettingsDocuments.SETTINGS, definitions.settings());
-        documents.copy(SettingsDocuments.USERS, definitions.users());
-        load(next, definitions.users());
     }
 
-    /** Returns when the document is durable, and in effect on the other connected shards. */
-    private void put(String name, String text, BiFunction<ShardDefinitions, String, ShardDefinitions> change) {
+    private boolean isInEffect(Catalog catalog) {
+        return catalog.settings().equals(catalogSettings)
+                && Set.copyOf(effectiveConfig().virtualHosts()).containsAll(catalog.placements().keySet());
+    }
+
+    private void load(Catalog catalog) {
+        State next = stateOf(catalog.settings());
+        StoredSettings stored = next.stored().copy();
+        // The recovery of a catalog can place a virtual host whose settings are lost.
+        catalog.placements().keySet().stream().filter(name -> !next.base().virtualHosts().contains(name))
+                .forEach(name -> stored.virtualHosts().putIfAbsent(name, VirtualHostMetadata.NONE));
+        load(new State(next.base(), stored), catalog.users());
+        catalogSettings = catalog.settings();
+        catalogUsers = catalog.users();
+    }
+
+    /** Adds a virtual host to the engine of a shard, with the settings in effect. */
+    synchronized void createVirtualHost(EngineRuntime engine, String name) {
+        engine.addVirtualHost(name, effectiveConfig());
+        engine.engine().hostLimits(effectiveConfig().hostLimits());
+    }
+
+    /** Commits a change that was computed from the users and settings in effect, unless those are out of date. */
+    private void commit(Predicate<Catalog> inEffect, UnaryOperator<Catalog> change) {
+        ShardNode node = runtime.requireShards().node();
+        node.await(node.catalog().update(catalog -> {
+            if (!inEffect.test(catalog)) {
+                throw new ShardUnavailableException("the catalog has changed meanwhile; repeat the change", null);
+            }
+            return change.apply(catalog);
+        }));
+    }
+
+    private void storeUsers(UsersFileContents users) {
+        String text = UsersFile.text(users);
         if (started.shards() == null) {
-            documents.put(name, text);
-            return;
+            documents.put(SettingsDocuments.USERS, text);
+        } else {
+            commit(catalog -> catalog.users().equals(catalogUsers), catalog -> catalog.withUsers(text));
+            catalogUsers = text;
         }
-        ShardReplicator replicator = runtime.requireShards().replicator();
-        replicator.change(definitions -> change.apply(definitions, text));
-        documents.copy(name, text);
-        replicator.awaitShards();
     }
 
     private void warnIfDifferent() {
         ObjectNode own = localConfiguration();
         List<String> keys = SharedConfiguration.changedKeys(stored().configuration(), own);
         if (started.shards() != null) {
-            keys.removeIf(key -> own.at("/" + key.replace('.', '/')).isMissingNode()); // left to the owner
+            keys.removeIf(key -> own.at("/" + key.replace('.', '/')).isMissingNode()); // left to another shard
         }
         if (!keys.isEmpty()) {
             LogEvent.SHARED_SETTINGS_DIFFER.log(LOG, "Using the {} settings; this node's configuration differs in: {}",
@@ -275,9 +301,9 @@ final class SharedSettings {
         SharedConfiguration.ENTRIES.forEach(entry -> applied.remove(entry.key()));
         ObjectNode configuration = localConfiguration();
         if (started.shards() != null) {
-            // A shard's file may omit what another one defines. Except on the owner, it may also be out of date.
+            // A shard's file may omit what another one defines. It may also be out of date.
             ObjectNode shared = stored().configuration().deepCopy();
-            if (documents.readShardState(started.shards().list()).list().isOwner()) {
+            if (documents.readShard(started.shards().list()).holdsCatalog()) {
                 shared.setAll(configuration);
             }
             configuration = SharedConfiguration.withEdits(
@@ -287,6 +313,11 @@ final class SharedSettings {
             return; // renewing certificates or addresses must work without a leader
         }
         ObjectNode request = ApiJson.object().put("actor", actor).set("configuration", configuration);
+        if (next.shards() != null) {
+            next.shards().placements().forEach(
+                    (name, placement) -> request.withObjectProperty("placements").set(name,
+                            RecordJson.write(placement)));
+        }
         try {
             ObjectNode response = runtime.serving().isPresent()
                     ? reconfigure(request)
@@ -300,21 +331,30 @@ final class SharedSettings {
     }
 
     /**
-     * Replaces the replicated configuration. Runs on a leader, and continues on the owner of the shards.
+     * Replaces the replicated configuration. Runs on a leader, and continues on the catalog shard.
      *
-     * @param request has the {@code actor} and the {@code configuration}
+     * @param request has the {@code actor}, the {@code configuration} and any {@code placements}
      * @return the lists {@code applied} and {@code needRestart}
      */
     ObjectNode reconfigure(ObjectNode request) {
-        if (runtime.shards().filter(each -> !each.network().list().isOwner()).isPresent()) {
-            return runtime.requireShards().membership().reconfigureOwner(request);
+        if (!(runtime.shards().orElse(null) instanceof ShardRuntime shards)) {
+            return reconfigureHere(request);
         }
+        return shards.catalog().state().holdsCatalog()
+                ? shards.node().change(null, () -> reconfigureHere(request))
+                : shards.reconfigureCatalogShard(request);
+    }
+
+    private ObjectNode reconfigureHere(ObjectNode request) {
         if (!(request.path("configuration") instanceof ObjectNode configuration)) {
             throw new IllegalArgumentException("configuration is missing from the request");
         }
         List<String> applied = new ArrayList<>();
         List<String> needRestart = new ArrayList<>();
-        reconfigure(configuration, request.path("actor").asString(), applied, needRestart);
+        Map<String, PlacementRequest> placements = new HashMap<>();
+        request.path("placements")
+                .forEachEntry((name, json) -> placements.put(name, RecordJson.read(json, PlacementRequest.class)));
+        reconfigure(configuration, placements, request.path("actor").asString(), applied, needRestart);
         applied.addAll(runtime.requireServing().declare(effectiveConfig()));
         ObjectNode response = ApiJson.object();
         applied.forEach(response.putArray("applied")::add);
@@ -332,15 +372,15 @@ final class SharedSettings {
                 rebase(reloadablePartOf(next.config()), SharedConfiguration.overridable(next.settings()), applied);
         if (started.cluster() == null && !rebased.stored().equals(stored())
                 && (stored().hasOverrides() || rebased.stored().hasOverrides())) {
-            store(rebased);
+            documents.put(SettingsDocuments.SETTINGS, rebased.stored().text());
         }
         runtime.users().replace(next.config(), next.stored(), next.users(), actor);
         needRestart.addAll(apply(rebased));
         return true;
     }
 
-    private synchronized void reconfigure(ObjectNode configuration, String actor, List<String> applied,
-            List<String> needRestart) {
+    private synchronized void reconfigure(ObjectNode configuration, Map<String, PlacementRequest> placements,
+            String actor, List<String> applied, List<String> needRestart) {
         for (String key : SharedConfiguration.changedKeys(stored().configuration(), configuration)) {
             (ReloadResult.RELOADABLE.contains(key) ? applied : needRestart).add(key);
         }
@@ -350,7 +390,7 @@ final class SharedSettings {
         } catch (ConfigException e) {
             throw new IllegalArgumentException(e.getMessage(), e);
         }
-        runtime.users().replaceConfigured(rebased.base(), actor, () -> store(rebased));
+        runtime.users().replaceConfigured(rebased.base(), actor, () -> store(rebased, placements));
         needRestart.addAll(apply(rebased));
         warnIfDifferent();
     }
@@ -446,9 +486,19 @@ final class SharedSettings {
         }
     }
 
-    synchronized boolean putVirtualHost(String name, VirtualHostMetadata metadata) {
+    synchronized boolean putVirtualHost(String name, VirtualHostMetadata metadata, PlacementRequest request) {
+        boolean chosen = !request.equals(PlacementRequest.ANY);
+        if (chosen && started.shards() == null) {
+            throw new IllegalArgumentException("this broker's configuration has no shards section");
+        }
+        if (chosen && runtime.requireShards().catalog().placements().get(name) instanceof Placement placement
+                && !request.isMetBy(placement)) {
+            throw new IllegalStateException("vhost '" + name + "' already exists "
+                    + (placement.partitioned() ? "with partitions on " : "on shard ")
+                    + String.join(", ", placement.shards()));
+        }
         boolean created = !hasVirtualHost(stored(), name);
-        change(stored -> putVirtualHost(stored, name, metadata));
+        change(stored -> putVirtualHost(stored, name, metadata), chosen ? Map.of(name, request) : Map.of());
         return created;
     }
 
@@ -525,8 +575,9 @@ final class SharedSettings {
         if (!stored().virtualHosts().containsKey(name)) {
             return false;
         }
-        serving.shards().ifPresent(each -> each.replicator().requireOwner());
-        serving.await(engine -> engine.deleteVirtualHost(name), "deleting a virtual host");
+        if (started.shards() == null) { // a shard deletes its copy when it applies the catalog
+            serving.await(engine -> engine.deleteVirtualHost(name), "deleting a virtual host");
+        }
         runtime.users().revokeAll(name, actor);
         change(stored -> {
             stored.virtualHosts().remove(name);
@@ -537,16 +588,36 @@ final class SharedSettings {
     }
 
     private void change(Consumer<StoredSettings> change) {
+        change(change, Map.of());
+    }
+
+    private void change(Consumer<StoredSettings> change, Map<String, PlacementRequest> placements) {
         runtime.requireRunning();
         StoredSettings stored = stored().copy();
         change.accept(stored);
         State next = new State(state.base(), state.rules(), stored);
-        store(next);
+        store(next, placements);
         apply(next);
     }
 
-    private void store(State next) {
-        put(SettingsDocuments.SETTINGS, next.stored().text(), ShardDefinitions::withSettings);
+    /** @param placements the operator's choices for new virtual hosts */
+    private void store(State next, Map<String, PlacementRequest> placements) {
+        String text = next.stored().text();
+        if (started.shards() == null) {
+            documents.put(SettingsDocuments.SETTINGS, text);
+            return;
+        }
+        ShardRuntime shards = runtime.requireShards();
+        Set<String> deleted = new HashSet<>(effectiveConfig().virtualHosts());
+        next.effective().virtualHosts().forEach(deleted::remove);
+        commit(this::isInEffect, catalog -> {
+            Catalog changed = shards.place(catalog.withSettings(text), next.effective().virtualHosts(), placements);
+            for (String name : deleted) {
+                changed = changed.delete(name);
+            }
+            return changed;
+        });
+        catalogSettings = text;
     }
 
     private void setState(State next) {
@@ -574,6 +645,10 @@ final class SharedSettings {
         }
         if (!before.equals(after)) {
             serving.await(engine -> engine.addressSettings(after), "applying address settings");
+        }
+        if (started.shards() != null) { // the limit may have been set on another shard
+            next.effective().virtualHostLimits().keySet()
+                    .forEach(name -> serving.await(engine -> engine.enableSizeLimits(name), "limiting a virtual host"));
         }
         return serving.applyVirtualHosts(next.effective()).stream()
                 .map(name -> "virtual-host-limits of '" + name + "', which had none")

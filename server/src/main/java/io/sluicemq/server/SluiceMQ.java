@@ -4,7 +4,7 @@ import io.sluicemq.api.admin.AddressView;
 import io.sluicemq.api.admin.ClusterAdmin;
 import io.sluicemq.api.admin.ServerAdmin.ListenerView;
 import io.sluicemq.api.bridge.BridgeStatus;
-import io.sluicemq.api.shard.ShardMembership;
+import io.sluicemq.api.shard.ShardAdmin;
 import io.sluicemq.api.shard.ShardNetwork;
 import io.sluicemq.api.users.UserDirectory;
 import io.sluicemq.base.PercentEncoding;
@@ -159,9 +159,9 @@ public final class SluiceMQ implements AutoCloseable {
         return runtime.requireServing().shards().map(ShardRuntime::network);
     }
 
-    /** Changes the list of shards; empty under the same conditions as {@link #shards}. */
-    public Optional<ShardMembership> shardMembership() {
-        return runtime.requireServing().shards().map(ShardRuntime::membership);
+    /** The placements and the operations on the catalog; empty under the same conditions as {@link #shards}. */
+    public Optional<ShardAdmin> shardAdmin() {
+        return runtime.requireServing().shards().map(ShardRuntime::node);
     }
 
     /** The broker's users and their permissions. */

@@ -4,13 +4,14 @@ import io.sluicemq.base.option.ConfigProblem;
 import io.sluicemq.server.config.format.ConfigException;
 import java.util.List;
 import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
 
 /** Thrown when a broker fails to start. The message is a single line; nothing is left running or locked. */
 public final class StartupException extends RuntimeException {
 
     private static final long serialVersionUID = 1L;
 
-    StartupException(String message, Throwable cause) {
+    StartupException(String message, @Nullable Throwable cause) {
         super(message, cause);
     }
 

@@ -26,8 +26,8 @@ class ShardsConfigTest {
               name: b
               secret: sixteen-characters
               members:
-                - {name: a, urls: ["amqp://a"], client-urls: []}
-                - {name: b, urls: ["amqp://b"]}
+                - {name: a, urls: ["amqp://127.0.0.1"], client-urls: []}
+                - {name: b, urls: ["amqps://b"]}
             """;
 
     @TempDir
@@ -41,8 +41,8 @@ class ShardsConfigTest {
                 ConfigOverrideParser.environment(Map.of("SLUICEMQ__SHARDS__NAME", "b"))).shards();
 
         assertThat(config.list()).isEqualTo(new ShardList("b", "a", List.of(
-                new ShardList.Shard("a", List.of(new BridgeUrl(false, "a", 5672)), List.of(), false, false),
-                new ShardList.Shard("b", List.of(new BridgeUrl(false, "b", 5672)), false))));
+                new ShardList.Shard("a", List.of(new BridgeUrl(false, "127.0.0.1", 5672)), List.of(), false),
+                new ShardList.Shard("b", List.of(new BridgeUrl(true, "b", 5671)), false))));
         assertThat(config.secret()).isEqualTo("the secret in a file");
         assertThat(config.toString()).doesNotContain(config.secret());
     }
@@ -51,15 +51,19 @@ class ShardsConfigTest {
     @CsvSource(delimiter = '|', textBlock = """
             data: unused | io-threads: 1 | 3 | requires a data directory
             '  name: b' | '  name: x' | 3 | expected the name of an entry of members [a, b]
-            '  name: b' | '  owner: x%n  name: b' | 3 | has the owner 'x'
+            '  name: b' | '  catalog: x%n  name: b' | 3 | has the catalog 'x'
             sixteen-characters | hunter2 | 4 | at least 16 characters
-            secret: sixteen-characters | owner: a | 2 | expected secret or secret-file
+            secret: sixteen-characters | catalog: a | 2 | expected secret or secret-file
             secret: sixteen-characters | secret-file: missing | 4 | no such file
             members: | secret-file: f%n  members: | 5 | expected only one
             members: | 'tls: {min-version: "1.3"}%n  members:' | 5 | expected only amqps URLs
-            amqp://b | amqp://a:5672 | 7 | repeats amqp://a:5672 of shard a
-            amqp://b | http://b | 7 | a URL such as
-            ["amqp://b"] | [] | 7 | has no urls
+            amqps://b | amqp://127.0.0.1:5672 | 7 | repeats amqp://127.0.0.1:5672 of shard a
+            members: | 'placements: [{virtual-host: x}]%n  members:' | 5 | has an unknown virtual host
+            members: | 'placements: [{virtual-host: /, shards: [x]}]%n  members:' | 5 | expected names of members
+            members: | 'placements: [{virtual-host: /, shards: [a, b]}]%n  members:' | 5 | or partitioned: true
+            amqps://b | amqp://b | 7 | expected amqps, or a loopback address
+            amqps://b | http://b | 7 | a URL such as
+            ["amqps://b"] | [] | 7 | has no urls
             {name: b | {name: a | 7 | contains 'a' twice
             data: unused | 'users: [{name: amq.shard, password: p}]%ndata: d' | 1 | reserved for shards
             """)

@@ -3,7 +3,8 @@ package io.sluicemq.api.admin;
 import io.sluicemq.api.auth.Authenticator.Peer;
 import io.sluicemq.api.blocking.BlockingHistory;
 import io.sluicemq.api.bridge.BridgeAdmin;
-import io.sluicemq.api.shard.ShardMembership;
+import io.sluicemq.api.shard.PlacementRequest;
+import io.sluicemq.api.shard.ShardAdmin;
 import io.sluicemq.api.shard.ShardNetwork;
 import io.sluicemq.api.users.IdentityProviderStatus;
 import io.sluicemq.api.users.UserDirectory;
@@ -59,7 +60,7 @@ public interface ServerAdmin {
     Optional<ShardNetwork> shards();
 
     /** Present whenever {@link #shards} is. */
-    Optional<ShardMembership> shardMembership();
+    Optional<ShardAdmin> shardAdmin();
 
     /** Returns when this node knew no leader or waited for replication. A single broker has no such episodes. */
     CompletableFuture<BlockingHistory> clusterBlockingHistory();
@@ -87,7 +88,7 @@ public interface ServerAdmin {
      * @throws IllegalArgumentException if the name is invalid
      * @throws IllegalStateException if there are too many virtual hosts, or the change cannot be stored
      */
-    boolean putVirtualHost(AdminCaller caller, String name, VirtualHostMetadata metadata);
+    boolean putVirtualHost(AdminCaller caller, String name, VirtualHostMetadata metadata, PlacementRequest placement);
 
     /**
      * Closes a virtual host's connections and deletes it with its messages, limits and permissions. Returns whether it

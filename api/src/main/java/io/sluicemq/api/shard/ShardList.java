@@ -8,28 +8,26 @@ import java.util.Optional;
  * The shards, as one of them knows them.
  *
  * @param self the name of this shard
- * @param owner the name of the shard that owns the definitions
+ * @param catalog the name of the catalog shard
  * @param shards all shards, including this one, in the same order everywhere
  */
-public record ShardList(String self, String owner, List<Shard> shards) {
+public record ShardList(String self, String catalog, List<Shard> shards) {
 
     /**
      * A single broker or a cluster.
      *
      * @param urls the messaging listener of each of its nodes
      * @param clientUrls the addresses that are announced to clients; may be empty
-     * @param draining whether an operator is moving its messages and clients to the other shards
-     * @param drained whether the drain is complete; {@code draining} is then true as well
+     * @param draining whether an operator is moving its virtual hosts to the other shards
      */
-    public record Shard(
-            String name, List<BridgeUrl> urls, List<BridgeUrl> clientUrls, boolean draining, boolean drained) {
+    public record Shard(String name, List<BridgeUrl> urls, List<BridgeUrl> clientUrls, boolean draining) {
         public Shard {
             urls = List.copyOf(urls);
             clientUrls = List.copyOf(clientUrls);
         }
 
         public Shard(String name, List<BridgeUrl> urls, boolean draining) {
-            this(name, urls, urls, draining, false);
+            this(name, urls, urls, draining);
         }
     }
 
@@ -46,8 +44,8 @@ public record ShardList(String self, String owner, List<Shard> shards) {
         return shards.stream().filter(each -> !each.name().equals(self)).toList();
     }
 
-    public boolean isOwner() {
-        return self.equals(owner);
+    public boolean holdsCatalog() {
+        return self.equals(catalog);
     }
 
     public boolean isDraining(String name) {

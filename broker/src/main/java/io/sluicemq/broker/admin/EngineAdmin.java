@@ -92,18 +92,20 @@ public final class EngineAdmin implements BrokerAdmin {
 
     private final SessionRegistry[] sessions;
     private final Map<String, VirtualHost> hosts;
+    private final Predicate<String> served;
     private final LoopContext[] contexts;
     private final @Nullable Function<String, @Nullable MessageFilter> filters;
     private final AdminActions actions;
     private final AddressStateCollector addresses;
 
     public EngineAdmin(
-            Broker engine, Map<String, VirtualHost> hosts, LoopContext[] contexts, SessionRegistry[] sessions,
-            AdminMessageFactory messageFactory,
+            Broker engine, Map<String, VirtualHost> hosts, Predicate<String> served, LoopContext[] contexts,
+            SessionRegistry[] sessions, AdminMessageFactory messageFactory,
             @Nullable Function<String, @Nullable MessageFilter> filters) {
         this.filters = filters;
         this.sessions = sessions;
         this.hosts = hosts;
+        this.served = served;
         this.contexts = contexts;
         this.addresses = new AddressStateCollector(hosts, contexts, sessions);
         this.actions = new AdminActions(engine, contexts, messageFactory);
@@ -163,7 +165,7 @@ public final class EngineAdmin implements BrokerAdmin {
 
     @Override
     public List<String> virtualHosts() {
-        return List.copyOf(hosts.keySet());
+        return hosts.keySet().stream().filter(served).toList();
     }
 
     @Override

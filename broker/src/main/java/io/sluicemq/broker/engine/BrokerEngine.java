@@ -75,6 +75,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
 import java.util.function.BiPredicate;
 import java.util.function.Consumer;
+import java.util.function.Function;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
@@ -96,6 +97,7 @@ public final class BrokerEngine implements BridgeBroker {
     private final Map<String, VirtualHost> hosts = new CopyOnWriteMap<>();
 
     private final Map<VirtualHost, BridgeQueueRegistry> linkQueues = new CopyOnWriteMap<>();
+    private final SnapshotRef<Function<String, @Nullable String>> refusals = new SnapshotRef<>(_ -> null);
     private final UUID secret;
     private final String brokerId;
     private @Nullable CheckpointCoordinator checkpoints;
@@ -177,6 +179,23 @@ public final class BrokerEngine implements BridgeBroker {
 
     public PartitionStore partitions() {
         return new EnginePartitionStore(this, config, hosts, linkQueues);
+    }
+
+    /**
+     * Refuses the connections of some virtual hosts, closes those that are open, and omits these virtual hosts from
+     * {@link BrokerAdmin#virtualHosts}. May be called from any thread.
+     *
+     * @param refusal returns the reason for the name of a virtual host, or null; it must be thread-safe
+     */
+    public CompletableFuture<?> serveOnly(Function<String, @Nullable String> refusal) {
+        refusals.publish(refusal);
+        return CompletableFuture.allOf(Arrays.stream(contexts).map(context -> onLoop(context.loop, () -> {
+            for (ServerSession session : List.copyOf(sessions[context.loop.index()].all())) {
+                if (refusal.apply(session.virtualHost()) instanceof String reason) {
+                    session.requestClose(reason);
+                }
+            }
+        })).toArray(CompletableFuture<?>[]::new));
     }
 
     /** A live view of the virtual hosts' names. Thread-safe. */
@@ -374,6 +393,11 @@ public final class BrokerEngine implements BridgeBroker {
     @Override
     public void connect(SessionSpec spec, Loop loop, Callback<BrokerSession> callback) {
         loop.assertCurrent();
+        if (spec.user().canAccess(spec.virtualHost())
+                && refusals.get().apply(spec.virtualHost()) instanceof String reason) {
+            callback.onFailure(new BrokerError.Unavailable(reason));
+            return;
+        }
         VirtualHost host = hosts.get(spec.virtualHost());
         if (host == null || host.isDeleted()) {
             callback.onFailure(
@@ -476,7 +500,8 @@ public final class BrokerEngine implements BridgeBroker {
 
     /** Returns the admin interface of this broker. */
     public BrokerAdmin operations(AdminMessageFactory messageFactory) {
-        return new EngineAdmin(this, hosts, contexts, sessions, messageFactory, config.filters());
+        return new EngineAdmin(this, hosts, name -> refusals.get().apply(name) == null, contexts, sessions,
+                messageFactory, config.filters());
     }
 
     /**

@@ -408,6 +408,12 @@ public final class JournalReplayer implements JournalReplayVisitor {
         return placements;
     }
 
+    /** Whether a virtual host has contents but no placement. */
+    public boolean hasUnplacedData() {
+        return !hosts().isEmpty() || (placements.isEmpty() && (highestQueueId() > 0 || hosts.values().stream()
+                .anyMatch(each -> !each.addresses().isEmpty() || !each.bindings().isEmpty())));
+    }
+
     public RecoveredVirtualHost of(String virtualHost) {
         return host(virtualHost);
     }

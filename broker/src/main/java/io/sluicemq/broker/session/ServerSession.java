@@ -448,7 +448,7 @@ public final class ServerSession implements BridgeSession, UnsentMessageBudget.R
         return spec;
     }
 
-    void requestClose(String reason) {
+    public void requestClose(String reason) {
         spec.listener().onCloseRequested(reason);
     }
 

@@ -8,7 +8,9 @@ import io.sluicemq.api.admin.ServerAdmin;
 import io.sluicemq.api.auth.Authenticator.Peer;
 import io.sluicemq.api.auth.UserAccess;
 import io.sluicemq.api.auth.UserPrincipal;
+import io.sluicemq.api.shard.ShardAdmin;
 import io.sluicemq.api.shard.ShardNetwork;
+import io.sluicemq.api.shard.ShardUnavailableException;
 import io.sluicemq.api.users.AdminRole;
 import io.sluicemq.base.LogEvent;
 import io.sluicemq.base.LogRateLimiter;
@@ -78,6 +80,7 @@ public final class HttpApi {
 
     private final ServerAdmin server;
     private final HttpRouter router;
+    private final HttpRouter shardRouter;
     private final HttpRouter adminSocketRouter;
     private final HttpAuthenticator authenticator;
     private final Duration timeout;
@@ -108,9 +111,13 @@ public final class HttpApi {
         List<HttpRoute> routes = new ArrayList<>();
         routes.addAll(new BrokerHttpRoutes(broker, snapshots, server).routes());
         routes.addAll(new NodeHttpRoutes(broker, server).routes());
-        UserHttpRoutes users = new UserHttpRoutes(broker, server.users(), server.users(), authenticator::clearCache);
+        Supplier<List<String>> ofAllShards = () -> server.shardAdmin()
+                .map(admin -> List.copyOf(admin.view().placements().keySet())).orElseGet(virtualHosts);
+        UserHttpRoutes users =
+                new UserHttpRoutes(ofAllShards, server.users(), server.users(), authenticator::clearCache);
         routes.addAll(users.routes());
-        routes.addAll(new DefinitionsHttpRoutes(broker, server, users).routes());
+        DefinitionsHttpRoutes definitions = new DefinitionsHttpRoutes(broker, server, users);
+        routes.addAll(definitions.routes());
         routes.addAll(new PolicyHttpRoutes(server, false).routes());
         routes.addAll(new PolicyHttpRoutes(server, true).routes());
         routes.addAll(new LimitHttpRoutes(broker, server).routes());
@@ -137,6 +144,8 @@ public final class HttpApi {
         routes.addAll(extraRoutes);
         routes.add(OpenApiGenerator.route(server.version(), () -> router().routes()));
         this.router = new HttpRouter(routes);
+        routes.addAll(definitions.shardRoutes());
+        this.shardRouter = new HttpRouter(routes);
         routes.addAll(internalRoutes);
         this.adminSocketRouter = new HttpRouter(routes);
     }
@@ -206,6 +215,8 @@ public final class HttpApi {
             return leader == null ? dispatch(request, part) : forward(request, leader);
         } catch (ClusterUnavailableException e) {
             return ApiResponse.error(503, "cluster_unavailable", e.getMessage()).withHeader("Retry-After", "1");
+        } catch (ShardUnavailableException e) {
+            return ApiResponse.error(503, "shard_unavailable", e.getMessage());
         } catch (ApiException e) {
             return e.toResponse();
         } catch (OperationRejectedException e) {
@@ -230,7 +241,7 @@ public final class HttpApi {
     private ApiResponse dispatch(Request request, @Nullable ShardPart part) {
         HttpRouter.Match match;
         try {
-            HttpRouter table = request.isFromAdminSocket() ? adminSocketRouter : router;
+            HttpRouter table = request.isFromAdminSocket() ? adminSocketRouter : part == null ? router : shardRouter;
             match = table.find(request.method(), request.rawPath());
         } catch (ApiException e) {
             if (HEALTH.contains(request.rawPath())) {
@@ -259,18 +270,16 @@ public final class HttpApi {
                 match.path(), request.query(), request.headers(), body.read(), login,
                 request.peer().address(), virtualHosts, timeout);
         RequestValidator.check(route, request.query().keySet(), call);
-        if (shardRules == null || part != null || !ShardRules.covers(route, call)) {
-            call.setShards(null, part);
+        // A cluster node without a leader has no shards, and its handlers report that.
+        if (shardRules == null || !(server.shards().orElse(null) instanceof ShardNetwork network)
+                || !(server.shardAdmin().orElse(null) instanceof ShardAdmin admin)) {
             return route.handler().handle(call);
         }
-        ShardNetwork network = server.shards().orElse(null);
-        if (network == null) { // a cluster node without a leader, whose handlers report that
-            return route.handler().handle(call);
-        }
-        ShardRequests shards = new ShardRequests(network, ShardTunnel.transport(this, network, request),
-                new ShardRequests.Outgoing(request.method(), request.rawPath(), request.query(), call.body()));
-        call.setShards(shards, null);
-        return shardRules.respond(route, call, shards);
+        call.setPlacements(admin.view().placements());
+        return shardRules.respond(route, call, part, admin,
+                placement -> new ShardRequests(network, ShardTunnel.transport(this, network, request),
+                        new ShardRequests.Outgoing(request.method(), request.rawPath(), request.query(), call.body()),
+                        placement));
     }
 
     private AdminLogin login(Request request) {

@@ -2,23 +2,28 @@ package io.sluicemq.server.config;
 
 import io.sluicemq.api.bridge.BridgeTlsConfig;
 import io.sluicemq.api.bridge.BridgeUrl;
+import io.sluicemq.api.shard.PlacementRequest;
 import io.sluicemq.api.shard.ShardList;
 import io.sluicemq.base.option.ConfigProblem;
 import io.sluicemq.base.option.ConfigSection;
 import io.sluicemq.base.option.ConfigSectionList;
 import io.sluicemq.base.option.ConfigValues;
+import io.sluicemq.base.option.HostPort;
 import io.sluicemq.base.option.Option;
 import io.sluicemq.base.option.OptionType;
+import io.sluicemq.server.config.address.VhostConfigKeys;
 import io.sluicemq.server.config.format.ConfigException;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.HashMap;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
 /** The validated {@code shards} section, with the contents of its files, and the declarations of its options. */
-public record ShardsConfig(ShardList list, String secret, BridgeTlsConfig tls) {
+public record ShardsConfig(ShardList list, String secret, BridgeTlsConfig tls,
+        Map<String, PlacementRequest> placements) {
 
     /** Failed logins never lock the other shards out, so the secret must withstand guessing. */
     private static final int MIN_SECRET_LENGTH = 16;
@@ -45,10 +50,10 @@ public record ShardsConfig(ShardList list, String secret, BridgeTlsConfig tls) {
             "File whose first line is the secret, instead of `secret`. A reload reads it again.")
             .example("shards.secret");
 
-    static final Option<String> OWNER = Option.of(
-            "owner",
+    static final Option<String> CATALOG = Option.of(
+            "catalog",
             NAME.type(),
-            "The shard that owns the definitions when the shards first start; `sluicemq shard owner` changes it"
+            "The shard that holds the catalog when the shards first start; `sluicemq shard catalog` changes it"
                     + " later. Defaults to the first member.")
             .example("a");
 
@@ -58,8 +63,9 @@ public record ShardsConfig(ShardList list, String secret, BridgeTlsConfig tls) {
     static final Option<List<String>> URLS = Option.of(
             "urls",
             BridgeConfigKeys.URLS.type(),
-            "Messaging listener of each node of the shard, as the other shards reach it.")
-            .required().example("amqp://a.example:5672");
+            "Messaging listener of each node of the shard, as the other shards reach it. Only a loopback address"
+                    + " may be unencrypted.")
+            .required().example("amqps://a.example:5671");
 
     static final Option<List<String>> CLIENT_URLS = Option.of(
             "client-urls",
@@ -69,18 +75,35 @@ public record ShardsConfig(ShardList list, String secret, BridgeTlsConfig tls) {
 
     static final ConfigSectionList MEMBERS = new ConfigSectionList(
             "members",
-            "All shards, including this one. A reload on the owner changes the list for all shards.",
+            "All shards, including this one. A reload on the catalog shard changes the list for all shards.",
             MEMBER_NAME,
             new ConfigSection("SHARD", "One shard: a single broker or a cluster.", MEMBER_NAME, URLS, CLIENT_URLS));
 
+    static final Option<String> VIRTUAL_HOST = Option.of(
+            "virtual-host", VhostConfigKeys.HOST_NAME.type(), "The virtual host, one of `virtual-hosts`.")
+            .required().example("/");
+    static final Option<List<String>> PLACED_ON = Option.of(
+            "shards",
+            OptionType.listOf(NAME.type()),
+            "Its shard, or the shards of its partitions. Defaults to the least loaded shard, or to all shards if it"
+                    + " is partitioned.")
+            .example("a");
+    static final Option<Boolean> PARTITIONED = Option.of(
+            "partitioned", OptionType.BOOLEAN, "Whether each of the shards has a partition of every queue.")
+            .defaultsTo(false);
+    static final ConfigSectionList PLACEMENTS = new ConfigSectionList(
+            "placements",
+            "Where virtual hosts are created. An entry does not move a virtual host that exists.",
+            VIRTUAL_HOST,
+            new ConfigSection("PLACEMENT", "One virtual host.", VIRTUAL_HOST, PLACED_ON, PARTITIONED));
     static final ConfigSection SHARDS = new ConfigSection(
             "shards",
             "If present, the broker or its cluster is one of several [shards](../guides/shards.md).",
-            NAME, SECRET, SECRET_FILE, OWNER, MEMBERS, BridgeConfigKeys.TLS);
+            NAME, SECRET, SECRET_FILE, CATALOG, MEMBERS, PLACEMENTS, BridgeConfigKeys.TLS);
 
     /** Whether a reload applies a key such as {@code shards.members}. */
     public static boolean isReloadable(String key) {
-        return key.startsWith("shards.") && !key.equals("shards.name") && !key.equals("shards.owner");
+        return key.startsWith("shards.") && !key.equals("shards.name") && !key.equals("shards.catalog");
     }
 
     /** Reads settings whose individual values are valid. Returns null if they have no such section. */
@@ -96,7 +119,7 @@ public record ShardsConfig(ShardList list, String secret, BridgeTlsConfig tls) {
         }
         List<ShardList.Shard> members = members(section, problems);
         List<String> names = members.stream().map(ShardList.Shard::name).toList();
-        for (Option<String> option : List.of(NAME, OWNER)) {
+        for (Option<String> option : List.of(NAME, CATALOG)) {
             section.find(option).filter(name -> !names.contains(name)).ifPresent(name -> reader.report(option,
                     "has the " + option.key() + " '" + name + "': expected the name of an entry of members " + names));
         }
@@ -111,11 +134,36 @@ public record ShardsConfig(ShardList list, String secret, BridgeTlsConfig tls) {
         }
         String secret = reader.secret(SECRET, SECRET_FILE);
         BridgeTlsConfig tls = reader.tls(section.section(BridgeConfigKeys.TLS));
+        Map<String, PlacementRequest> placements = placements(settings, names, problems);
         if (secret == null || !problems.isEmpty()) {
             throw new ConfigException(problems);
         }
         return new ShardsConfig(
-                new ShardList(section.get(NAME), section.find(OWNER).orElse(names.getFirst()), members), secret, tls);
+                new ShardList(section.get(NAME), section.find(CATALOG).orElse(names.getFirst()), members), secret, tls,
+                placements);
+    }
+
+    private static Map<String, PlacementRequest> placements(
+            ConfigValues settings, List<String> members, List<ConfigProblem> problems) {
+        Map<String, PlacementRequest> placements = new LinkedHashMap<>();
+        List<String> virtualHosts = settings.get(ServerConfigKeys.VIRTUAL_HOSTS);
+        for (ConfigValues entry : settings.section(SHARDS).list(PLACEMENTS)) {
+            String name = entry.get(VIRTUAL_HOST);
+            List<String> shards = entry.find(PLACED_ON).orElse(List.of());
+            BridgeConfigReader reader =
+                    new BridgeConfigReader(entry, "shards.placements[" + name + "]", false, problems);
+            if (!virtualHosts.contains(name)) {
+                reader.report(VIRTUAL_HOST,
+                        "has an unknown virtual host: " + VhostConfigKeys.hintForUnknown(name, virtualHosts));
+            } else if (!members.containsAll(shards)) {
+                reader.report(PLACED_ON, "has the shards " + shards + ": expected names of members " + members);
+            } else if (shards.size() > 1 && !entry.get(PARTITIONED)) {
+                reader.report(PLACED_ON, "has several shards: expected one, or partitioned: true");
+            } else {
+                placements.put(name, new PlacementRequest(shards, entry.get(PARTITIONED)));
+            }
+        }
+        return placements;
     }
 
     private static List<ShardList.Shard> members(ConfigValues section, List<ConfigProblem> problems) {
@@ -126,13 +174,16 @@ public record ShardsConfig(ShardList list, String secret, BridgeTlsConfig tls) {
             BridgeConfigReader reader = new BridgeConfigReader(member, "shards.members[" + name + "]", false, problems);
             List<BridgeUrl> urls = reader.urls(URLS);
             for (BridgeUrl url : urls) {
+                if (!url.tls() && !HostPort.isLoopback(url.host())) {
+                    reader.report(URLS, "has the unencrypted URL " + url + ": expected amqps, or a loopback address");
+                }
                 if (taken.putIfAbsent(url, name) instanceof String other) {
                     reader.report(URLS, "repeats " + url + " of shard " + other + ": expected one URL for each node");
                 }
             }
             List<BridgeUrl> clientUrls = member.find(CLIENT_URLS).orElse(member.get(URLS)).stream()
                     .map(url -> BridgeUrl.parse(url).orElseThrow()).toList();
-            members.add(new ShardList.Shard(name, urls, clientUrls, false, false));
+            members.add(new ShardList.Shard(name, urls, clientUrls, false));
         }
         return members;
     }

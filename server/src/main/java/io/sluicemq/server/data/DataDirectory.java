@@ -34,7 +34,8 @@ import org.jspecify.annotations.Nullable;
  * repair-N/         the report and the original files of a journal repair
  * admin.sock        the admin socket, while a broker runs
  * settings.json     virtual hosts, address settings and limits that were set at run time
- * shards.json       a shard's identity, and its copy of the list of shards, the settings and the users
+ * catalog.json      a shard's name and its copy of the catalog
+ * shard.origin      lets a shard recognize a copy of this directory
  * history.json      recent events and blocking episodes of a single broker
  * users.yaml        users and password hashes; users.yaml.lock guards updates
  * sluicemq.lock     the owner's process id in decimal; the locked byte is at offset 2^62

@@ -8,6 +8,7 @@ import io.sluicemq.server.config.format.ConfigException;
 import io.sluicemq.server.config.stored.StoredSettings;
 import io.sluicemq.server.config.user.UserConfigKeys;
 import io.sluicemq.server.users.UsersFile;
+import io.sluicemq.shard.catalog.LocalShard;
 import io.sluicemq.store.JournalBackup;
 import io.sluicemq.store.disk.DurableFiles;
 import java.io.IOException;
@@ -121,6 +122,7 @@ public final class DataDirectoryBackup {
         Optional<StoredSettings> settings = readSettings();
         JournalBackup.copy(data.resolve(DataDirectory.JOURNAL_DIRECTORY), journal, this::onProgress);
         copySettings(settings);
+        copyCatalog();
         boolean hasUsers = copyUsers(usersFile == null ? data.resolve(UserConfigKeys.DEFAULT_USERS_FILE) : usersFile);
         err.println("Verifying the copy");
         err.flush();
@@ -151,6 +153,19 @@ public final class DataDirectoryBackup {
         if (after.isPresent()) {
             before.ifPresent(old -> old.virtualHosts().forEach(after.get().virtualHosts()::putIfAbsent));
             UsersFile.replace(target.resolve(StoredSettings.FILE).toAbsolutePath(), after.get().text());
+        }
+    }
+
+    /** A restored shard must not serve before it has compared its virtual hosts with the latest catalog. */
+    private void copyCatalog() throws IOException {
+        Path file = data.resolve(LocalShard.FILE);
+        try {
+            if (Files.exists(file)) {
+                UsersFile.replace(target.resolve(LocalShard.FILE).toAbsolutePath(),
+                        LocalShard.parse(Files.readAllBytes(file)).withConfirmed(false).text());
+            }
+        } catch (IllegalArgumentException e) {
+            throw new IOException(file + ": " + e.getMessage(), e);
         }
     }
 

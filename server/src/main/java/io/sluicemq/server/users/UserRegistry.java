@@ -5,6 +5,7 @@ import io.sluicemq.api.auth.PatternVariables;
 import io.sluicemq.api.auth.Permission;
 import io.sluicemq.api.auth.UserAccess;
 import io.sluicemq.api.shard.ShardNetwork;
+import io.sluicemq.api.shard.ShardUnavailableException;
 import io.sluicemq.api.users.AccessDecision;
 import io.sluicemq.api.users.AccountDirectory;
 import io.sluicemq.api.users.AccountKind;
@@ -72,6 +73,7 @@ public final class UserRegistry extends EditedAccounts implements UserDirectory,
 
     /** Commits the contents of the users file to the cluster; null for a single broker. */
     private @Nullable Consumer<UsersFileContents> replicator;
+    private Runnable onReplicated = () -> {};
 
     /** Null unless the broker is a shard. */
     private @Nullable User shardUser;
@@ -206,8 +208,9 @@ public final class UserRegistry extends EditedAccounts implements UserDirectory,
         publish(published.get());
     }
 
-    /** Sends all later changes to {@code target} instead of the users file. */
-    public synchronized void replicateWith(Consumer<UsersFileContents> target) {
+    /** Sends all later changes to {@code target} instead of the users file, and runs {@code then} after each. */
+    public synchronized void replicateWith(Consumer<UsersFileContents> target, Runnable then) {
+        onReplicated = then;
         replicator = target;
     }
 
@@ -474,7 +477,7 @@ public final class UserRegistry extends EditedAccounts implements UserDirectory,
                     .map(user -> users.with(kind(),
                             List.of(user.withPassword(Objects.requireNonNull(imported.rehashed())))))
                     .orElse(users));
-        } catch (UserChangeException | ClusterUnavailableException e) {
+        } catch (UserChangeException | ClusterUnavailableException | ShardUnavailableException e) {
             // change() has logged any file error, and the login is valid regardless.
             LOG.debug("User '{}' keeps the imported password hash", name, e);
         }
@@ -545,6 +548,7 @@ public final class UserRegistry extends EditedAccounts implements UserDirectory,
         }
         try {
             install(replicate ? replicate(change) : file.change(change), actor);
+            onReplicated.run();
         } catch (IOException e) {
             LogEvent.USERS_FILE_IO_FAILED.log(LOG, "Cannot update users file {}: {}", file.path(), e.toString());
             throw new UserChangeException(UserChangeException.Reason.NOT_CHANGEABLE,

@@ -22,8 +22,8 @@ import io.sluicemq.server.config.ServerConfig;
 import io.sluicemq.server.config.ServerConfigKeys;
 import io.sluicemq.server.config.format.ConfigException;
 import io.sluicemq.server.config.format.YamlConfigReader;
-import io.sluicemq.server.config.stored.ShardState;
 import io.sluicemq.server.config.user.UserConfigKeys;
+import io.sluicemq.shard.catalog.LocalShard;
 import java.io.IOException;
 import java.io.PrintWriter;
 import java.nio.file.Files;
@@ -217,7 +217,7 @@ public final class UsersFileEditor {
     private int change(String done, UserEdit edit) {
         Path directory = file.path().resolveSibling("");
         boolean member = ClusterDirectory.isMember(directory); // its users file is only a copy
-        boolean shard = Files.exists(directory.resolve(ShardState.FILE));
+        boolean shard = Files.exists(directory.resolve(LocalShard.FILE));
         try {
             return member || shard
                     ? send(directory, edit, done + (shard ? " on all shards." : " in the cluster."))

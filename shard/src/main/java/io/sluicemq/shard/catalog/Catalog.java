@@ -145,7 +145,7 @@ public record Catalog(
     public Catalog withDraining(String name, boolean draining) {
         ShardList.Shard old = member(name);
         List<ShardList.Shard> next = new ArrayList<>(members);
-        next.set(members.indexOf(old), new ShardList.Shard(name, old.urls(), old.clientUrls(), draining, false));
+        next.set(members.indexOf(old), new ShardList.Shard(name, old.urls(), old.clientUrls(), draining));
         return new Catalog(id, revision, shard, next, placements, deletions, settings, users);
     }
 

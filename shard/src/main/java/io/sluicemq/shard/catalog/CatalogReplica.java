@@ -59,6 +59,11 @@ public final class CatalogReplica implements PlacementView {
          */
         CompletableFuture<?> apply(LocalShard state);
 
+        /** See {@link ShardStatus#links}. */
+        default Map<String, List<String>> links() {
+            return Map.of();
+        }
+
         /** Adds the configured settings, users and virtual hosts to the first revision. */
         Catalog initialize(Catalog empty);
     }
@@ -206,7 +211,7 @@ public final class CatalogReplica implements PlacementView {
                 result -> result.committed ? CompletableFuture.completedFuture(result.catalog) : update(change));
     }
 
-    /** Reads {@link Host#copies} again. Call after a change outside {@link Host#apply}. */
+    /** Reads {@link Host#copies} and {@link Host#links} again. Call after a change outside {@link Host#apply}. */
     public void onCopiesChanged() {
         run(() -> {});
     }
@@ -345,7 +350,7 @@ public final class CatalogReplica implements PlacementView {
                 applied instanceof LocalShard inEffect && inEffect.confirmed()
                         ? inEffect.catalog().revision()
                         : CatalogRevision.NONE,
-                state.confirmed(), state.catalogLost(), state.copies(), failure));
+                state.confirmed(), state.catalogLost(), state.copies(), host.links(), failure));
         return Collections.unmodifiableMap(all);
     }
 

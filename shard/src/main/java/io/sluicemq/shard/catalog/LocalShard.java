@@ -2,6 +2,7 @@ package io.sluicemq.shard.catalog;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import io.sluicemq.api.admin.NotReadyReason;
 import io.sluicemq.api.placement.VirtualHostCopy;
 import io.sluicemq.api.shard.Placement;
 import io.sluicemq.api.shard.ShardList;
@@ -36,7 +37,7 @@ public record LocalShard(
     /** Returns the state of a shard that has not joined the others. It is never stored. */
     public static LocalShard initial(ShardList configured) {
         return new LocalShard(configured.self(), false, false, Map.of(),
-                new Catalog("", CatalogRevision.NONE, configured.owner(), configured.shards(), Map.of(), Map.of(), "",
+                new Catalog("", CatalogRevision.NONE, configured.catalog(), configured.shards(), Map.of(), Map.of(), "",
                         ""));
     }
 
@@ -95,6 +96,18 @@ public record LocalShard(
                     ? subject + "is moving to another shard"
                     : null;
         }
+    }
+
+    public List<NotReadyReason> notReadyReasons() {
+        if (!confirmed) {
+            return List.of(NotReadyReason.CATALOG_UNCONFIRMED);
+        }
+        if (!missing().isEmpty()) {
+            return List.of(NotReadyReason.VIRTUAL_HOSTS_MISSING);
+        }
+        return list().find(name).map(ShardList.Shard::draining).orElse(true)
+                ? List.of(NotReadyReason.DRAINING)
+                : List.of();
     }
 
     /** Returns the virtual hosts that this shard serves. */

@@ -2,6 +2,7 @@ package io.sluicemq.shard.catalog;
 
 import io.sluicemq.api.placement.VirtualHostCopy;
 import io.sluicemq.api.shard.Placement;
+import java.util.List;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
@@ -11,12 +12,13 @@ import org.jspecify.annotations.Nullable;
  * @param catalogId empty until the shard has joined
  * @param stored the revision of its copy of the catalog
  * @param applied the revision that is in effect on it
+ * @param links the names of the bridges and federations in its configuration, by virtual host
  * @param failure why it cannot store or apply a revision, or null
  * @see LocalShard
  */
 public record ShardStatus(
         String catalogId, CatalogRevision stored, CatalogRevision applied, boolean confirmed, boolean catalogLost,
-        Map<String, VirtualHostCopy> copies, @Nullable String failure) {
+        Map<String, VirtualHostCopy> copies, Map<String, List<String>> links, @Nullable String failure) {
 
     /** Whether the shard has the complete copy that the placement refers to. */
     public boolean holds(String virtualHost, Placement placement) {

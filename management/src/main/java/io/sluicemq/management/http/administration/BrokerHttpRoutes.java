@@ -7,6 +7,8 @@ import io.sluicemq.api.admin.QueueDescriptor;
 import io.sluicemq.api.admin.ServerAdmin;
 import io.sluicemq.api.admin.VirtualHostMetadata;
 import io.sluicemq.api.admin.VirtualHostView;
+import io.sluicemq.api.shard.Placement;
+import io.sluicemq.api.shard.PlacementRequest;
 import io.sluicemq.api.topology.TopologyOperations.ExchangeSpec;
 import io.sluicemq.api.users.AdminRole;
 import io.sluicemq.management.http.route.ApiException;
@@ -22,8 +24,10 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
+import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.node.ArrayNode;
@@ -40,7 +44,8 @@ public record BrokerHttpRoutes(BrokerAdmin broker, BrokerSnapshotCache snapshots
                         this::virtualHosts),
                 HttpRoute.get("/api/vhosts/{vhost}", AdminRole.MONITOR, "A virtual host", this::virtualHost),
                 HttpRoute.put("/api/vhosts/{vhost}", AdminRole.ADMINISTRATOR, "Creates or updates a virtual host",
-                        "optional `description`, `tags` and `default_queue_type`", this::putVirtualHost),
+                        "optional `description`, `tags`, `default_queue_type`, `shards` and `partitioned`",
+                        this::putVirtualHost),
                 HttpRoute.delete("/api/vhosts/{vhost}", AdminRole.ADMINISTRATOR,
                         "Deletes a virtual host with its messages and permissions", this::deleteVirtualHost));
     }
@@ -102,14 +107,14 @@ public record BrokerHttpRoutes(BrokerAdmin broker, BrokerSnapshotCache snapshots
 
     /** Returns the number of queues that another shard's part of the response counts. */
     private long countedElsewhere(ApiRequest call, List<String> hosts) {
-        return call.countsSharedQueues()
-                ? 0
-                : snapshots.queues(call, hosts).stream().filter(QueueDescriptor::shared).count();
+        List<String> others = hosts.stream().filter(each -> !call.countsDefinitionsOf(each)).toList();
+        return others.isEmpty() ? 0 : snapshots.queues(call, others).stream().filter(QueueDescriptor::shared).count();
     }
 
     /** Includes predeclared exchanges, as RabbitMQ does. */
     private int exchanges(ApiRequest call) {
-        return call.visibleVirtualHosts().stream().mapToInt(broker::exchangeCount).sum();
+        return call.visibleVirtualHosts().stream().filter(call::countsDefinitionsOf).mapToInt(broker::exchangeCount)
+                .sum();
     }
 
     private ApiResponse whoami(ApiRequest call) {
@@ -120,11 +125,29 @@ public record BrokerHttpRoutes(BrokerAdmin broker, BrokerSnapshotCache snapshots
 
     // ---- virtual hosts
 
+    /** Also lists the virtual hosts that no shard reports, without their figures. */
     private ApiResponse virtualHosts(ApiRequest call) {
-        List<CompletableFuture<Optional<VirtualHostView>>> views =
-                call.administeredVirtualHosts().stream().map(broker::virtualHost).toList();
-        return ApiResponse.ofEach(views.stream().flatMap(view -> call.await(view).stream()).toList(),
-                view -> json(call, view));
+        Set<String> served = Set.copyOf(broker.virtualHosts());
+        List<String> names = call.administeredVirtualHosts();
+        Map<String, CompletableFuture<Optional<VirtualHostView>>> views =
+                names.stream().filter(served::contains).collect(Collectors.toMap(name -> name, broker::virtualHost));
+        ArrayNode rows = ApiJson.array();
+        for (String name : names) {
+            if (views.get(name) instanceof CompletableFuture<Optional<VirtualHostView>> view) {
+                call.await(view).ifPresent(found -> rows.add(json(call, found)));
+            } else if (call.placement(name) != null) {
+                rows.addObject().put("name", name).setAll(placement(call, name));
+            }
+        }
+        return ApiResponse.of(rows);
+    }
+
+    /** Has no fields without shards. */
+    static ObjectNode placement(ApiRequest call, String name) {
+        return call.placement(name) instanceof Placement placement
+                ? ApiJson.object().put("partitioned", placement.partitioned())
+                        .set("shards", ApiJson.value(placement.shards()))
+                : ApiJson.object();
     }
 
     private ApiResponse virtualHost(ApiRequest call) {
@@ -136,7 +159,8 @@ public record BrokerHttpRoutes(BrokerAdmin broker, BrokerSnapshotCache snapshots
     private ApiResponse putVirtualHost(ApiRequest call) {
         String name = call.path("vhost");
         VirtualHostMetadata metadata = metadata(call, server.virtualHostMetadata(name));
-        return ApiResponse.of(ApiException.call(() -> server.putVirtualHost(call.actor(), name, metadata)) ? 201 : 204);
+        return ApiResponse.of(ApiException.call(() -> server.putVirtualHost(call.actor(), name, metadata,
+                new PlacementRequest(call.texts("shards"), call.flag("partitioned", false)))) ? 201 : 204);
     }
 
     /** Reads a virtual host's attributes from the body or its {@code metadata}; absent ones are unchanged. */
@@ -185,7 +209,7 @@ public record BrokerHttpRoutes(BrokerAdmin broker, BrokerSnapshotCache snapshots
         ObjectNode json = ApiJson.object()
                 .put("name", view.name())
                 .put("queues", view.queues() - countedElsewhere(call, List.of(view.name())))
-                .put("exchanges", view.exchanges())
+                .put("exchanges", call.countsDefinitionsOf(view.name()) ? view.exchanges() : 0)
                 .put("consumers", view.consumers())
                 .put("messages", view.readyMessages() + view.unsettledMessages() + view.delayedMessages())
                 .put("messages_ready", view.readyMessages())
@@ -195,6 +219,7 @@ public record BrokerHttpRoutes(BrokerAdmin broker, BrokerSnapshotCache snapshots
                 .put("used_messages", view.usedMessages());
         json.set("message_stats", CommonJsonFields.stats(view.rates()));
         json.set("limits", RecordJson.write(view.limits()));
+        json.setAll(placement(call, view.name()));
         json.setAll(json(server.virtualHostMetadata(view.name())))
                 .put("tracing", false)
                 .put("protected_from_deletion", false)

@@ -4,6 +4,7 @@ import io.sluicemq.api.admin.BrokerAdmin;
 import io.sluicemq.api.admin.ExchangeView;
 import io.sluicemq.api.admin.QueueDescriptor;
 import io.sluicemq.api.admin.ServerAdmin;
+import io.sluicemq.api.shard.Placement;
 import io.sluicemq.api.topology.TopologyOperations;
 import io.sluicemq.api.topology.TopologyOperations.BindingSpec;
 import io.sluicemq.api.topology.TopologyOperations.ExchangeSpec;
@@ -12,10 +13,12 @@ import io.sluicemq.api.users.AdminRole;
 import io.sluicemq.api.users.UserView;
 import io.sluicemq.management.http.resource.AddressHttpRoutes;
 import io.sluicemq.management.http.resource.ExchangeHttpRoutes;
+import io.sluicemq.management.http.route.ApiException;
 import io.sluicemq.management.http.route.ApiJson;
 import io.sluicemq.management.http.route.ApiRequest;
 import io.sluicemq.management.http.route.ApiResponse;
 import io.sluicemq.management.http.route.HttpRoute;
+import io.sluicemq.management.http.route.ShardRequests;
 import java.util.Collection;
 import java.util.List;
 import java.util.Map;
@@ -24,6 +27,7 @@ import java.util.concurrent.Semaphore;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
+import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.node.ArrayNode;
 import tools.jackson.databind.node.ObjectNode;
 
@@ -31,6 +35,7 @@ import tools.jackson.databind.node.ObjectNode;
 public final class DefinitionsHttpRoutes {
 
     static final String OPERATOR_POLICY = "operator_policy";
+    static final List<String> TOPOLOGY = List.of("addresses", "exchanges", "queues", "bindings");
     static final String VHOST_LIMITS = "vhost-limits";
 
     private static final String ALL = "/api/definitions";
@@ -64,6 +69,24 @@ public final class DefinitionsHttpRoutes {
                         call -> ApiResponse.of(parameters(call.administeredVirtualHosts()))));
     }
 
+    /** The routes with which one shard exports or imports the topology of a virtual host on another. */
+    public List<HttpRoute> shardRoutes() {
+        String path = "/api/internal/topology/{vhost}";
+        return List.of(
+                HttpRoute.get(path, AdminRole.ADMINISTRATOR, "Exports a topology",
+                        call -> ApiResponse.of(contents(call, List.of(served(call))))),
+                HttpRoute.post(path, AdminRole.ADMINISTRATOR, "Checks or imports a topology", BODY,
+                        call -> new DefinitionsImport(broker, server, users, call, served(call)).runTopology()));
+    }
+
+    private String served(ApiRequest call) {
+        String host = call.administeredVirtualHost();
+        server.shardAdmin().map(admin -> admin.view().refusal(host)).ifPresent(refusal -> {
+            throw new ApiException(503, "shard_unavailable", refusal);
+        });
+        return host;
+    }
+
     private HttpRoute.Handler exclusive(HttpRoute.Handler handler) {
         return call -> {
             call.acquire(oneAtATime, "another import or export of definitions is in progress");
@@ -77,7 +100,7 @@ public final class DefinitionsHttpRoutes {
 
     /** Omits the users of the configuration file, which an import could not change, and the default guest. */
     private ApiResponse exportAll(ApiRequest call) {
-        List<String> hosts = broker.virtualHosts().stream().sorted().toList();
+        List<String> hosts = call.allVirtualHosts().stream().sorted().toList();
         ObjectNode json = header("cluster");
         ArrayNode accounts = json.putArray("users");
         ArrayNode permissions = json.putArray("permissions");
@@ -103,19 +126,22 @@ public final class DefinitionsHttpRoutes {
         });
         json.putArray("vhosts").addAll(hosts.stream()
                 .map(host -> ApiJson.object().put("name", host)
-                        .setAll(BrokerHttpRoutes.json(server.virtualHostMetadata(host))))
+                        .setAll(BrokerHttpRoutes.json(server.virtualHostMetadata(host)))
+                        .setAll(call.placement(host) instanceof Placement placement && placement.partitioned()
+                                ? BrokerHttpRoutes.placement(call, host)
+                                : ApiJson.object()))
                 .toList());
         json.putArray("global_parameters");
         ArrayNode overrides = json.putArray("address_settings");
         server.runtimeLimits()
                 .forEach(
                         (match, values) -> overrides.addObject().put("match", match).set("value", ApiJson.map(values)));
-        return ApiResponse.of(json.setAll(contents(hosts)));
+        return ApiResponse.of(json.setAll(contents(call, hosts)));
     }
 
     private ApiResponse exportHost(ApiRequest call) {
         String host = call.administeredVirtualHost();
-        ObjectNode contents = contents(List.of(host));
+        ObjectNode contents = contents(call, List.of(host));
         contents.forEach(list -> list.forEach(item -> ((ObjectNode) item).remove("vhost")));
         ObjectNode json = header("single_virtual_host").setAll(contents);
         json.set("metadata", BrokerHttpRoutes.json(server.virtualHostMetadata(host)).path("metadata"));
@@ -148,7 +174,7 @@ public final class DefinitionsHttpRoutes {
     }
 
     /** Omits the resources that belong to a connection, a non-durable subscription or the broker itself. */
-    private ObjectNode contents(List<String> hosts) {
+    private ObjectNode contents(ApiRequest call, List<String> hosts) {
         ObjectNode json = ApiJson.object().set("parameters", parameters(hosts));
         ArrayNode policies = json.putArray("policies");
         ArrayNode addresses = json.putArray("addresses");
@@ -157,6 +183,12 @@ public final class DefinitionsHttpRoutes {
         ArrayNode bindings = json.putArray("bindings");
         for (String host : hosts) {
             PolicyHttpRoutes.policies(server, host, false).map(PolicyHttpRoutes::json).forEach(policies::add);
+            if (call.shards() instanceof ShardRequests shards && call.placement(host) instanceof Placement placement) {
+                JsonNode remote = shards.call(shards.firstConnected(placement.shards()),
+                        ShardRequests.Outgoing.get("internal", "topology", host));
+                TOPOLOGY.forEach(field -> json.withArrayProperty(field).addAll((ArrayNode) remote.path(field)));
+                continue;
+            }
             Map<String, QueueSpec> queuesByName = broker.queues(host).stream()
                     .filter(queue -> queue.owner().isEmpty())
                     .map(QueueDescriptor::spec)

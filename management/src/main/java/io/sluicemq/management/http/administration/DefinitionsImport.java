@@ -1,10 +1,13 @@
 package io.sluicemq.management.http.administration;
 
+import static java.util.Objects.requireNonNull;
+
 import io.sluicemq.api.admin.BrokerAdmin;
 import io.sluicemq.api.admin.ProvisioningAdmin.SettingDefinitions;
 import io.sluicemq.api.admin.ServerAdmin;
 import io.sluicemq.api.admin.TopologyDeclarations;
 import io.sluicemq.api.admin.VirtualHostMetadata;
+import io.sluicemq.api.shard.ShardAdmin;
 import io.sluicemq.api.topology.TopologyOperations.BindingSpec;
 import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
 import io.sluicemq.api.users.AccountDirectory;
@@ -22,6 +25,7 @@ import io.sluicemq.management.http.route.ApiException;
 import io.sluicemq.management.http.route.ApiJson;
 import io.sluicemq.management.http.route.ApiRequest;
 import io.sluicemq.management.http.route.ApiResponse;
+import io.sluicemq.management.http.route.ShardRequests;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.HashMap;
@@ -70,6 +74,8 @@ final class DefinitionsImport {
     private final Map<String, UserDefinition> users = new LinkedHashMap<>();
     private final Map<String, UserDefinition> groups = new LinkedHashMap<>();
     private final Map<String, TopologyDeclarations> topology = new LinkedHashMap<>();
+    /** With shards, the entries of {@link #topology} as they were written, for the shard that holds each. */
+    private final Map<String, ObjectNode> topologyJson = new HashMap<>();
 
     DefinitionsImport(BrokerAdmin broker, ServerAdmin server, UserHttpRoutes userRoutes, ApiRequest call,
             @Nullable String target) {
@@ -83,7 +89,7 @@ final class DefinitionsImport {
             throw ApiException.badRequest("the request body is empty: expected exported definitions");
         }
         this.document = ApiJson.readDefinitions(call.body());
-        this.hosts = new HashSet<>(broker.virtualHosts());
+        this.hosts = new HashSet<>(call.allVirtualHosts());
         this.configuredUsers = server.users().configuredNames();
     }
 
@@ -98,7 +104,7 @@ final class DefinitionsImport {
             return failure(400, "bad_request", "nothing was imported");
         }
         ApiException.run(() -> server.provisioning().define(call.actor(), settings));
-        topology.values().forEach(each -> report(call.await(broker.declare(each))));
+        topology.values().forEach(this::declare);
         // Last, because the caller may need its old password or role to repeat a failed import.
         if (problems.isEmpty() && !accounts.isEmpty()) {
             keepingGuest(() -> ApiException.run(() -> server.users().putAll(accounts, call.actor().toString())));
@@ -134,7 +140,7 @@ final class DefinitionsImport {
 
     /** A script that runs as guest continues in the virtual hosts that it imports, also once guest is stored. */
     private void grantNewHostsToGuest() {
-        List<String> added = hosts.stream().filter(host -> !broker.virtualHosts().contains(host)).toList();
+        List<String> added = hosts.stream().filter(host -> !call.allVirtualHosts().contains(host)).toList();
         if (call.login().user().name().equals(GUEST) && !added.isEmpty() && !definesGuest()
                 && server.users().hasStoredDefaultGuest()) {
             added.forEach(host -> permissionsOf(AccountKind.USER, GUEST).putIfAbsent(host, PermissionPatterns.ALL));
@@ -162,10 +168,47 @@ final class DefinitionsImport {
 
     private void check(TopologyDeclarations declarations) {
         String host = declarations.virtualHost();
-        report(broker.check(declarations,
-                settings.virtualHosts().getOrDefault(host, server.virtualHostMetadata(host)).defaultQueueType()));
+        String type = settings.virtualHosts().getOrDefault(host, server.virtualHostMetadata(host)).defaultQueueType();
         long max = settings.virtualHostLimits().getOrDefault(host, Map.of()).getOrDefault(
                 "max-queues", server.virtualHostLimits().getOrDefault(host, Map.of()).getOrDefault("max-queues", -1L));
+        if (call.shards() instanceof ShardRequests shards && call.placement(host) != null) {
+            sendTopology(shards, host, ApiJson.object().put("type", type).put("max_queues", max));
+        } else {
+            check(declarations, type, max);
+        }
+    }
+
+    private void declare(TopologyDeclarations declarations) {
+        if (call.shards() instanceof ShardRequests shards) {
+            ShardAdmin admin = server.shardAdmin().orElseThrow();
+            call.setPlacements(admin.change(declarations.virtualHost(), admin.view()::placements)); // awaits the settings
+            sendTopology(shards, declarations.virtualHost(), null);
+        } else {
+            report(call.await(broker.declare(declarations)));
+        }
+    }
+
+    /** @param check the settings with which to only check the topology, or null to declare it */
+    private void sendTopology(ShardRequests shards, String host, @Nullable ObjectNode check) {
+        shards.call(shards.firstConnected(requireNonNull(call.placement(call.requireVirtualHost(host))).shards()),
+                new ShardRequests.Outgoing("POST", ShardRequests.Outgoing.get("internal", "topology", host).path(),
+                        Map.of(), ApiJson.bytes(requireNonNull(topologyJson.get(host)).set("check", check))))
+                .forEach(problem -> problems.add(problem.asString()));
+    }
+
+    /** Serves {@link #sendTopology}, and responds with the problems. */
+    ApiResponse runTopology() {
+        JsonNode check = document.path("check");
+        read();
+        topology.values().forEach(check.isObject()
+                ? each -> check(each, check.path("type").asString(), check.path("max_queues").asLong())
+                : this::declare);
+        return ApiResponse.of(ApiJson.value(first(problems)));
+    }
+
+    private void check(TopologyDeclarations declarations, String defaultQueueType, long max) {
+        String host = declarations.virtualHost();
+        report(broker.check(declarations, defaultQueueType));
         if (max >= 0) {
             Set<String> names = new HashSet<>();
             if (broker.virtualHosts().contains(host)) {
@@ -229,6 +272,10 @@ final class DefinitionsImport {
                 if (!(list.get(i) instanceof ObjectNode item)) {
                     throw ApiException.badRequest("expected an object");
                 }
+                if (call.shards() != null && DefinitionsHttpRoutes.TOPOLOGY.contains(field)) {
+                    topologyJson.computeIfAbsent(host(call.withBody(item)), _ -> ApiJson.object())
+                            .withArrayProperty(field).add(item);
+                }
                 reader.accept(call.withBody(item));
             } catch (ApiException e) {
                 problems.add(field + "[" + i + "]: " + e.getMessage());
@@ -267,6 +314,10 @@ final class DefinitionsImport {
     private void virtualHost(ApiRequest item) {
         String name = item.text("name");
         hosts.add(name);
+        if (item.flag("partitioned", false) && !call.allVirtualHosts().contains(name)) {
+            throw ApiException.badRequest("vhost '" + name + "' was partitioned: first create it with 'sluicemq declare"
+                    + " vhost', with or without --partitioned");
+        }
         settings.virtualHosts().put(name, BrokerHttpRoutes.metadata(item, server.virtualHostMetadata(name)));
     }
 

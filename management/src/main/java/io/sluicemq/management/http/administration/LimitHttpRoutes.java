@@ -37,7 +37,7 @@ public record LimitHttpRoutes(BrokerAdmin broker, ServerAdmin server) {
                 HttpRoute.delete(USER_LIMIT_PATH, AdminRole.ADMINISTRATOR, "Removes a limit of a user",
                         call -> change(call, Quota.UNLIMITED)),
                 HttpRoute.get("/api/vhost-limits", AdminRole.MONITOR, "All vhost limits",
-                        call -> ofHosts(call.visibleVirtualHosts())),
+                        call -> ofHosts(call.allVirtualHosts().stream().filter(call::canAccess).toList())),
                 HttpRoute.get("/api/vhost-limits/{vhost}", AdminRole.MONITOR, "The limits of a vhost",
                         call -> ofHosts(List.of(call.existingVirtualHost()))),
                 HttpRoute.put(VHOST_LIMIT_PATH, AdminRole.ADMINISTRATOR,
@@ -84,7 +84,7 @@ public record LimitHttpRoutes(BrokerAdmin broker, ServerAdmin server) {
         try {
             UserChange change = new UserChange(null, null, null, Map.of(limit, max));
             server.users().keepingGuest(
-                    broker.virtualHosts(), () -> server.users().put(user.name(), change, call.actor().toString()));
+                    call.allVirtualHosts(), () -> server.users().put(user.name(), change, call.actor().toString()));
         } catch (UserChangeException e) {
             throw ApiException.of(e);
         }

@@ -1,6 +1,5 @@
 package io.sluicemq.management.http.administration;
 
-import io.sluicemq.api.admin.BrokerAdmin;
 import io.sluicemq.api.users.AccessDecision;
 import io.sluicemq.api.users.AccountDirectory;
 import io.sluicemq.api.users.AccountKind;
@@ -26,6 +25,7 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.function.Function;
+import java.util.function.Supplier;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
@@ -40,14 +40,15 @@ import tools.jackson.databind.node.ObjectNode;
  * @param accounts {@code users} or its groups
  * @param changed called after each modification
  */
-public record UserHttpRoutes(BrokerAdmin broker, UserDirectory users, AccountDirectory accounts, Runnable changed) {
+public record UserHttpRoutes(Supplier<List<String>> virtualHosts, UserDirectory users, AccountDirectory accounts,
+        Runnable changed) {
 
     private static final Pattern TAGS = Pattern.compile("[\\p{L}\\p{N}_.:/@=, -]{0,1024}");
     private static final String REGEX = "regex:";
     private static final String PATTERNS = "_patterns";
 
     UserHttpRoutes ofGroups() {
-        return new UserHttpRoutes(broker, users, users.groups(), changed);
+        return new UserHttpRoutes(virtualHosts, users, users.groups(), changed);
     }
 
     /** Returns the routes of users and groups. The paths of groups extend those that RabbitMQ has for users. */
@@ -124,7 +125,7 @@ public record UserHttpRoutes(BrokerAdmin broker, UserDirectory users, AccountDir
 
     private ApiResponse change(Runnable change, int status) {
         try {
-            users.keepingGuest(broker.virtualHosts(), change);
+            users.keepingGuest(virtualHosts.get(), change);
         } catch (UserChangeException e) {
             throw ApiException.of(e);
         }
@@ -227,7 +228,7 @@ public record UserHttpRoutes(BrokerAdmin broker, UserDirectory users, AccountDir
 
     List<ObjectNode> permissionsOf(UserView user) {
         List<ObjectNode> all = new ArrayList<>();
-        for (String host : broker.virtualHosts()) {
+        for (String host : virtualHosts.get()) {
             PermissionPatterns patterns =
                     user.permissions().isEmpty() ? PermissionPatterns.ALL : user.permissions().get().get(host);
             if (patterns != null) {

@@ -140,6 +140,9 @@ public record FlowControlHttpRoutes(
             server.cluster()
                     .flatMap(cluster -> cluster.status().blockedReason())
                     .ifPresent(reason -> report.put("cluster", reason));
+            if (call.part() != null && call.seesWholeBroker()) {
+                server.shardAdmin().ifPresent(admin -> report.set("shard_problems", ApiJson.value(admin.problems())));
+            }
             return ApiResponse.of(report);
         } catch (ClusterUnavailableException e) {
             ObjectNode report = new AddressReport(List.of(), 0, null).toJson();

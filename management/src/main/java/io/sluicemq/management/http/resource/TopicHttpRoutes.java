@@ -112,7 +112,10 @@ public record TopicHttpRoutes(BrokerAdmin broker, BrokerSnapshotCache snapshots,
         }
 
         long countSubscriptions() {
-            return sum(queue -> call.countsSharedQueues() || !queue.descriptor().shared() ? 1 : 0);
+            return sum(
+                    queue -> call.countsDefinitionsOf(queue.descriptor().virtualHost()) || !queue.descriptor().shared()
+                            ? 1
+                            : 0);
         }
 
         long sum(ToLongFunction<QueueView> value) {

@@ -4,6 +4,7 @@ import io.sluicemq.api.admin.AdminCaller;
 import io.sluicemq.api.admin.AdminLogin;
 import io.sluicemq.api.admin.OperationRejectedException;
 import io.sluicemq.api.auth.Authenticator.Peer;
+import io.sluicemq.api.shard.Placement;
 import io.sluicemq.api.users.AdminRole;
 import io.sluicemq.api.value.FieldValueConverter;
 import java.time.Duration;
@@ -43,6 +44,7 @@ public final class ApiRequest {
     private @Nullable ObjectNode json;
     private @Nullable ShardPart part;
     private @Nullable ShardRequests shards;
+    private @Nullable Map<String, Placement> placements;
 
     /**
      * @param query the first value of each parameter
@@ -78,9 +80,24 @@ public final class ApiRequest {
         return part;
     }
 
-    /** Returns whether the response counts the shared queues, which only one part of a merged response may do. */
-    public boolean countsSharedQueues() {
-        return part == null || part.first();
+    public void setPlacements(Map<String, Placement> all) {
+        placements = all;
+    }
+
+    /** Returns null without shards, and if the virtual host does not exist. */
+    public @Nullable Placement placement(@Nullable String virtualHost) {
+        return placements == null || virtualHost == null ? null : placements.get(virtualHost);
+    }
+
+    /** Returns the virtual hosts of all shards, without checking access. */
+    public List<String> allVirtualHosts() {
+        return placements == null ? virtualHosts.get() : List.copyOf(placements.keySet());
+    }
+
+    /** Returns whether the response counts the definitions of a virtual host, which only one partition may do. */
+    public boolean countsDefinitionsOf(String virtualHost) {
+        return part == null || !(placement(virtualHost) instanceof Placement placement) || placement.shards().stream()
+                .filter(part.covered()::contains).limit(1).allMatch(part.shard()::equals);
     }
 
     /** Returns the cursor to give to the client, for the cursor of this broker's queue. Both are null at their end. */
@@ -97,6 +114,7 @@ public final class ApiRequest {
     public ApiRequest withBody(ObjectNode fields) {
         ApiRequest other = new ApiRequest(path, query, headers, body, login, peer, virtualHosts, Duration.ZERO);
         other.json = fields;
+        other.placements = placements;
         return other;
     }
 
@@ -158,7 +176,7 @@ public final class ApiRequest {
 
     /** Returns {@code name} if that virtual host exists, without checking access. */
     public String requireVirtualHost(String name) {
-        if (!virtualHosts.get().contains(name)) {
+        if (!allVirtualHosts().contains(name)) {
             throw ApiException.notFound("no vhost '" + name + "'");
         }
         return name;
@@ -171,7 +189,9 @@ public final class ApiRequest {
 
     /** All virtual hosts for an administrator, otherwise those that the user may use. */
     public List<String> administeredVirtualHosts() {
-        return login().hasRole(AdminRole.ADMINISTRATOR) ? virtualHosts.get() : visibleVirtualHosts();
+        return login().hasRole(AdminRole.ADMINISTRATOR)
+                ? allVirtualHosts()
+                : allVirtualHosts().stream().filter(this::canAccess).toList();
     }
 
     /** Returns a query parameter; null if absent or empty. */
@@ -373,7 +393,7 @@ public final class ApiRequest {
         };
     }
 
-    /** The virtual hosts that the user may use. */
+    /** The virtual hosts that this broker serves and the user may use. */
     public List<String> visibleVirtualHosts() {
         return virtualHosts.get().stream().filter(this::canAccess).toList();
     }
@@ -381,6 +401,6 @@ public final class ApiRequest {
     /** Returns whether the user may see data that spans all virtual hosts. */
     public boolean seesWholeBroker() {
         return login().hasRole(AdminRole.ADMINISTRATOR)
-                || virtualHosts.get().stream().allMatch(this::canAccess);
+                || allVirtualHosts().stream().allMatch(this::canAccess);
     }
 }

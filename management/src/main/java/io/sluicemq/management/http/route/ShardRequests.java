@@ -1,5 +1,6 @@
 package io.sluicemq.management.http.route;
 
+import io.sluicemq.api.shard.Placement;
 import io.sluicemq.api.shard.ShardNetwork;
 import io.sluicemq.base.PercentEncoding;
 import java.io.IOException;
@@ -63,8 +64,11 @@ public final class ShardRequests {
     private final List<String> names;
     private final Map<String, String> missing = new ConcurrentSkipListMap<>();
 
-    /** @param request the client's request */
-    public ShardRequests(ShardNetwork network, Transport transport, Outgoing request) {
+    /**
+     * @param request the client's request
+     * @param placement of the virtual host to whose shards the request is restricted, or null
+     */
+    public ShardRequests(ShardNetwork network, Transport transport, Outgoing request, @Nullable Placement placement) {
         this.network = network;
         this.transport = transport;
         Map<String, String> query = new LinkedHashMap<>(request.query());
@@ -72,6 +76,7 @@ public final class ShardRequests {
         this.origin = new Outgoing(request.method().replace("HEAD", "GET"), request.path(), query, request.body());
         String self = network.list().self();
         List<String> all = network.list().shards().stream().map(each -> each.name())
+                .filter(each -> placement == null || placement.shards().contains(each))
                 .sorted(Comparator.comparing(each -> !each.equals(self))).toList();
         if (!only.isEmpty() && !all.contains(only)) {
             throw ApiException.unknown("shard", only, all);
@@ -107,9 +112,14 @@ public final class ShardRequests {
         return true;
     }
 
+    /** Returns the first of the shards that is connected or, for its error, the very first. */
+    public String firstConnected(List<String> shards) {
+        return shards.stream().filter(each -> network.unavailable(each) == null).findFirst().orElse(shards.getFirst());
+    }
+
     /** Sends a request to one shard, and responds with a 503 if that is unavailable. */
     public ApiResponse send(String shard, Outgoing request) {
-        return send(new ShardPart(shard, true, null, false), request);
+        return send(new ShardPart(shard, List.of(shard), null, false), request);
     }
 
     /** Like {@link #send(String, Outgoing)}, for a given part. */
@@ -142,8 +152,9 @@ public final class ShardRequests {
     public SequencedMap<String, ApiResponse> gather(Outgoing request, boolean list) {
         Duration timeout = request.method().equals("GET") ? QUERY_TIMEOUT : ACTION_TIMEOUT;
         Map<String, CompletableFuture<@Nullable ApiResponse>> pending = new LinkedHashMap<>();
-        for (String shard : names.stream().filter(each -> !missing.containsKey(each)).toList()) {
-            ShardPart part = new ShardPart(shard, shard.equals(names.getFirst()), null, list);
+        List<String> covered = names.stream().filter(each -> !missing.containsKey(each) && isConnected(each)).toList();
+        for (String shard : covered) {
+            ShardPart part = new ShardPart(shard, covered, null, list);
             pending.put(shard,
                     CompletableFuture.supplyAsync(() -> fetch(part, request, timeout), Thread::startVirtualThread));
         }
@@ -157,7 +168,7 @@ public final class ShardRequests {
                 errors.addLast(errorOf(response));
             } else if (response != null) {
                 ApiException error = errorOf(response);
-                if (error.status() < 500 && shard.equals(names.getFirst())) {
+                if (error.status() < 500 && shard.equals(covered.getFirst())) {
                     throw error;
                 }
                 missing.put(shard, String.valueOf(error.getMessage()));

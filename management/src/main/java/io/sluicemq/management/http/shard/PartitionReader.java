@@ -54,7 +54,8 @@ final class PartitionReader {
         if (index < 0 || parts.length < 2) {
             throw ApiException.badRequest("the cursor names no partition of the queue; start at the first page");
         }
-        return shards.send(new ShardPart(parts[0], true, index + 1 < names.size() ? names.get(index + 1) : null, false),
+        return shards.send(
+                new ShardPart(parts[0], names, index + 1 < names.size() ? names.get(index + 1) : null, false),
                 shards.origin().withBody(call.json().deepCopy().put("after", parts[1])));
     }
 

@@ -1,14 +1,15 @@
 package io.sluicemq.management.http.shard;
 
+import static java.util.Objects.requireNonNull;
+
 import io.sluicemq.api.admin.BrokerAdmin;
 import io.sluicemq.api.admin.BrokerEvent;
 import io.sluicemq.api.admin.ServerAdmin;
 import io.sluicemq.api.bridge.BridgePolicy;
 import io.sluicemq.api.bridge.BridgeStatus;
+import io.sluicemq.api.shard.ShardAdmin;
 import io.sluicemq.api.shard.ShardList;
-import io.sluicemq.api.shard.ShardMembership;
 import io.sluicemq.api.shard.ShardNetwork;
-import io.sluicemq.api.shard.ShardRequestException;
 import io.sluicemq.api.users.AdminRole;
 import io.sluicemq.base.AuditLogger;
 import io.sluicemq.base.LogEvent;
@@ -18,7 +19,6 @@ import io.sluicemq.management.http.route.ApiRequest;
 import io.sluicemq.management.http.route.ApiResponse;
 import io.sluicemq.management.http.route.HttpRoute;
 import io.sluicemq.management.http.route.ShardRequests;
-import io.sluicemq.management.http.route.ShardRequests.Outgoing;
 import io.sluicemq.management.http.snapshot.BrokerSnapshotCache;
 import java.util.ArrayList;
 import java.util.List;
@@ -34,19 +34,16 @@ public record ShardHttpRoutes(BrokerAdmin broker, BrokerSnapshotCache snapshots,
     public List<HttpRoute> routes() {
         return List.of(
                 HttpRoute.get("/api/shards", AdminRole.MONITOR, "The state and load of each shard", this::list),
-                HttpRoute.post(ONE + "/drain", AdminRole.ADMINISTRATOR,
-                        "Starts to move a shard's clients and messages to the other shards", "empty", this::drain),
-                HttpRoute.get(ONE + "/drain", AdminRole.ADMINISTRATOR, "What a draining shard still holds, and why",
-                        call -> progress(remaining(call))),
-                HttpRoute.post(ONE + "/drain/complete", AdminRole.ADMINISTRATOR,
-                        "Allows the removal of a draining shard if it holds nothing; otherwise 202", "empty",
-                        this::complete),
-                HttpRoute.delete(ONE + "/drain", AdminRole.ADMINISTRATOR, "Cancels the drain of a shard",
-                        call -> change(call, "cancelled the drain of", (all, name) -> all.setDraining(name, false))),
-                HttpRoute.post(ONE + "/owner", AdminRole.ADMINISTRATOR, "Makes a shard the owner of the definitions",
-                        "empty", call -> change(call, "gave the definitions to", ShardMembership::setOwner)),
-                HttpRoute.post(ONE + "/forget", AdminRole.ADMINISTRATOR, "Gives up the data of a lost shard", "empty",
-                        call -> change(call, "gave up the data of", ShardMembership::forget)));
+                HttpRoute.post(ONE + "/catalog", AdminRole.ADMINISTRATOR, "Transfers the catalog to a shard", "empty",
+                        call -> change(call, find(call).name(), "transferred the catalog to",
+                                ShardAdmin::transferCatalog)),
+                HttpRoute.post(ONE + "/accept", AdminRole.ADMINISTRATOR,
+                        "Accepts the loss of the virtual hosts that a shard's data directory lacks", "empty",
+                        call -> change(call, find(call).name(), "accepted the data directory of", ShardAdmin::accept)),
+                HttpRoute.post("/api/shards/recover", AdminRole.ADMINISTRATOR,
+                        "Recovers a lost catalog on the shard that is asked", "`force` (false)",
+                        call -> change(call, network().list().self(), "recovered the catalog on",
+                                (admin, _) -> admin.recoverCatalog(call.flag("force", false)))));
     }
 
     private ShardNetwork network() {
@@ -72,11 +69,13 @@ public record ShardHttpRoutes(BrokerAdmin broker, BrokerSnapshotCache snapshots,
         return ApiResponse.ofEach(list.shards().stream().filter(each -> shards.names().contains(each.name())).toList(),
                 shard -> {
                     ObjectNode json = ApiJson.object().put("name", shard.name())
-                            .put("owner", shard.name().equals(list.owner()));
+                            .put("catalog", shard.name().equals(list.catalog()));
+                    call.administeredVirtualHosts().stream()
+                            .filter(each -> requireNonNull(call.placement(each)).shards().contains(shard.name()))
+                            .forEach(json.putArray("vhosts")::add);
                     shard.urls().stream().map(Object::toString).forEach(json.putArray("urls")::add);
                     return loads.get(shard.name()) instanceof ApiResponse load
-                            ? json.put("state", shard.drained() ? "drained" : shard.draining() ? "draining" : "running")
-                                    .setAll(ApiJson.read(load.body()))
+                            ? json.setAll(ApiJson.read(load.body()))
                             : json.put("state", "unavailable").put("reason", shards.missing().get(shard.name()));
                 });
     }
@@ -90,8 +89,22 @@ public record ShardHttpRoutes(BrokerAdmin broker, BrokerSnapshotCache snapshots,
         ShardNetwork network = network();
         List<String> lost = network.list().peers().stream().map(ShardList.Shard::name)
                 .filter(each -> network.unavailable(each) != null).toList();
+        List<String> reasons = new ArrayList<>(server.shardAdmin().orElseThrow().problems());
+        String self = network.list().self();
+        boolean empty =
+                call.allVirtualHosts().stream().noneMatch(each -> requireNonNull(call.placement(each)).involves(self));
+        String state = network.list().isDraining(self)
+                ? (empty ? "drained" : "draining")
+                : (reasons.isEmpty() ? "running" : "degraded");
+        if (!call.seesWholeBroker()) {
+            reasons.clear(); // they name the virtual hosts of other tenants
+        }
+        if (!lost.isEmpty()) {
+            reasons.add("not connected to " + String.join(", ", lost));
+        }
         return ApiJson.object()
-                .put("reason", lost.isEmpty() ? "" : "not connected to " + String.join(", ", lost))
+                .put("state", state)
+                .put("reason", String.join("; ", reasons))
                 .put("messages", call.visibleVirtualHosts().stream()
                         .flatMap(host -> call.await(broker.virtualHost(host)).stream())
                         .mapToLong(host -> host.readyMessages() + host.unsettledMessages() + host.delayedMessages())
@@ -104,67 +117,8 @@ public record ShardHttpRoutes(BrokerAdmin broker, BrokerSnapshotCache snapshots,
                 .put("received", links.stream().mapToLong(BridgeStatus::received).sum());
     }
 
-    /** Runs at the owner. */
-    private ApiResponse drain(ApiRequest call) {
-        ShardList.Shard shard = find(call);
-        ShardNetwork network = network();
-        if (!shard.draining()) {
-            if (shard.name().equals(network.list().owner())) {
-                throw ApiException.conflict("shard " + shard.name()
-                        + " owns the definitions; first give them to another shard with 'sluicemq shard owner'");
-            }
-            if (network.unavailable(shard.name()) instanceof String reason) {
-                throw ApiException.conflict("shard " + shard.name() + " is unavailable: " + reason);
-            }
-        }
-        return change(call, "started to drain", (all, name) -> all.setDraining(name, true));
-    }
-
-    /** Returns what keeps a shard from being removed: on all shards or, for a part, on this one. */
-    private List<String> remaining(ApiRequest call) {
-        ShardList.Shard shard = find(call);
-        if (!(call.shards() instanceof ShardRequests shards)) {
-            return new DrainProgress(broker, server, call, network().list()).remaining(shard.name());
-        }
-        if (!shard.draining()) {
-            throw ApiException.conflict("shard " + shard.name() + " is not draining");
-        }
-        List<String> all = new ArrayList<>();
-        Map<String, ApiResponse> parts = shards.gather(Outgoing.get("shards", shard.name(), "drain"), false);
-        parts.values().forEach(
-                part -> ApiJson.read(part.body()).path("remaining").forEach(each -> all.add(each.asString())));
-        // Such a shard may hold messages that are in doubt, which only the draining shard can resolve.
-        shards.names().stream().filter(each -> !parts.containsKey(each)).forEach(each -> all.add("shard " + each
-                + " is unavailable: " + shards.missing().getOrDefault(each, "it has another list of shards")));
-        return all;
-    }
-
-    private static ApiResponse progress(List<String> remaining) {
-        return ApiResponse.of(remaining.isEmpty() ? 200 : 202,
-                ApiJson.object().set("remaining", ApiJson.value(remaining)));
-    }
-
-    private ApiResponse complete(ApiRequest call) {
-        List<String> remaining = remaining(call);
-        if (remaining.isEmpty()) {
-            remaining = remaining(call); // a scan can miss a message that moves between two queues
-        }
-        if (remaining.isEmpty() && !find(call).drained()) {
-            var _ = change(call, "completed the drain of", ShardMembership::markDrained);
-        }
-        return progress(remaining);
-    }
-
-    private ApiResponse change(ApiRequest call, String verb, BiConsumer<ShardMembership, String> change) {
-        String name = find(call).name();
-        try {
-            change.accept(server.shardMembership().orElseThrow(), name);
-        } catch (ShardRequestException e) {
-            ShardList list = network().list();
-            throw list.isOwner() || network().unavailable(list.owner()) == null
-                    ? ApiException.conflict(e.getMessage())
-                    : new ApiException(503, "shard_unavailable", e.getMessage());
-        }
+    private ApiResponse change(ApiRequest call, String name, String verb, BiConsumer<ShardAdmin, String> change) {
+        ApiException.run(() -> change.accept(server.shardAdmin().orElseThrow(), name));
         String text = verb + " shard " + name;
         AuditLogger.logChange(LogEvent.ADMIN_ACTION, call.actor().toString(), text);
         broker.recordEvent(BrokerEvent.Kind.ADMIN_ACTION, "", name, call.actor() + " " + text);

@@ -1,18 +1,24 @@
 package io.sluicemq.management.http.shard;
 
+import io.sluicemq.api.shard.Placement;
+import io.sluicemq.api.shard.ShardAdmin;
+import io.sluicemq.api.users.AdminRole;
 import io.sluicemq.management.http.route.ApiException;
 import io.sluicemq.management.http.route.ApiJson;
 import io.sluicemq.management.http.route.ApiRequest;
 import io.sluicemq.management.http.route.ApiResponse;
 import io.sluicemq.management.http.route.HttpRoute;
+import io.sluicemq.management.http.route.ShardPart;
 import io.sluicemq.management.http.route.ShardRequests;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.Semaphore;
+import java.util.function.Function;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.node.ArrayNode;
 import tools.jackson.databind.node.MissingNode;
@@ -24,20 +30,18 @@ public final class ShardRules {
     /** The first constant that matches a route's method and path, without {@code /api/} and parameter names, applies. */
     private enum Rule {
         /** The process that the client has asked answers. */
-        PROCESS("GET (cluster|cluster/.*|internal/.*)|POST shards/_/(forget|owner)"),
-
-        /** A change of the definitions. */
-        OWNER("(PUT|POST|DELETE) (users|groups|[a-z-]*permissions|[a-z]+-limits|vhosts|[a-z-]*policies|address-settings"
-                + "|definitions|internal/users)(/.*)?|(POST|DELETE) shards/_/drain"),
-
+        PROCESS("GET (cluster|cluster/.*|internal/.*)|POST internal/topology/.*|[A-Z]+ shards/.*"),
+        /** A change of the users or settings, which the catalog shard makes. */
+        CATALOG("(PUT|POST|DELETE) ((users|groups|[a-z-]*permissions|user-limits|[a-z-]*policies|address-settings"
+                + "|definitions|internal/users)(/.*)?|vhosts/_)|DELETE vhost-limits/.*"),
+        /** Like {@link #CATALOG}, but only a shard of the virtual host can tell whether the change takes effect. */
+        LIMIT("PUT vhost-limits/.*"),
+        /** Every shard has a copy of the answer. */
+        SETTINGS("GET (([a-z-]*permissions|vhost-limits|[a-z-]*policies|users)(/.*)?|vhosts/_/[a-z-]*permissions)"),
         /** The handler queries the shards itself. */
-        HANDLER("GET shards|POST queues/_/_/(count|move|copy|retry|delete|deliver)"),
-
-        /** Like {@link #HANDLER}, but cannot be restricted to one shard. */
-        DRAIN("[A-Z]+ shards/_/drain.*"),
-
+        HANDLER("GET (shards|definitions)|POST queues/_/_/(count|move|copy|retry|delete|deliver)"),
         /** A paged list of what has a part on each shard. */
-        SUMMED_LIST("GET (queues|topics|subscriptions|addresses|bindings)(/_)?"),
+        SUMMED_LIST("GET (queues|topics|subscriptions|addresses|bindings|exchanges)(/_)?"),
 
         /** A paged list of what belongs to one shard. */
         LIST("GET (connections|connections/username/_|channels|vhosts/_/(connections|channels)|(consumers|xa)(/_)?"
@@ -62,11 +66,13 @@ public final class ShardRules {
         FIRST("DELETE connections/_|(GET|DELETE) operations/_/_|POST xa/_/_/[a-z]+|GET queues/_/_/messages/_/body"
                 + "|POST (queues/_/_/import|(exchanges|addresses)/_/_/publish)"),
 
-        /** Like {@link #FIRST}, but the core extends the action on a shared queue to all shards. */
-        QUEUE_ACTION("DELETE (queues/_/_(/contents)?|subscriptions/_/_)|POST queues/_/_/(pause|resume)"),
+        /** Like {@link #EVERY}, but cannot be restricted to one partition. */
+        QUEUE_ACTION("DELETE queues/_/_/contents|POST queues/_/_/(pause|resume)"),
 
         MESSAGES("POST queues/_/_/(get|browse|export)"),
 
+        /** One shard of the virtual host makes the change for all. */
+        TOPOLOGY("(PUT|POST|DELETE) (queues|exchanges|bindings|addresses|subscriptions|topics)/_/.*"),
         /** Any shard knows the answer, or answers for itself. */
         ANY("GET .*");
 
@@ -86,7 +92,7 @@ public final class ShardRules {
     private static final Set<String> PART_FIELDS = Set.of("state", "problems", "messages", "messages_ready",
             "messages_unacknowledged", "messages_delayed", "message_bytes", "oldest_message_age_ms", "consumers",
             "producers", "waiting_producers", "used_bytes", "used_messages", "message_stats", "resource_alarm",
-            "cluster", "omitted", "links_omitted");
+            "cluster", "shard_problems", "omitted", "links_omitted");
 
     /** Each holds the sort keys of a whole list. */
     private final Semaphore lists = new Semaphore(4, true);
@@ -95,47 +101,76 @@ public final class ShardRules {
 
     /** Adds the parameter that restricts a request to one shard, if the route allows that. */
     public static HttpRoute withParameter(HttpRoute route) {
-        return Set.of(Rule.PROCESS, Rule.OWNER, Rule.DRAIN, Rule.QUEUE_ACTION).contains(Rule.of(route))
+        return Set.of(Rule.PROCESS, Rule.CATALOG, Rule.LIMIT, Rule.TOPOLOGY, Rule.QUEUE_ACTION).contains(Rule.of(route))
                 ? route
                 : route.with(ShardRequests.PARAMETER, "string", "restrict the request to this shard");
     }
 
-    /** Returns whether a request may involve other shards. */
-    public static boolean covers(HttpRoute route, ApiRequest call) {
-        Rule rule = Rule.of(route);
-        return rule != Rule.PROCESS && (rule != Rule.ANY || call.query(ShardRequests.PARAMETER) != null)
-                && route.path().startsWith("/api/");
-    }
-
-    /** Answers a request that {@link #covers} accepts. */
-    public ApiResponse respond(HttpRoute route, ApiRequest call, ShardRequests shards) {
+    /**
+     * @param part null unless another shard, or this one, has sent the request on behalf of a client
+     * @param requests returns the requests to the shards of a placement, or to all shards for null
+     */
+    public ApiResponse respond(HttpRoute route, ApiRequest call, @Nullable ShardPart part, ShardAdmin admin,
+            Function<@Nullable Placement, ShardRequests> requests) {
+        Rule rule = route.path().startsWith("/api/") ? Rule.of(route) : Rule.PROCESS;
+        String host = route.path().contains("{vhost}") ? call.path("vhost") : call.query("vhost");
+        if (rule == Rule.PROCESS) {
+            return route.handler().handle(call);
+        }
+        // Without access, the handler refuses the request and the placement stays unknown.
+        Placement placement = host != null && rule != Rule.CATALOG && rule != Rule.SETTINGS
+                && (call.canAccess(host) || call.login().hasRole(AdminRole.ADMINISTRATOR))
+                        ? call.placement(host)
+                        : null;
+        if (route.path().startsWith("/api/operations/") && placement != null && placement.partitioned()) {
+            placement = null; // the shard that the client has asked coordinates the operation
+        }
+        if (host != null && (placement == null ? call.allVirtualHosts().isEmpty() : part != null)
+                && admin.view().refusal(host) instanceof String refusal) {
+            throw new ApiException(503, "shard_unavailable", refusal);
+        }
+        if (part != null) {
+            call.setShards(rule == Rule.CATALOG ? requests.apply(null) : null, part.covered().isEmpty() ? null : part);
+            return rule == Rule.CATALOG || rule == Rule.LIMIT
+                    ? admin.change(host, () -> route.handler().handle(call))
+                    : route.handler().handle(call);
+        }
+        boolean unknown = host != null && rule != Rule.CATALOG && call.placement(host) == null;
+        if (unknown || ((rule == Rule.ANY || rule == Rule.SETTINGS) && placement == null
+                && call.query(ShardRequests.PARAMETER) == null)) {
+            return route.handler().handle(call);
+        }
+        ShardRequests shards = requests.apply(placement);
+        call.setShards(shards, null);
         try {
-            Rule rule = Rule.of(route);
+            boolean ordinary = placement != null && !placement.partitioned();
             return shards.mark(switch (rule) {
-                case PROCESS, HANDLER, DRAIN -> route.handler().handle(call);
-                case OWNER -> atOwner(route, call, shards);
+                case CATALOG -> atCatalogShard(shards);
+                case LIMIT, TOPOLOGY, SETTINGS, ANY -> onOneShard(shards);
+                case PROCESS, HANDLER -> ordinary ? onOneShard(shards) : route.handler().handle(call);
                 case SUMMED_LIST, LIST -> list(call, shards, rule == Rule.SUMMED_LIST);
                 case DETAIL, SUM, ROWS -> ApiResponse.of(trim(route, call, merge(shards, rule)));
                 case ONE -> one(shards);
-                case EVERY -> onEveryShard(call, shards);
-                case FIRST, QUEUE_ACTION, ANY -> onFirstShard(shards);
-                case MESSAGES -> messages.respond(route, call, shards);
+                case EVERY, QUEUE_ACTION -> ordinary ? onOneShard(shards) : onEveryShard(call, shards);
+                case FIRST -> onFirstShard(shards);
+                case MESSAGES -> ordinary ? onOneShard(shards) : messages.respond(route, call, shards);
             });
         } catch (ApiException e) {
             return shards.mark(e.toResponse());
         }
     }
 
-    private static ApiResponse atOwner(HttpRoute route, ApiRequest call, ShardRequests shards) {
-        String owner = shards.network().list().owner();
-        if (shards.network().list().isOwner()) {
-            return route.handler().handle(call);
+    private static ApiResponse atCatalogShard(ShardRequests shards) {
+        String shard = shards.network().list().catalog();
+        if (shards.network().unavailable(shard) instanceof String reason) {
+            throw new ApiException(
+                    503, "shard_unavailable", "the catalog on shard " + shard + " is unavailable: " + reason);
         }
-        if (shards.network().unavailable(owner) instanceof String reason) {
-            throw new ApiException(503, "shard_unavailable",
-                    "shard " + owner + ", which owns the definitions, is unavailable: " + reason);
-        }
-        return shards.send(owner, shards.origin());
+        return shards.send(ShardPart.whole(shard), shards.origin());
+    }
+
+    private static ApiResponse onOneShard(ShardRequests shards) {
+        return shards.send(ShardPart.whole(shards.firstConnected(shards.names())), shards.origin());
     }
 
     private ApiResponse list(ApiRequest call, ShardRequests shards, boolean summed) {
@@ -202,8 +237,9 @@ public final class ShardRules {
     private static ApiResponse onEveryShard(ApiRequest call, ShardRequests shards) {
         List<ApiResponse> responses = List.copyOf(shards.gather(shards.origin(), false).values());
         // An operator releases the messages that are in doubt with a shard because that shard is down.
-        boolean releasesMissing = shards.origin().method().equals("POST")
-                && shards.missing().keySet().equals(Set.of(call.path("name")));
+        boolean releasesMissing =
+                shards.origin().method().equals("POST") && shards.origin().path().startsWith("/api/links/")
+                        && shards.missing().keySet().equals(Set.of(call.path("name")));
         if (!shards.missing().isEmpty() && (!releasesMissing || responses.isEmpty())) {
             throw shards.unavailable("the action has not reached every shard");
         }

@@ -5,7 +5,7 @@ import * as api from '../api.js';
 import * as f from '../format.js';
 import {chip, panel, table, title} from '../components.js';
 
-const SEVERITIES = {running: 'good', draining: 'warn', drained: 'neutral', unavailable: 'bad'};
+const SEVERITIES = {running: 'good', degraded: 'bad', draining: 'warn', drained: 'neutral', unavailable: 'bad'};
 
 const count = (name, field) => ({name, number: true, cell: each => each[field] === undefined ? '' : f.count(each[field])});
 
@@ -19,8 +19,9 @@ export const shards = {
         panel('All shards', table({
             caption: 'Shards', rows, key: each => each.name,
             columns: [
-                {name: 'Name', cell: each => each.name + (each.owner ? ' (owner)' : '')},
+                {name: 'Name', cell: each => each.name + (each.catalog ? ' (catalog)' : '')},
                 {name: 'State', cell: each => chip(SEVERITIES[each.state], each.state)},
+                {name: 'Virtual hosts', cell: each => h('span', {class: 'text'}, each.vhosts.join(', '))},
                 count('Messages', 'messages'),
                 count('Connections', 'connections'),
                 count('Sent to shards', 'sent'),

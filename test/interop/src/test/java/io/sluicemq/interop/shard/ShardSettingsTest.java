@@ -8,8 +8,8 @@ import com.rabbitmq.client.AuthenticationFailureException;
 import com.rabbitmq.client.Channel;
 import com.rabbitmq.client.MessageProperties;
 import io.sluicemq.api.admin.ClusterAdmin;
-import io.sluicemq.api.admin.ClusterUnavailableException;
 import io.sluicemq.api.shard.ShardNetwork;
+import io.sluicemq.api.shard.ShardUnavailableException;
 import io.sluicemq.api.users.PermissionPatterns;
 import io.sluicemq.api.users.UserChange;
 import io.sluicemq.api.users.UserChangeException;
@@ -33,7 +33,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** The owner's users, virtual hosts and settings are in effect on all shards. */
+/** The catalog's users, virtual hosts and settings are in effect on all shards. */
 @Tag("full")
 class ShardSettingsTest {
 
@@ -77,7 +77,7 @@ class ShardSettingsTest {
     }
 
     @Test
-    void shouldApplyChangesEverywhereAndKeepThemWhileTheOwnerIsDown() throws Exception {
+    void shouldApplyChangesEverywhereAndKeepThemWhileTheCatalogIsDown() throws Exception {
         shards = new ShardedBrokers(directory, "a", "b", "c");
         shards.yaml = SLOW_LOGINS;
         shards.launch("c", shards.config("c"));
@@ -88,6 +88,8 @@ class ShardSettingsTest {
         assertThat(canConnect("b", "guest", "guest", "/")).isFalse();
 
         UserDirectory users = shards.broker("a").users();
+        shards.reload("b", shards.config("b") + "virtual-hosts: [/, sales]\n");
+        assertThat(canConnect("a", "admin", "admin", "sales")).as("b's file does not remove the users").isTrue();
         assertThat(http("a", "PUT", "/api/vhosts/old")).isEqualTo(201);
         users.put("ann", PASSWORD, "test");
         users.grant("ann", "/", ALL, "test");
@@ -97,54 +99,32 @@ class ShardSettingsTest {
         old.basicPublish("", "q", MessageProperties.PERSISTENT_BASIC, new byte[1]);
         old.waitForConfirmsOrDie(30_000);
 
-        shards.stop("c");
-        users.revoke("ann", "/", "test");
-        eventually(() -> assertThat(ann.isOpen()).isFalse());
-        assertThat(http("a", "DELETE", "/api/vhosts/old")).isEqualTo(204);
-        shards.reload("b", shards.config("b") + "virtual-hosts: [/, sales]\n");
+        assertThat(shards.admin("a").view().placements().get("old").shard()).isEqualTo("c");
         users.grant("ann", "sales", ALL, "test");
-        assertThat(canConnect("a", "admin", "admin", "sales")).as("b's file does not remove the users").isTrue();
+        shards.stop("c");
+        assertThatThrownBy(() -> users.revoke("ann", "/", "test")).hasMessageContainingAll("is committed", "shard c");
+        eventually(() -> assertThat(ann.isOpen()).isFalse());
+        assertThat(http("a", "DELETE", "/api/vhosts/old")).as("committed, but c has not deleted it").isEqualTo(503);
+        assertThat(http("a", "PUT", "/api/vhosts/old")).as("does not concern c").isEqualTo(201);
 
         shards.stop("a");
         assertThatThrownBy(() -> shards.broker("b").users().remove("ann", "test"))
-                .isInstanceOf(ClusterUnavailableException.class)
-                .hasMessageContainingAll("owner, shard a", "unavailable");
+                .isInstanceOf(ShardUnavailableException.class)
+                .hasMessageContaining("the catalog on shard a is unavailable");
         String edited = shards.config("b") + "virtual-hosts: [/, sales, more]\n";
         for (int attempt = 0; attempt < 2; attempt++) {
             assertThatThrownBy(() -> shards.reload("b", edited)).hasMessageContaining("shard a is unavailable");
         }
 
         shards.start("c"); // catches up from b
-        shards.stop("b");
         shards.restart("c");
-        assertThatThrownBy(() -> shards.channel("c", "ann", "secret", "sales"))
-                .as("c has the new virtual host and permission, but only the owner has its queues and bindings")
-                .hasStackTraceContaining("has not yet received the definitions of virtual host 'sales'");
-        assertThat(canConnect("c", "ann", "secret", "/")).isFalse();
-        assertThat(canConnect("c", "admin", "admin", "old")).isFalse();
+        assertThat(shards.catalog("c").state().copies()).isEmpty();
+        shards.channel("c", "ann", "secret", "sales").queueDeclare("q", true, false, false, null);
 
-        shards.broker("c").shardMembership().orElseThrow().forget("a");
+        shards.admin("c").recoverCatalog(false);
         shards.reload("c");
-        assertThat(canConnect("c", "admin", "admin", "sales")).as("the new owner's file has neither key").isTrue();
+        assertThat(canConnect("c", "admin", "admin", "sales")).as("the catalog shard's file has neither key").isTrue();
         assertThat(canConnect("c", "ann", "secret", "sales")).isTrue();
-    }
-
-    @Test
-    void shouldNotDiscardTheMessagesOfAVirtualHostThatTheOwnerLacks() throws Exception {
-        shards = new ShardedBrokers(directory, "a", "b");
-        shards.launch("b", "virtual-hosts: [/, own]\n");
-        Channel channel = shards.channel("b", "guest", "guest", "own");
-        channel.queueDeclare("q", true, false, false, null);
-        channel.basicPublish("", "q", MessageProperties.PERSISTENT_BASIC, new byte[1]);
-        channel.waitForConfirmsOrDie(30_000);
-        shards.stop("b");
-
-        shards.launch("b", shards.config("b") + "virtual-hosts: [/, own]\n");
-        shards.launch("a", shards.config("a"));
-        eventually(() -> assertThat(shards.network("a").unavailable("b")).contains("messages in vhost 'own'"));
-        shards.reload("a", shards.config("a") + "virtual-hosts: [/, own]\n");
-        shards.awaitConnected();
-        assertThat(shards.channel("b", "guest", "guest", "own").basicGet("q", true)).isNotNull();
     }
 
     @Test
@@ -166,24 +146,6 @@ class ShardSettingsTest {
                     .isInstanceOf(AuthenticationFailureException.class);
         }
         assertThat(canConnect("b", ShardNetwork.USER, ShardedBrokers.SECRET, "small")).isTrue();
-    }
-
-    @Test
-    void shouldCarryTopicsWhenClientsHaveUsedUpTheQueues() throws Exception {
-        shards = ShardedBrokers.start(directory, "virtual-host-limits: [{name: /, max-queues: 8}]\n", "a", "b");
-        Channel subscriber = shards.channel("b");
-        String queue = subscriber.queueDeclare().getQueue();
-        subscriber.queueBind(queue, "amq.topic", "news");
-        subscriber.queueDeclare("filler", true, false, false, null);
-        shards.reload("a", shards.config("a").replace("max-queues: 8", "max-queues: 1"));
-        shards.stop("a");
-        shards.launch("a", shards.config("a")); // a restart keeps the stored limit
-        Channel producer = shards.channel("a");
-
-        eventually(() -> {
-            producer.basicPublish("amq.topic", "news", null, new byte[0]);
-            assertThat(subscriber.messageCount(queue)).isPositive();
-        });
     }
 
     @Test
@@ -221,6 +183,7 @@ class ShardSettingsTest {
         cluster("b").init();
         shards.launch("a", shards.config("a"));
         eventually(() -> assertThat(shards.network("a").unavailable("b")).isNull());
+        eventually(() -> assertThat(shards.admin("a").view().refusal("/")).isNull());
         shards.broker("a").users().put("ann", PASSWORD, "test");
         eventually(() -> assertThat(shards.broker("b3").users().find("ann")).isPresent());
 
@@ -233,7 +196,7 @@ class ShardSettingsTest {
         assertThat(canConnect("a", "admin", "admin", "sales")).isTrue();
         assertThat(canConnect("b3", "admin", "admin", "sales")).isTrue();
 
-        shards.broker("a").shardMembership().orElseThrow().setOwner("b");
+        shards.admin("a").transferCatalog("b");
         shards.broker("b2").users().remove("ann", "test");
         assertThat(shards.broker("a").users().find("ann")).isEmpty();
     }

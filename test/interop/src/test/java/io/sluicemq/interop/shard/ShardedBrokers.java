@@ -6,9 +6,13 @@ import com.rabbitmq.client.Channel;
 import com.rabbitmq.client.Connection;
 import com.rabbitmq.client.ConnectionFactory;
 import io.sluicemq.api.admin.ClusterUnavailableException;
+import io.sluicemq.api.shard.ShardAdmin;
 import io.sluicemq.api.shard.ShardNetwork;
 import io.sluicemq.server.ReloadResult;
 import io.sluicemq.server.SluiceMQ;
+import io.sluicemq.shard.catalog.CatalogReplica;
+import io.sluicemq.shard.catalog.LocalShard;
+import io.sluicemq.shard.catalog.ShardStatus;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.ServerSocket;
@@ -30,12 +34,13 @@ import org.awaitility.Awaitility;
 import org.awaitility.core.ThrowingRunnable;
 
 /**
- * Shards in this JVM. Each keeps its port and data directory across restarts. The first one is the owner. Closing the
+ * Shards in this JVM. Each keeps its port and data directory across restarts. The first one holds the catalog, and
+ * the configured virtual hosts are placed on the shards in turn. Closing the
  * fixture closes the clients and the brokers, and asserts that no event loop task has failed.
  */
-final class ShardedBrokers {
+public final class ShardedBrokers {
 
-    static final String SECRET = "the secret of the shards";
+    public static final String SECRET = "the secret of the shards";
 
     /** Below the ephemeral range, so that no outgoing connection or port 0 takes the port of a stopped shard. */
     private static final AtomicInteger NEXT_PORT = new AtomicInteger(ThreadLocalRandom.current().nextInt(2000, 9000));
@@ -47,30 +52,37 @@ final class ShardedBrokers {
     private final Deque<AutoCloseable> resources = new ArrayDeque<>();
 
     /** The list that the next start or reload writes. */
-    final List<String> members = new ArrayList<>();
+    public final List<String> members = new ArrayList<>();
 
     /** Further top-level keys, which the next start or reload writes. */
-    String yaml = "";
+    public String yaml = "";
+
+    /** The entries of {@code shards.placements}, such as <code>{virtual-host: /, partitioned: true}</code>. */
+    public String placements = "";
 
     /** Starts nothing. */
-    ShardedBrokers(Path directory, String... names) {
+    public ShardedBrokers(Path directory, String... names) {
         this.directory = directory;
         members.addAll(List.of(names));
     }
 
     /** Starts the shards with the same further configuration, and waits until all are connected. */
-    static ShardedBrokers start(Path directory, String yaml, String... names) throws Exception {
+    public static ShardedBrokers start(Path directory, String yaml, String... names) throws Exception {
         ShardedBrokers shards = new ShardedBrokers(directory, names);
         shards.yaml = yaml;
-        for (String name : List.of(names).reversed()) { // a shard dials those whose names sort after its own
-            shards.launch(name, shards.config(name));
-        }
-        shards.awaitConnected();
+        shards.startAll();
         return shards;
     }
 
+    public void startAll() throws IOException {
+        for (String name : members.reversed()) { // a shard dials those whose names sort after its own
+            launch(name, config(name));
+        }
+        awaitConnected();
+    }
+
     /** Returns the port that is reserved for a name. */
-    int port(String name) {
+    public int port(String name) {
         return ports.computeIfAbsent(name, _ -> IntStream.generate(NEXT_PORT::getAndIncrement)
                 .filter(ShardedBrokers::isFree)
                 .findFirst()
@@ -85,24 +97,25 @@ final class ShardedBrokers {
         }
     }
 
-    String url(String name) {
+    public String url(String name) {
         return "amqp://127.0.0.1:" + port(name);
     }
 
-    Path data(String name) {
+    public Path data(String name) {
         return directory.resolve(name);
     }
 
     /** Returns the configuration of a shard. */
-    String config(String name) {
+    public String config(String name) {
         String list = members.stream()
                 .map(each -> "{name: " + each + ", urls: ['" + url(each) + "']}")
                 .collect(Collectors.joining(", "));
-        return "shards: {name: " + name + ", secret: " + SECRET + ", members: [" + list + "]}\n" + yaml;
+        return "shards: {name: " + name + ", secret: " + SECRET + ", placements: [" + placements + "], members: ["
+                + list + "]}\n" + yaml;
     }
 
     /** Starts a broker with this configuration on the port and directory of a name, and does not wait for others. */
-    SluiceMQ launch(String name, String config) throws IOException {
+    public SluiceMQ launch(String name, String config) throws IOException {
         Path file = write(name, config);
         SluiceMQ broker = SluiceMQ.builder().config(file).port(port(name)).ioThreads(2).data(data(name)).start();
         running.put(name, broker);
@@ -111,37 +124,37 @@ final class ShardedBrokers {
     }
 
     /** Starts a stopped shard, and waits until all running shards are connected. */
-    SluiceMQ start(String name) throws IOException {
+    public SluiceMQ start(String name) throws IOException {
         SluiceMQ broker = launch(name, config(name));
         awaitConnected();
         return broker;
     }
 
     /** Stops a shard, and waits until the others have noticed. */
-    void stop(String name) {
+    public void stop(String name) {
         running.remove(name).stop();
         eventually(() -> running.forEach((_, other) -> other.shards()
                 .filter(each -> !each.list().self().equals(name))
                 .ifPresent(each -> assertThat(each.unavailable(name)).isNotNull())));
     }
 
-    SluiceMQ restart(String name) throws IOException {
+    public SluiceMQ restart(String name) throws IOException {
         stop(name);
         return start(name);
     }
 
-    /** Extends the owner's list, reloads the owner and starts the new shard. */
-    SluiceMQ add(String name) throws Exception {
+    /** Extends the list, reloads the catalog shard and starts the new shard. */
+    public SluiceMQ add(String name) throws Exception {
         members.add(name);
-        reload(network(running.keySet().iterator().next()).list().owner());
+        reload(network(running.keySet().iterator().next()).list().catalog());
         return start(name);
     }
 
-    ReloadResult reload(String name) throws Exception {
+    public ReloadResult reload(String name) throws Exception {
         return reload(name, config(name));
     }
 
-    ReloadResult reload(String name, String config) throws Exception {
+    public ReloadResult reload(String name, String config) throws Exception {
         write(name, config);
         return broker(name).reload();
     }
@@ -151,27 +164,46 @@ final class ShardedBrokers {
         return Files.writeString(directory.resolve(name + ".yaml"), config + storage);
     }
 
-    /** Waits until the control connections between all running shards exist. Data connections follow shortly. */
-    void awaitConnected() {
+    /** Waits until the running shards are connected and, if all members run, have applied the same catalog. */
+    public void awaitConnected() {
         eventually(() -> running.keySet().forEach(from -> running.keySet()
                 .forEach(to -> assertThat(network(from).unavailable(to)).as("%s to %s", from, to).isNull())));
+        eventually(() -> running.keySet().forEach(name -> {
+            Map<String, ShardStatus> statuses = catalog(name).statuses();
+            LocalShard state = catalog(name).state();
+            assertThat(statuses.keySet()).containsAll(running.keySet());
+            assertThat(statuses.values()).extracting(ShardStatus::stored).containsOnly(state.catalog().revision());
+            assertThat(catalog(name).applied()).isEqualTo(state);
+            if (running.keySet().containsAll(members)) {
+                assertThat(statuses.values()).allMatch(ShardStatus::confirmed);
+                assertThat(state.catalog().placements().values()).allMatch(each -> each.pending().isEmpty());
+            }
+        }));
     }
 
-    SluiceMQ broker(String name) {
+    public ShardAdmin admin(String name) {
+        return broker(name).shardAdmin().orElseThrow();
+    }
+
+    public CatalogReplica catalog(String name) {
+        return (CatalogReplica) admin(name).view();
+    }
+
+    public SluiceMQ broker(String name) {
         assertThat(running).containsKey(name);
         return running.get(name);
     }
 
-    ShardNetwork network(String name) {
+    public ShardNetwork network(String name) {
         return broker(name).shards().orElseThrow();
     }
 
     /** Opens an AMQP 0-9-1 connection as guest, and returns a channel in confirm mode. */
-    Channel channel(String name) throws Exception {
+    public Channel channel(String name) throws Exception {
         return channel(name, "guest", "guest", "/");
     }
 
-    Channel channel(String name, String user, String password, String virtualHost) throws Exception {
+    public Channel channel(String name, String user, String password, String virtualHost) throws Exception {
         ConnectionFactory factory = new ConnectionFactory();
         factory.setUri(broker(name).amqpUri(user, password, virtualHost));
         factory.setAutomaticRecoveryEnabled(false);
@@ -184,12 +216,12 @@ final class ShardedBrokers {
     }
 
     /** Closes the resource before the brokers stop. */
-    <T extends AutoCloseable> T closing(T resource) {
+    public <T extends AutoCloseable> T closing(T resource) {
         resources.push(resource);
         return resource;
     }
 
-    static void eventually(ThrowingRunnable assertion) {
+    public static void eventually(ThrowingRunnable assertion) {
         Awaitility.await()
                 .pollInSameThread()
                 .pollInterval(Duration.ofMillis(20))
@@ -198,7 +230,7 @@ final class ShardedBrokers {
                 .untilAsserted(assertion);
     }
 
-    void close() throws Exception {
+    public void close() throws Exception {
         try {
             while (!resources.isEmpty()) {
                 resources.pop().close();

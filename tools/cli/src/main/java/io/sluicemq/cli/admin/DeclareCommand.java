@@ -127,9 +127,17 @@ public final class DeclareCommand extends CommandGroup {
             footer = {"", "  sluicemq declare vhost shop"})
     int vhost(
             @Parameters(paramLabel = "NAME", description = "Virtual host name.") String name,
+            @Option(names = "--shard", paramLabel = "SHARD", split = ",",
+                    description = "Its shard (default: the least loaded).") @Nullable List<String> shards,
+            @Option(names = "--partitioned",
+                    description = "Create a partition on each --shard (default: on all).") boolean partitioned,
             @Mixin BrokerConnectionOptions broker) {
         return broker.report(api -> {
-            boolean created = api.create(HttpApiClient.path("vhosts", name), JsonYamlCodec.object());
+            ObjectNode body = JsonYamlCodec.object().put("partitioned", partitioned);
+            if (shards != null) {
+                shards.forEach(body.putArray("shards")::add);
+            }
+            boolean created = api.create(HttpApiClient.path("vhosts", name), body);
             return "vhost " + name + (created ? " created" : " already exists");
         });
     }

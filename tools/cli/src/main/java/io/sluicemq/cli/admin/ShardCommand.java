@@ -1,16 +1,9 @@
 package io.sluicemq.cli.admin;
 
 import io.sluicemq.cli.CommandGroup;
-import io.sluicemq.cli.http.BrokerConnectionOptions;
-import io.sluicemq.cli.http.BrokerUnreachableException;
 import io.sluicemq.cli.http.HttpApiClient;
-import io.sluicemq.cli.http.RequestFailedException;
 import io.sluicemq.cli.text.JsonYamlCodec;
 import io.sluicemq.cli.text.TerminalEscaper;
-import java.time.Duration;
-import java.util.Map;
-import java.util.stream.Collectors;
-import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
@@ -20,15 +13,16 @@ import tools.jackson.databind.JsonNode;
 /** {@code sluicemq shard}: shows and changes the state of shards. */
 @Command(
         name = "shard",
-        description = "Inspect or drain shards, or change their owner.",
+        description = "Inspect shards, or repair them after a loss of data.",
         subcommands = {
-            ShardCommand.Status.class, ShardCommand.Drain.class, ShardCommand.Owner.class, ShardCommand.Forget.class
+            ShardCommand.Status.class, ShardCommand.TransferCatalog.class, ShardCommand.Accept.class,
+            ShardCommand.Recover.class
         },
         footer = {
             "",
             "Uses the admin socket if --data is given or ./data contains one; otherwise uses HTTP.",
             "",
-            "  sluicemq shard drain c"
+            "  sluicemq shard status"
         })
 public final class ShardCommand extends CommandGroup {
 
@@ -77,105 +71,70 @@ public final class ShardCommand extends CommandGroup {
     }
 
     @Command(
-            name = "drain",
-            description = "Move all clients and messages to the other shards.",
-            footer = {
-                "",
-                "Exits with 0 once the shard holds nothing and can be removed. The drain continues if the command",
-                "stops, and after a restart; run the command again to finish it.",
-                "",
-                "  sluicemq shard drain c",
-                "  sluicemq shard drain c --cancel"
-            })
-    static final class Drain extends Action {
-
-        private static final Duration INTERVAL = Duration.ofMillis(500);
-
-        @Option(names = "--cancel", description = "End the drain, so that the shard accepts clients again.")
-        private boolean cancel;
-
-        @Option(names = "--timeout", paramLabel = "SECONDS",
-                description = "Exit with 1 after this time (default: wait).")
-        private @Nullable Long timeout;
-
-        @Override
-        int execute(HttpApiClient api, String path) {
-            requirePositive("--timeout", timeout);
-            if (cancel) {
-                api.delete(path, Map.of(), Map.of());
-                return report(0, "accepts clients and messages again.");
-            }
-            api.post(path, JsonYamlCodec.object());
-            report(0, "is draining.");
-            long start = System.nanoTime();
-            ProgressReporter progress = new ProgressReporter(err());
-            String remaining = remaining(api, path);
-            try {
-                while (!remaining.isEmpty()
-                        && (timeout == null || Duration.ofNanos(System.nanoTime() - start).toSeconds() < timeout)) {
-                    progress.update(remaining);
-                    Thread.sleep(INTERVAL);
-                    remaining = remaining(api, path);
-                }
-            } catch (InterruptedException e) {
-                Thread.currentThread().interrupt();
-            } finally {
-                progress.clear();
-            }
-            return remaining.isEmpty()
-                    ? report(0, "is drained. Remove it from shards.members at the owner, reload, and then stop it.")
-                    : report(BrokerConnectionOptions.EXIT_FAILED, "is still draining: " + remaining);
-        }
-
-        /** Returns what is left, or nothing once the shard is drained. Any shard may restart in the meantime. */
-        private static String remaining(HttpApiClient api, String path) {
-            try {
-                return api.post(path + "/complete", JsonYamlCodec.object()).required("remaining").valueStream()
-                        .map(JsonNode::asString).collect(Collectors.joining("; "));
-            } catch (BrokerUnreachableException e) {
-                return String.valueOf(e.getMessage());
-            } catch (RequestFailedException e) {
-                if (e.status() != 503) {
-                    throw e;
-                }
-                return e.getMessage();
-            }
-        }
-    }
-
-    @Command(
-            name = "owner",
-            description = "Make a shard the owner of the definitions.",
-            footer = {"", "  sluicemq shard owner b"})
-    static final class Owner extends Action {
+            name = "catalog",
+            description = "Transfer the catalog to a running shard.",
+            footer = {"", "  sluicemq shard catalog b"})
+    static final class TransferCatalog extends Action {
 
         @Override
         int execute(HttpApiClient api, String path) {
             api.post(path, JsonYamlCodec.object());
-            return report(0, "now owns the definitions.");
+            return report(0, "now holds the catalog.");
         }
     }
 
     @Command(
-            name = "forget",
-            description = "Give up the data of a shard that is lost.",
+            name = "accept",
+            description = "Accept a shard's empty or outdated data directory.",
             footer = {
                 "",
-                "The shard may then be removed, or return with an empty data directory. If it was the owner, the",
-                "shard that runs this command becomes the owner.",
+                "The shard creates its missing virtual hosts again, without the lost messages, and deletes its",
+                "copies of the virtual hosts that another shard holds.",
                 "",
-                "  sluicemq shard forget c"
+                "  sluicemq shard accept c"
             })
-    static final class Forget extends Action {
+    static final class Accept extends Action {
 
         @Mixin
         private ConfirmationPrompt confirmation;
 
         @Override
         int execute(HttpApiClient api, String path) {
-            confirmation.require("Give up all messages of shard " + shard);
+            confirmation.require("Give up the missing and the unused virtual hosts of shard " + shard);
             api.post(path, JsonYamlCodec.object());
-            return report(0, "is forgotten.");
+            return report(0, "serves its virtual hosts.");
+        }
+    }
+
+    @Command(
+            name = "recover",
+            description = "Recover a lost catalog from the shards' copies.",
+            footer = {
+                "",
+                "The shard that receives this command becomes the catalog shard. Make sure that the shards that it",
+                "cannot reach are stopped.",
+                "",
+                "  sluicemq shard recover"
+            })
+    static final class Recover extends BrokerCommand {
+
+        @Option(names = "--force", description = "Continue although other shards are not connected.")
+        private boolean force;
+
+        @Mixin
+        private ConfirmationPrompt confirmation;
+
+        @Mixin
+        private AdminSocketOptions socket;
+
+        @Override
+        public Integer call() {
+            return socket.runIfAvailable(broker, api -> {
+                confirmation.require("Replace the catalog with the newest copy of the connected shards");
+                api.post(HttpApiClient.path("shards", "recover"), JsonYamlCodec.object().put("force", force));
+                err().println("The catalog is recovered. Check 'sluicemq shard status'.");
+                return 0;
+            });
         }
     }
 }

@@ -100,7 +100,7 @@ public final class WhyBlockedCommand extends BrokerCommand {
             lines.add(TerminalEscaper.escape(
                     "Shard " + missing.path("shard").asString() + " is unavailable: "
                             + missing.path("reason").asString()));
-            lines.add("  Its messages wait until it returns, as do those for the queues whose home it is.");
+            lines.add("  Its virtual hosts refuse clients, and its messages wait until it returns.");
         }
         for (JsonNode each : response.path("shards")) {
             ObjectNode part = (ObjectNode) each.deepCopy();
@@ -109,6 +109,7 @@ public final class WhyBlockedCommand extends BrokerCommand {
                         .forEach(part.putArray(field)::add);
             }
             lines.add(TerminalEscaper.escape("Shard " + each.path("shard").asString() + ":"));
+            each.path("shard_problems").forEach(text -> lines.add("  " + TerminalEscaper.escape(text.asString())));
             lines(part).forEach(line -> lines.add(line.isEmpty() ? line : "  " + line));
         }
         return lines;

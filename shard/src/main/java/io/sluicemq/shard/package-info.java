@@ -1,0 +1,5 @@
+/** Runs a broker as one of several shards. docs/internals/shards.md describes the design. */
+@NullMarked
+package io.sluicemq.shard;
+
+import org.jspecify.annotations.NullMarked;
