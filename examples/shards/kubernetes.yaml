@@ -1,12 +1,13 @@
 # NOT RUN by the build, which has no Kubernetes. Push the image of extras/docker/Dockerfile, set it below, then:
 #
-#   kubectl create secret generic sluicemq-shards --from-literal=secret="$(openssl rand -hex 32)"
+#   kubectl create secret generic sluicemq-shards --from-literal=secret="$(openssl rand -hex 32)" \
+#       --from-file=ca.pem --from-file=certificate.pem --from-file=key.pem
 #   kubectl create secret generic sluicemq-admin --from-literal=user=admin --from-literal=password="$(openssl rand -hex 16)"
 #   kubectl apply -f kubernetes.yaml
 #
 # The secret sluicemq-admin holds the first user. It applies only to empty volumes; see docs/guides/installation.md.
 # Each pod is one shard with one copy of its messages. To replicate a shard, make it a StatefulSet like that of
-# examples/cluster, and list its three pods in its urls. The traffic between these shards is not encrypted; see shards.tls.
+# examples/cluster, and list its three pods in its urls. The certificate must name the host of every member's URL.
 #
 # To add a shard, add it to the members, apply the file, wait until the pods see the new ConfigMap, and then:
 #
@@ -21,20 +22,24 @@ kind: ConfigMap
 metadata: {name: sluicemq}
 data:
   sluicemq.yaml: |
+    listeners:
+      amqp: {host: 0.0.0.0, port: 5672}
+      shards: {host: 0.0.0.0, port: 5671, tls: {certificate: /shards/certificate.pem, key: /shards/key.pem}}
     shards:
+      tls: {ca: /shards/ca.pem}
       secret-file: /shards/secret
       # Clients are told these addresses. For clients outside this namespace, add client-urls to each member.
       members:
-        - {name: sluicemq-0, urls: ["amqp://sluicemq-0.sluicemq-shards:5672"]}
-        - {name: sluicemq-1, urls: ["amqp://sluicemq-1.sluicemq-shards:5672"]}
-        - {name: sluicemq-2, urls: ["amqp://sluicemq-2.sluicemq-shards:5672"]}
+        - {name: sluicemq-0, urls: ["amqps://sluicemq-0.sluicemq-shards:5671"]}
+        - {name: sluicemq-1, urls: ["amqps://sluicemq-1.sluicemq-shards:5671"]}
+        - {name: sluicemq-2, urls: ["amqps://sluicemq-2.sluicemq-shards:5671"]}
 ---
 apiVersion: v1
 kind: Service
 metadata: {name: sluicemq-shards}
 spec:
   clusterIP: None
-  publishNotReadyAddresses: true   # a draining shard is not ready, but the others must reach it
+  publishNotReadyAddresses: true   # a new or draining shard is not ready, but the others must reach it
   selector: {app: sluicemq}
 ---
 apiVersion: v1
@@ -57,7 +62,7 @@ metadata: {name: sluicemq}
 spec:
   serviceName: sluicemq-shards
   replicas: 3
-  podManagementPolicy: Parallel   # shards start independently
+  podManagementPolicy: Parallel   # the first start waits for all members
   selector: {matchLabels: {app: sluicemq}}
   template:
     metadata: {labels: {app: sluicemq}}

@@ -1,4 +1,5 @@
 # All shards use this file. The script sets shards.name, and replaces the ports with free ones.
+virtual-hosts: [/, billing, shop]   # placed on a, b and c
 shards:
   secret: the secret of the example
   members:

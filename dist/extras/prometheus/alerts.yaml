@@ -280,7 +280,17 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} is not connected to shard {{ $labels.shard }}"
           runbook: >-
-            Run 'sluicemq get shards' for the reason. The messages of that shard wait until it returns.
+            Run 'sluicemq get shards' for the reason. Clients cannot reach the virtual hosts of that shard from here.
+
+      - alert: SluiceMQShardDegraded
+        expr: sluicemq_shard_degraded == 1
+        for: 2m
+        labels:
+          severity: critical
+        annotations:
+          summary: "The shard of {{ $labels.instance }} does not agree with the catalog"
+          runbook: >-
+            Run 'sluicemq get shards' for the reason and the action. Its data directory may be empty or restored.
 
   - name: sluicemq-cluster
     rules:

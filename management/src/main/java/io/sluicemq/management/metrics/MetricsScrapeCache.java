@@ -45,7 +45,7 @@ final class MetricsScrapeCache {
     private MetricsScrapeData data(ServerMetricsSnapshot process, MetricsScrapeData.@Nullable Engine engine) {
         return new MetricsScrapeData(
                 server.version(), server.startedMillis(), process, server.cluster().map(ClusterAdmin::status),
-                server.shards(), engine);
+                server.shards(), server.shardAdmin(), engine);
     }
 
     synchronized CompletableFuture<MetricsScrapeData> get() {

@@ -7,6 +7,7 @@ import io.sluicemq.api.admin.MetricsSnapshot.AddressMetrics;
 import io.sluicemq.api.admin.QueueView;
 import io.sluicemq.api.admin.ServerMetricsSnapshot;
 import io.sluicemq.api.message.RemovalReason;
+import io.sluicemq.api.shard.ShardAdmin;
 import io.sluicemq.api.shard.ShardNetwork;
 import java.util.Objects;
 import java.util.Optional;
@@ -22,7 +23,7 @@ record MetricsScrapeData(
         long startedMillis,
         ServerMetricsSnapshot server,
         Optional<ClusterStatus> cluster,
-        Optional<ShardNetwork> shards, @Nullable Engine engine) {
+        Optional<ShardNetwork> shards, Optional<ShardAdmin> shardAdmin, @Nullable Engine engine) {
 
     /**
      * @param queueSums the counters of the aggregated queues; see {@link MetricsScrapeCache} for their order

@@ -33,8 +33,8 @@ public record Catalog(
 
     public Catalog {
         members = List.copyOf(members);
-        placements = Collections.unmodifiableMap(new TreeMap<>(placements));
-        deletions = Collections.unmodifiableMap(new TreeMap<>(deletions));
+        placements = Collections.unmodifiableSortedMap(new TreeMap<>(placements));
+        deletions = Collections.unmodifiableSortedMap(new TreeMap<>(deletions));
     }
 
     /** Returns the number of the next revision, which is higher than every epoch in use. */
@@ -96,7 +96,7 @@ public record Catalog(
     }
 
     public Catalog withPlacement(String virtualHost, Placement placement) {
-        Map<String, Placement> next = new HashMap<>(placements);
+        Map<String, Placement> next = new TreeMap<>(placements);
         next.put(virtualHost, placement);
         return new Catalog(id, revision, shard, members, next, deletions, settings, users);
     }

@@ -2,6 +2,7 @@ package io.sluicemq.management.http.shard;
 
 import io.sluicemq.api.shard.Placement;
 import io.sluicemq.api.shard.ShardAdmin;
+import io.sluicemq.api.shard.ShardUnavailableException;
 import io.sluicemq.api.users.AdminRole;
 import io.sluicemq.management.http.route.ApiException;
 import io.sluicemq.management.http.route.ApiJson;
@@ -15,6 +16,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.Semaphore;
+import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Function;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
@@ -132,7 +134,7 @@ public final class ShardRules {
         if (part != null) {
             call.setShards(rule == Rule.CATALOG ? requests.apply(null) : null, part.covered().isEmpty() ? null : part);
             return rule == Rule.CATALOG || rule == Rule.LIMIT
-                    ? admin.change(host, () -> route.handler().handle(call))
+                    ? change(route, call, admin, host)
                     : route.handler().handle(call);
         }
         boolean unknown = host != null && rule != Rule.CATALOG && call.placement(host) == null;
@@ -157,6 +159,23 @@ public final class ShardRules {
             });
         } catch (ApiException e) {
             return shards.mark(e.toResponse());
+        }
+    }
+
+    /** A refusal is reported as it is, whichever shards are unavailable. */
+    private static ApiResponse change(HttpRoute route, ApiRequest call, ShardAdmin admin, @Nullable String host) {
+        AtomicReference<@Nullable ApiResponse> response = new AtomicReference<>();
+        try {
+            return admin.change(host, () -> {
+                ApiResponse result = route.handler().handle(call);
+                response.set(result);
+                return result;
+            });
+        } catch (ShardUnavailableException e) {
+            if (response.get() instanceof ApiResponse refusal && refusal.status() >= 400) {
+                return refusal;
+            }
+            throw e;
         }
     }
 
