@@ -1,6 +1,7 @@
 package io.sluicemq.server;
 
 import io.sluicemq.api.bridge.BridgeConfig;
+import io.sluicemq.api.shard.ShardUnavailableException;
 import io.sluicemq.base.AuditLogger;
 import io.sluicemq.base.LogEvent;
 import io.sluicemq.base.option.ConfigValues;
@@ -78,7 +79,13 @@ final class ConfigReloader {
         runtime.configureIdentityProviders(next);
         runtime.node().ifPresent(node -> node.reload(next.cluster(), applied, needRestart));
         // After the node's own settings, which may be what it needs to reach a leader.
-        runtime.settings().reload(next, actor, applied, needRestart);
+        try {
+            runtime.settings().reload(next, actor, applied, needRestart);
+        } catch (ShardUnavailableException e) {
+            reloadLinks(next, applied); // the change may be committed, and these do not depend on other shards
+            current = next;
+            throw e;
+        }
         runtime.serving().ifPresent(engine -> applied.addAll(engine.declare(runtime.effectiveConfig())));
         reloadLinks(next, applied);
         current = next;

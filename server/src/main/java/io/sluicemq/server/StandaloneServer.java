@@ -1,6 +1,7 @@
 package io.sluicemq.server;
 
 import io.sluicemq.api.admin.ClusterUnavailableException;
+import io.sluicemq.api.shard.ShardUnavailableException;
 import io.sluicemq.api.users.UserView;
 import io.sluicemq.base.LogEvent;
 import io.sluicemq.base.option.ConfigLocation;
@@ -170,7 +171,8 @@ public final class StandaloneServer {
         } catch (ConfigException e) {
             LogEvent.CONFIGURATION_INVALID.log(LOG, "Configuration is invalid; reload applied no changes:");
             e.problems().forEach(problem -> LogEvent.CONFIGURATION_ERROR.log(LOG, "{}", problem));
-        } catch (IllegalArgumentException | IllegalStateException | ClusterUnavailableException e) {
+        } catch (IllegalArgumentException | IllegalStateException | ClusterUnavailableException
+                | ShardUnavailableException e) {
             LogEvent.RELOAD_SKIPPED.log(LOG, "Cannot reload the configuration: {}", e.getMessage());
         }
     }

@@ -34,8 +34,10 @@ final class BridgeMetrics {
             gauge("sluicemq_shard_pending_request_bytes",
                     "Size of the control requests that other shards have not answered. The limit is 32 MiB per shard.",
                     (data, points) -> data.shards().ifPresent(network -> points.add(network.pendingBytes()))),
-            gauge("sluicemq_shard_degraded", "1 if this shard disagrees with the catalog or is unconfirmed, otherwise 0.",
-                    (data, points) -> data.shardAdmin().ifPresent(admin -> points.add(admin.problems().isEmpty() ? 0 : 1))),
+            gauge("sluicemq_shard_degraded",
+                    "1 if this shard disagrees with the catalog or is unconfirmed, otherwise 0.",
+                    (data, points) -> data.shardAdmin()
+                            .ifPresent(admin -> points.add(admin.problems().isEmpty() ? 0 : 1))),
             gauge("sluicemq_shard_draining", "1 if this shard is draining or drained, otherwise 0.",
                     (data, points) -> data.shards().map(ShardNetwork::list)
                             .ifPresent(list -> points.add(list.isDraining(list.self()) ? 1 : 0))));

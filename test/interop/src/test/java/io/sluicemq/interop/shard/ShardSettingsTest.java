@@ -27,6 +27,7 @@ import java.nio.file.Path;
 import java.util.Base64;
 import java.util.List;
 import java.util.Optional;
+import java.util.function.UnaryOperator;
 import java.util.stream.Collectors;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Tag;
@@ -170,13 +171,7 @@ class ShardSettingsTest {
         shards = new ShardedBrokers(directory, "a", "b");
         shards.yaml = ADMIN + SLOW_LOGINS;
         List<String> nodes = List.of("b", "b2", "b3");
-        String addresses = nodes.stream()
-                .map(node -> "%s: {host: 127.0.0.1, port: %d, transfer-port: %d, forward-port: %d}".formatted(
-                        node, shards.port(node + " raft"), shards.port(node + " transfer"),
-                        shards.port(node + " forward")))
-                .collect(Collectors.joining(", "));
-        String config =
-                shards.config("b") + "cluster: {election-timeout: 3s, node: NODE, nodes: {" + addresses + "}}\n";
+        String config = shards.config("b") + clusterOf(nodes);
         for (String node : nodes) {
             shards.launch(node, config.replace("NODE", node));
         }
@@ -199,6 +194,47 @@ class ShardSettingsTest {
         shards.admin("a").transferCatalog("b");
         shards.broker("b2").users().remove("ann", "test");
         assertThat(shards.broker("a").users().find("ann")).isEmpty();
+    }
+
+    @Test
+    void shouldMakeAnExistingClusterTheCatalogShardAndSurviveTheLossOfItsLeader() throws Exception {
+        shards = new ShardedBrokers(directory, "a", "b");
+        shards.yaml = ADMIN + SLOW_LOGINS + "http: {enabled: true, port: 0}\n";
+        List<String> nodes = List.of("a", "a2", "a3");
+        String cluster = clusterOf(nodes);
+        for (String node : nodes) {
+            shards.launch(node, shards.yaml + cluster.replace("NODE", node));
+        }
+        cluster("a").init();
+        eventually(() -> assertThat(http("a", "PUT", "/api/queues/%2F/kept")).isBetween(201, 204));
+        UnaryOperator<String> config = name -> shards.config(name)
+                .replace(shards.url("a"), nodes.stream().map(shards::url).collect(Collectors.joining("', '")));
+        nodes.forEach(node -> shards.broker(node).stop());
+        for (String node : nodes) {
+            shards.launch(node, config.apply("a") + cluster.replace("NODE", node));
+        }
+        eventually(() -> assertThat(http("a", "GET", "/api/shards")).isEqualTo(200));
+        for (String node : nodes) {
+            assertThat(http(node, "GET", "/health/ready")).as("%s before b has started", node).isEqualTo(503);
+        }
+
+        shards.launch("b", config.apply("b"));
+        nodes.forEach(node -> eventually(() -> assertThat(http(node, "GET", "/health/ready")).isEqualTo(200)));
+        assertThat(http("a2", "PUT", "/api/vhosts/before")).isEqualTo(201);
+        shards.broker(cluster("a").status().leader()).stop();
+
+        eventually(() -> assertThat(http("b", "PUT", "/api/vhosts/after")).isBetween(201, 204));
+        assertThat(shards.admin("b").view().placements()).containsOnlyKeys("/", "before", "after");
+        shards.channel("b", "admin", "admin", "/").queueDeclarePassive("kept");
+    }
+
+    /** Returns the cluster section, with NODE in place of a node's own name. */
+    private String clusterOf(List<String> nodes) {
+        return nodes.stream()
+                .map(node -> "%s: {host: 127.0.0.1, port: %d, transfer-port: %d, forward-port: %d}".formatted(
+                        node, shards.port(node + " raft"), shards.port(node + " transfer"),
+                        shards.port(node + " forward")))
+                .collect(Collectors.joining(", ", "cluster: {election-timeout: 3s, node: NODE, nodes: {", "}}\n"));
     }
 
     private ClusterAdmin cluster(String node) {

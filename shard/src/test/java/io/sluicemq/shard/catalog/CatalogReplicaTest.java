@@ -1,0 +1,249 @@
+package io.sluicemq.shard.catalog;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import io.sluicemq.api.placement.VirtualHostCopy;
+import io.sluicemq.api.shard.Placement;
+import io.sluicemq.api.shard.PlacementRequest;
+import io.sluicemq.api.shard.ShardList;
+import io.sluicemq.api.shard.ShardNetwork;
+import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
+import java.util.concurrent.CompletableFuture;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+
+/** Three replicas on one thread. The catalog is on a, and the virtual host starts on b. */
+class CatalogReplicaTest {
+
+    private static final List<String> ALL = List.of("a", "b", "c");
+    private static final String HOST = "shop";
+
+    private record Backup(String state, Map<String, VirtualHostCopy> copies) {}
+
+    private final ArrayDeque<Runnable> tasks = new ArrayDeque<>();
+    private final List<Runnable> delayed = new ArrayList<>();
+    private final Map<String, Node> nodes = new TreeMap<>();
+    private int starts;
+
+    @BeforeEach
+    void start() {
+        ALL.forEach(name -> start(name, new Backup("", Map.of())));
+        assertThat(holders()).containsExactly("b");
+    }
+
+    private void start(String name, Backup backup) {
+        stop(name);
+        Node node = new Node(name, backup);
+        nodes.values().forEach(other -> {
+            other.listener.onConnected(name);
+            node.listener.onConnected(other.name);
+        });
+        nodes.put(name, node);
+        node.replica.start();
+        settle();
+    }
+
+    private void stop(String name) {
+        nodes.remove(name);
+        nodes.values().forEach(other -> other.listener.onDisconnected(name));
+        settle();
+    }
+
+    private void settle() {
+        for (int steps = 0; !tasks.isEmpty(); steps++) {
+            tasks.remove().run();
+            assertThat(holders()).hasSizeLessThan(2);
+            assertThat(steps).isLessThan(10_000);
+        }
+    }
+
+    private <T> T await(CompletableFuture<T> operation) {
+        settle();
+        assertThat(operation).isDone();
+        return operation.join();
+    }
+
+    private List<String> holders() {
+        return nodes.keySet().stream().filter(name -> at(name).state().refusal(HOST) == null).toList();
+    }
+
+    private CatalogReplica at(String name) {
+        return nodes.get(name).replica;
+    }
+
+    private CatalogOperations operations(String name) {
+        return new CatalogOperations(at(name));
+    }
+
+    private Backup backUp(String name) {
+        return new Backup(at(name).state().withConfirmed(false).text(), nodes.get(name).copies());
+    }
+
+    /** Leaves the state that a move from b to c leaves. */
+    private void moveToC() {
+        nodes.get("b").copies.clear();
+        at("b").onCopiesChanged();
+        await(at("a").update(
+                catalog -> catalog.withPlacement(HOST, Placement.create(catalog.nextEpoch(), List.of("c"), false))));
+        assertThat(holders()).containsExactly("c");
+    }
+
+    @Test
+    void shouldCommitEachConcurrentChangeOnceAcrossATransfer() {
+        List<CompletableFuture<Catalog>> changes = ALL.stream()
+                .map(name -> at(name).update(catalog -> catalog.withUsers(catalog.users() + name))).toList();
+        changes.forEach(this::await);
+        await(operations("b").transfer("c"));
+        stop("a");
+
+        assertThat(await(at("b").update(catalog -> catalog.withUsers(catalog.users() + "!"))).users())
+                .isEqualTo("abc!");
+    }
+
+    @Test
+    void shouldNameTheShardsThatLackACommittedChange() {
+        stop("c");
+        nodes.get("b").diskFull = true;
+        await(at("a").update(catalog -> catalog.withUsers("ann")));
+        assertThatThrownBy(() -> await(at("a").awaitApplied(ALL)))
+                .hasMessageContainingAll("is committed", "shard b (disk full)", "shard c (stopped)");
+        assertThat(holders()).containsExactly("b");
+
+        nodes.get("b").diskFull = false;
+        tasks.addAll(delayed);
+        settle();
+
+        await(at("a").awaitApplied(List.of("a", "b")));
+    }
+
+    @Test
+    void shouldNotPublishARevisionThatItCannotStore() {
+        nodes.get("a").diskFull = true;
+
+        assertThatThrownBy(() -> await(at("b").update(catalog -> catalog.withUsers("ann"))))
+                .hasMessageContaining("disk full");
+
+        assertThat(ALL).allMatch(name -> at(name).state().catalog().users().isEmpty());
+    }
+
+    @Test
+    void shouldKeepButNeverServeARestoredCopyOfAVirtualHostThatHasMoved() {
+        Backup before = backUp("b");
+        moveToC();
+
+        start("b", before);
+        await(operations("a").recover(false));
+        assertThat(at("b").state().stale()).containsExactly(HOST);
+
+        await(operations("a").accept("b"));
+        assertThat(nodes.get("b").copies).isEmpty();
+        assertThat(holders()).containsExactly("c");
+    }
+
+    @Test
+    void shouldRecoverTheOnlyCopyOfBackupsThatPrecedeAMove() {
+        Backup ofB = backUp("b");
+        Backup ofC = backUp("c");
+        moveToC();
+        start("b", ofB);
+        start("c", ofC);
+
+        await(operations("a").accept("b"));
+        assertThatThrownBy(() -> await(operations("a").accept("c"))).hasMessageContaining("shard b has a copy");
+        assertThat(holders()).isEmpty();
+
+        await(operations("a").recover(false));
+        assertThat(holders()).containsExactly("b");
+    }
+
+    @Test
+    void shouldNotServeAFormerDirectoryAfterItsLossWasAccepted() {
+        Backup former = backUp("b");
+        start("b", new Backup("", Map.of()));
+        assertThat(holders()).isEmpty();
+        await(operations("c").accept("b"));
+        assertThat(holders()).containsExactly("b");
+
+        start("b", former);
+
+        assertThat(at("b").state().missing()).containsExactly(HOST);
+    }
+
+    private final class Node implements ShardNetwork, CatalogReplica.Host {
+
+        final String name;
+        final Map<String, VirtualHostCopy> copies;
+        final Map<String, Service> services = new HashMap<>();
+        final CatalogReplica replica;
+        Listener listener;
+        boolean diskFull;
+
+        Node(String name, Backup backup) {
+            this.name = name;
+            copies = new HashMap<>(backup.copies);
+            replica = new CatalogReplica(
+                    backup.state.isEmpty()
+                            ? LocalShard.initial(list())
+                            : LocalShard.parse(backup.state.getBytes(UTF_8)),
+                    this, this, tasks::add, delayed::add, "start " + ++starts);
+        }
+
+        @Override
+        public ShardList list() {
+            return new ShardList(name, "a",
+                    ALL.stream().map(each -> new ShardList.Shard(each, List.of(), false)).toList());
+        }
+
+        @Override
+        public String unavailable(String shard) {
+            return nodes.containsKey(shard) ? null : "stopped";
+        }
+
+        @Override
+        public CompletableFuture<byte[]> request(String shard, String service, byte[] body) {
+            return nodes.get(shard).services.get(service).handle(name, body);
+        }
+
+        @Override
+        public void serve(String service, Service handler) {
+            services.put(service, handler);
+        }
+
+        @Override
+        public void addListener(Listener added) {
+            listener = added;
+        }
+
+        @Override
+        public void store(LocalShard state) {
+            if (diskFull) {
+                throw new IllegalStateException("disk full");
+            }
+        }
+
+        @Override
+        public Map<String, VirtualHostCopy> copies() {
+            return Map.copyOf(copies);
+        }
+
+        @Override
+        public CompletableFuture<?> apply(LocalShard state) {
+            state.deleted().forEach(copies::remove);
+            state.pending().forEach(
+                    (host, epoch) -> copies.put(host, new VirtualHostCopy(VirtualHostCopy.State.ACTIVE, epoch, 0)));
+            return CompletableFuture.completedFuture(state);
+        }
+
+        @Override
+        public Catalog initialize(Catalog empty) {
+            return empty.place(HOST, new PlacementRequest(List.of("b"), false), _ -> true);
+        }
+    }
+}
