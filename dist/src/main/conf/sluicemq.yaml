@@ -5,7 +5,7 @@
 # yaml-language-server: $schema=sluicemq.schema.json
 
 # Data directory, used by this broker only and created if missing. A relative path is resolved against the
-# working directory. If unset, `sluicemq serve` uses `data` and an embedded broker keeps everything in memory.
+# working directory. If unset, `sluicemq serve` uses `data` and an embedded broker keeps a temporary journal.
 #data: data
 
 # Journal settings for durable messages.
@@ -312,7 +312,7 @@ limits:
   # Heartbeat interval proposed to clients, which may override it; 0 proposes none. A peer that is silent for
   # two intervals is disconnected. For AMQP 1.0 this is the idle timeout.
   #heartbeat: 60s
-  # Maximum size of a message body. Without a data directory, a body must also fit in 45% of the heap.
+  # Maximum size of a message body.
   #max-message-size: 1100MiB
   # Maximum total size of the messages published in one transaction. A larger one fails at commit.
   #max-transaction-size: 2GiB

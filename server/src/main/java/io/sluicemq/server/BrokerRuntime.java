@@ -11,7 +11,6 @@ import io.sluicemq.api.bridge.BridgeAdmin;
 import io.sluicemq.base.LogEvent;
 import io.sluicemq.base.TaskFailureHandler;
 import io.sluicemq.base.option.HostPort;
-import io.sluicemq.broker.recovery.RecoveredBrokerState;
 import io.sluicemq.management.http.ShardTunnel;
 import io.sluicemq.protocol.artemis.CoreClusterView;
 import io.sluicemq.server.config.ClusterConfig;
@@ -22,8 +21,6 @@ import io.sluicemq.server.config.listener.ListenerConfigKeys;
 import io.sluicemq.server.config.listener.TlsConfig;
 import io.sluicemq.server.data.DataDirectory;
 import io.sluicemq.server.data.DataDirectoryException;
-import io.sluicemq.server.data.JournalLoader;
-import io.sluicemq.server.data.SegmentQuarantine;
 import io.sluicemq.server.users.UserRegistry;
 import io.sluicemq.shard.catalog.LocalShard;
 import io.sluicemq.store.replica.Epoch;
@@ -65,7 +62,6 @@ final class BrokerRuntime {
     private final CompletableFuture<String> failure = new CompletableFuture<>();
     private final Map<String, TcpListener> listeners = new LinkedHashMap<>();
     private final ManagementEndpoints management;
-    /** Null for an in-memory broker. */
     private @Nullable DataDirectory data;
 
     private @Nullable UserRegistry users;
@@ -76,7 +72,7 @@ final class BrokerRuntime {
     /** Null on a cluster node that does not lead. */
     private volatile @Nullable EngineRuntime serving;
 
-    /** Null without a data directory, and until an engine is attached. */
+    /** Null with a temporary directory, and until an engine is attached. */
     private volatile @Nullable HistorySaver history;
 
     private volatile boolean stopped;
@@ -104,7 +100,7 @@ final class BrokerRuntime {
     private void open(ServerConfig config) {
         SettingsDocuments.checkShardFiles(config.data(), started.shards() != null);
         try {
-            data = config.data() == null ? null : DataDirectory.open(config.data());
+            data = config.data() == null ? DataDirectory.createTemporary() : DataDirectory.open(config.data());
             openSettings(config);
             if (started.cluster() == null) {
                 openSingleBroker(effectiveConfig());
@@ -158,7 +154,7 @@ final class BrokerRuntime {
     void attach(EngineRuntime next, @Nullable Epoch epoch) {
         serving = next;
         settings().setEpoch(epoch);
-        if (data != null) {
+        if (!data().isTemporary()) {
             HistorySaver saver = new HistorySaver(this, next);
             saver.start();
             history = saver;
@@ -201,11 +197,7 @@ final class BrokerRuntime {
     }
 
     private void openSingleBroker(ServerConfig config) throws DataDirectoryException {
-        RecoveredBrokerState store = data == null
-                ? null
-                : JournalLoader.open(data, config);
-        EngineRuntime engine =
-                new EngineRuntime(store, store == null ? null : SegmentQuarantine.watch(data(), store.journal()));
+        EngineRuntime engine = EngineRuntime.open(data(), config);
         serving = engine;
         startEngine(engine, config, this::fail);
         attach(engine, null);

@@ -11,6 +11,8 @@ import io.sluicemq.cluster.RatisCluster;
 import io.sluicemq.management.http.LeaderForwarder;
 import io.sluicemq.server.config.ClusterConfig;
 import io.sluicemq.server.config.ClusterConfigKeys;
+import io.sluicemq.server.data.DataDirectory;
+import io.sluicemq.server.data.DataDirectoryException;
 import io.sluicemq.store.replica.Epoch;
 import io.sluicemq.transport.NettyLoopGroup;
 import io.sluicemq.transport.SocketIoBackend;
@@ -84,15 +86,19 @@ final class ClusterNode implements ClusterListener {
         submit(this::warmUp);
     }
 
-    /** Starts and discards an empty in-memory engine, so that a failover does not wait for its classes to load. */
+    /** Starts and discards an empty engine, so that a failover does not wait for its classes to load. */
     private void warmUp() {
-        EngineRuntime engine = new EngineRuntime(null, null);
-        try {
-            runtime.startEngine(engine, runtime.effectiveConfig(), this::onFatal);
-            engine.applyLinks(List.of());
-            engine.closeConnections(STOPPING, Duration.ZERO, List.of());
-        } finally {
-            engine.close();
+        try (DataDirectory temporary = DataDirectory.createTemporary()) {
+            EngineRuntime engine = EngineRuntime.open(temporary, runtime.effectiveConfig());
+            try {
+                runtime.startEngine(engine, runtime.effectiveConfig(), _ -> {});
+                engine.applyLinks(List.of());
+                engine.closeConnections(STOPPING, Duration.ZERO, List.of());
+            } finally {
+                engine.close();
+            }
+        } catch (DataDirectoryException | IOException e) {
+            LOG.debug("Cannot load the engine in advance; the first failover takes longer", e);
         }
     }
 

@@ -25,6 +25,9 @@ import io.sluicemq.server.config.ShardsConfig;
 import io.sluicemq.server.config.StorageConfigKeys;
 import io.sluicemq.server.config.declaration.DeclaredTopology;
 import io.sluicemq.server.config.declaration.SelectorFilters;
+import io.sluicemq.server.data.DataDirectory;
+import io.sluicemq.server.data.DataDirectoryException;
+import io.sluicemq.server.data.JournalLoader;
 import io.sluicemq.server.data.SegmentQuarantine;
 import io.sluicemq.shard.catalog.LocalShard;
 import io.sluicemq.shard.control.ShardMesh;
@@ -72,10 +75,9 @@ final class EngineRuntime {
 
     private static final Duration JOURNAL_CLOSE_TIMEOUT = Duration.ofSeconds(4);
 
-    /** Null for an in-memory broker, as is the next field. */
-    private final @Nullable RecoveredBrokerState store;
+    private final RecoveredBrokerState store;
 
-    private final @Nullable SegmentQuarantine quarantine;
+    private final SegmentQuarantine quarantine;
     private final Set<CompletableFuture<?>> pendingOperations = ConcurrentHashMap.newKeySet();
     private volatile @Nullable RuntimeException operationFailure;
 
@@ -98,9 +100,15 @@ final class EngineRuntime {
     private volatile @Nullable ShardRuntime shards;
 
     /** Takes ownership of the journal. The caller must call {@link #close} even if {@link #start} fails. */
-    EngineRuntime(@Nullable RecoveredBrokerState store, @Nullable SegmentQuarantine quarantine) {
+    EngineRuntime(RecoveredBrokerState store, SegmentQuarantine quarantine) {
         this.store = store;
         this.quarantine = quarantine;
+    }
+
+    /** Opens a journal that is not replicated. */
+    static EngineRuntime open(DataDirectory data, ServerConfig config) throws DataDirectoryException {
+        RecoveredBrokerState store = JournalLoader.open(data, config);
+        return new EngineRuntime(store, SegmentQuarantine.watch(data, store.journal()));
     }
 
     /**
@@ -154,7 +162,7 @@ final class EngineRuntime {
 
     private long withinStorage(ServerConfig config, long configured, int divisor) {
         long storage = config.storage().maxSize();
-        boolean capped = store != null && storage != StorageConfigKeys.NO_MAX_SIZE;
+        boolean capped = storage != StorageConfigKeys.NO_MAX_SIZE;
         return capped ? Math.min(configured, storage / divisor) : configured;
     }
 
@@ -209,8 +217,8 @@ final class EngineRuntime {
         return Objects.requireNonNull(protocols);
     }
 
-    Optional<Journal> journal() {
-        return Optional.ofNullable(store).map(RecoveredBrokerState::journal);
+    Journal journal() {
+        return store.journal();
     }
 
     /** Returns the virtual hosts that a shard recovers without a placement: the first shard keeps all that it had. */
@@ -223,7 +231,7 @@ final class EngineRuntime {
     }
 
     List<StorageWarning> storageWarnings() {
-        return quarantine == null ? List.of() : quarantine.warnings();
+        return quarantine.warnings();
     }
 
     /** Subjects an operation to {@link #failOperations}; otherwise it may never complete once the loops stop. */
@@ -352,7 +360,7 @@ final class EngineRuntime {
         }
         // Close the journal before the event loops, because its threads post tasks to them.
         boolean stored =
-                store == null || awaitOrLog(JOURNAL_CLOSE_TIMEOUT, closeAsync(store), LogEvent.JOURNAL_NOT_CLOSED,
+                awaitOrLog(JOURNAL_CLOSE_TIMEOUT, closeAsync(store), LogEvent.JOURNAL_NOT_CLOSED,
                         "Journal did not close (the disk may be hung); the data directory stays locked until exit");
         if (loops != null) {
             loops.close();

@@ -31,9 +31,6 @@ import org.jspecify.annotations.Nullable;
 /** Creates the protocols that every listener serves, with their configured limits. */
 final class ProtocolFactory {
 
-    /** Without a journal, a larger message cannot be stored, so clients learn this limit before they send one. */
-    private static final long MAX_IN_MEMORY_BYTES = Runtime.getRuntime().maxMemory() / 100 * 45;
-
     private final List<ProtocolProvider> providers;
     private final ProtocolSettings settings;
     private final List<String> webSocketOrigins;
@@ -57,7 +54,7 @@ final class ProtocolFactory {
                 limits.frameMax(),
                 limits.heartbeat(),
                 limits.handshakeTimeout(),
-                Math.min(limits.maxMessageSize(), config.data() == null ? MAX_IN_MEMORY_BYTES : Long.MAX_VALUE),
+                limits.maxMessageSize(),
                 config.amqp10().windowBytes(),
                 config.amqp10().windowMessages(),
                 config.amqp10().autoCreateQueues(),

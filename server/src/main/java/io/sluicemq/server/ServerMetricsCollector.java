@@ -44,7 +44,7 @@ final class ServerMetricsCollector {
     CompletableFuture<ServerMetricsSnapshot> collect() {
         return runtime.serving()
                 .map(engine -> engine
-                        .guard(collect(engine.loops(), engine.journal(), engine.links().status())))
+                        .guard(collect(engine.loops(), Optional.of(engine.journal()), engine.links().status())))
                 .orElseGet(() -> collect(nodeLoops, Optional.empty(), CompletableFuture.completedFuture(List.of())));
     }
 
@@ -81,7 +81,7 @@ final class ServerMetricsCollector {
     }
 
     private long freeBytes() {
-        Path dir = runtime.config().data();
+        Path dir = runtime.data().path();
         try {
             return Files.getFileStore(dir).getUsableSpace();
         } catch (IOException e) {
@@ -102,7 +102,7 @@ final class ServerMetricsCollector {
 
     /** Returns the journal and cluster conditions that make the broker not ready, if any. */
     List<NotReadyReason> notReadyReasons() {
-        Optional<Journal> journal = runtime.serving().flatMap(EngineRuntime::journal);
+        Optional<Journal> journal = runtime.serving().map(EngineRuntime::journal);
         if (journal.isEmpty()) {
             return runtime.cluster().map(cluster -> withoutEngine(cluster.status())).orElse(List.of());
         }

@@ -42,7 +42,7 @@ final class SettingsDocuments {
 
     private final BrokerRuntime runtime;
 
-    /** Null for an in-memory broker. */
+    /** Null if the broker keeps nothing after it stops. */
     private final @Nullable Path data;
 
     /** Null unless this node leads a cluster. */

@@ -42,7 +42,7 @@ public final class SluiceMQ implements AutoCloseable {
         this.runtime = runtime;
     }
 
-    /** Returns a builder with the defaults of {@code docs/reference/configuration.md} and no data directory. */
+    /** Returns a builder with the defaults of {@code docs/reference/configuration.md} and a temporary journal. */
     public static SluiceMQBuilder builder() {
         return new SluiceMQBuilder();
     }
@@ -117,7 +117,7 @@ public final class SluiceMQ implements AutoCloseable {
         return view.protocol() + "://" + new HostPort(view.host(), view.port());
     }
 
-    /** The data directory; empty for an in-memory broker. */
+    /** The data directory; empty if the journal is temporary. */
     public Optional<Path> data() {
         return Optional.ofNullable(runtime.config().data());
     }

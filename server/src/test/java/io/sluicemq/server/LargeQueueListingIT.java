@@ -26,13 +26,18 @@ import io.sluicemq.base.Loop;
 import io.sluicemq.base.TaskFailureHandler;
 import io.sluicemq.broker.config.BrokerConfig;
 import io.sluicemq.broker.engine.BrokerEngine;
+import io.sluicemq.broker.recovery.RecoveredBrokerState;
 import io.sluicemq.management.http.HttpApi;
 import io.sluicemq.management.http.route.ApiResponse;
 import io.sluicemq.protocol.amqp091.Amqp091MessageFormat;
+import io.sluicemq.store.JournalOptions;
+import io.sluicemq.store.ThreadWorkerScheduler;
+import io.sluicemq.store.disk.FileSystemDisk;
 import io.sluicemq.transport.NettyLoopGroup;
 import io.sluicemq.transport.SocketIoBackend;
 import java.lang.reflect.Proxy;
 import java.nio.charset.StandardCharsets;
+import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
@@ -44,6 +49,7 @@ import java.util.function.Consumer;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.json.JsonMapper;
 
@@ -56,13 +62,16 @@ class LargeQueueListingIT {
 
     private static NettyLoopGroup loops;
     private static HttpApi api;
+    private static RecoveredBrokerState store;
     private static final AtomicLong SCANNED = new AtomicLong();
     private static final AtomicLong MAX_BATCH = new AtomicLong();
 
     @BeforeAll
-    static void declare() throws Exception {
+    static void declare(@TempDir Path journal) throws Exception {
         loops = new NettyLoopGroup(2, SocketIoBackend.preferred(), new TaskFailureHandler(), Duration.ZERO);
-        BrokerEngine engine = new BrokerEngine(new BrokerConfig(List.of("/"), 64L << 20), loops.all());
+        store = RecoveredBrokerState.open(new FileSystemDisk(journal),
+                JournalOptions.defaults().withSegmentBytes(1 << 20), new ThreadWorkerScheduler("listing-"));
+        BrokerEngine engine = new BrokerEngine(new BrokerConfig(List.of("/"), 64L << 20), loops.all(), store);
         BrokerAdmin operations = engine.operations(Amqp091MessageFormat::message);
         CompletableFuture<Void> declared = new CompletableFuture<>();
         Loop loop = loops.all().getFirst();
@@ -80,6 +89,7 @@ class LargeQueueListingIT {
 
     @AfterAll
     static void stop() {
+        store.close();
         loops.close();
     }
 

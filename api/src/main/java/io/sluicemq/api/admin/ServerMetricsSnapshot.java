@@ -14,7 +14,7 @@ import java.util.Optional;
  * @param failedTasks event loop tasks that failed with an internal error
  * @param networkBytes off-heap memory used by socket buffers
  * @param readDelays indexed by event loop
- * @param journal empty for an in-memory broker
+ * @param journal empty on a cluster node that does not lead
  * @param policies one element per virtual host that has stored policies
  */
 public record ServerMetricsSnapshot(

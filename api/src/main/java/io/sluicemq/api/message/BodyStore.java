@@ -7,9 +7,7 @@ import io.sluicemq.base.LoopOwned;
  * One event loop's access to {@linkplain ChunkedBody chunked bodies}. It stays usable after the session that supplied it
  * has closed.
  *
- * <p>Chunks are records in the journal and count against its disk limits. A broker without a data directory keeps them
- * on the heap instead, where they count as part of {@link Message#memoryBytes}. Its writers never wait: they fail when
- * the unfinished bodies together exceed their share of the memory budget.
+ * <p>Chunks are records in the journal and count against its disk limits.
  */
 @LoopOwned
 public interface BodyStore {

@@ -101,7 +101,7 @@ final class ConversionScheduler {
 
             @Override
             public ChunkedBody wrap(byte[] bytes) {
-                return new HeapBody(List.of(bytes), bytes.length);
+                return new HeapBody(bytes);
             }
         };
     }

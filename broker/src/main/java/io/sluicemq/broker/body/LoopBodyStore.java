@@ -1,7 +1,5 @@
 package io.sluicemq.broker.body;
 
-import static java.util.Objects.requireNonNull;
-
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.Callback;
 import io.sluicemq.api.admin.Counter;
@@ -54,27 +52,24 @@ public final class LoopBodyStore implements BodyStore {
     final LoopMemoryTracker memory;
     private final Consumer<Runnable> whenDurable;
     private final SequencedSet<ChunkWriter> writers = new LinkedHashSet<>();
-    private final SequencedSet<JournalChunkWriter> waiting = new LinkedHashSet<>();
+    private final SequencedSet<ChunkWriter> waiting = new LinkedHashSet<>();
     /** The bytes that each virtual host has written in this round. */
     private final Map<String, Long> roundBytes = new HashMap<>();
     private final ConversionScheduler conversions;
-    private @Nullable BrokerJournal journal;
-    private @Nullable ChunkReadScheduler reads;
+    private final BrokerJournal journal;
+    private final ChunkReadScheduler reads;
     private boolean resumeScheduled;
 
     /** @param whenDurable runs a task on this loop once everything in the journal is durable */
-    public LoopBodyStore(Loop loop, LoopCounters counters, LoopMemoryTracker memory, Consumer<Runnable> whenDurable) {
+    public LoopBodyStore(Loop loop, LoopCounters counters, LoopMemoryTracker memory, BrokerJournal journal,
+            Consumer<Runnable> whenDurable) {
+        this.journal = journal;
+        this.reads = new ChunkReadScheduler(loop, journal, memory);
         this.loop = loop;
         this.counters = counters;
         this.memory = memory;
         this.whenDurable = whenDurable;
         this.conversions = new ConversionScheduler(this, loop);
-    }
-
-    /** Call once, before the loop has work, unless the broker has no journal. */
-    public void journal(BrokerJournal value) {
-        journal = value;
-        reads = new ChunkReadScheduler(loop, value, memory);
     }
 
     /** Accounts for the recovered bodies and for all later deletions. Call once, for one of the loops. */
@@ -135,7 +130,7 @@ public final class LoopBodyStore implements BodyStore {
 
     @Nullable
     BodyWriter openTemporaryWriter(BodyWriter.Listener listener) {
-        if (journal == null || journal.state().kind() != JournalState.Kind.OPEN) {
+        if (journal.state().kind() != JournalState.Kind.OPEN) {
             return null;
         }
         ChunkWriter writer = openWriter(listener, null);
@@ -144,9 +139,7 @@ public final class LoopBodyStore implements BodyStore {
     }
 
     private ChunkWriter openWriter(BodyWriter.Listener listener, InputBudget.@Nullable Account input) {
-        ChunkWriter writer = journal != null
-                ? new JournalChunkWriter(this, listener, journal, input)
-                : new HeapChunkWriter(this, listener);
+        ChunkWriter writer = new ChunkWriter(this, listener, journal, input);
         writers.add(writer);
         counters.increment(Counter.PARTIAL_BODIES);
         memory.budget().partialBodies().add(1);
@@ -164,8 +157,8 @@ public final class LoopBodyStore implements BodyStore {
     /** Returns the size of each connection's partial bodies in the journal. */
     public Map<InputBudget.Account, Long> uploadedBytes() {
         Map<InputBudget.Account, Long> bytes = new HashMap<>();
-        for (ChunkWriter each : writers) {
-            if (each instanceof JournalChunkWriter writer && writer.input != null) {
+        for (ChunkWriter writer : writers) {
+            if (writer.input != null) {
                 bytes.merge(writer.input, (long) writer.length(), Long::sum);
             }
         }
@@ -178,20 +171,20 @@ public final class LoopBodyStore implements BodyStore {
     }
 
     /** Returns whether a writer must wait for its turn after the piece that it has just written. */
-    boolean mustWait(JournalChunkWriter writer, int writtenBytes) {
-        long quantumBytes = requireNonNull(journal).maxBacklogBytes() / QUANTA_PER_BACKLOG;
+    boolean mustWait(ChunkWriter writer, int writtenBytes) {
+        long quantumBytes = journal.maxBacklogBytes() / QUANTA_PER_BACKLOG;
         return (!waiting.isEmpty() || journal.isBacklogged())
                 && roundBytes.merge(writer.virtualHost(), (long) writtenBytes, Long::sum) > quantumBytes;
     }
 
-    void await(JournalChunkWriter writer) {
+    void await(ChunkWriter writer) {
         reportIfFull(writer);
         waiting.add(writer);
         scheduleResume();
     }
 
     private void reportIfFull(ChunkWriter writer) {
-        JournalState state = requireNonNull(journal).state();
+        JournalState state = journal.state();
         if (state.kind() != JournalState.Kind.OPEN) {
             loop.execute(() -> {
                 if (!writer.hasEnded()) {
@@ -216,9 +209,9 @@ public final class LoopBodyStore implements BodyStore {
     public void resumeWriters() {
         Set<String> served = new HashSet<>();
         int resumed = 0;
-        for (JournalChunkWriter writer : List.copyOf(waiting)) {
+        for (ChunkWriter writer : List.copyOf(waiting)) {
             boolean hasTurn = served.add(writer.virtualHost())
-                    || (resumed < WRITERS_PER_ROUND && !requireNonNull(journal).isBacklogged());
+                    || (resumed < WRITERS_PER_ROUND && !journal.isBacklogged());
             if (hasTurn && waiting.contains(writer)) {
                 if (!writer.writeBuffered()) {
                     return;
@@ -245,7 +238,7 @@ public final class LoopBodyStore implements BodyStore {
                 .forEach(each -> each.fail(new BrokerError.Unavailable(state.reason())));
         writers.forEach(this::reportIfFull);
         long partialBytes = memory.budget().partialBodyBytes().sum();
-        if (state.isFinal() || requireNonNull(journal).isMostlyFilledBy(partialBytes)) {
+        if (state.isFinal() || journal.isMostlyFilledBy(partialBytes)) {
             long average = state.isFinal() ? 0 : partialBytes / Math.max(1, memory.budget().partialBodies().sum());
             List.copyOf(writers).stream().filter(each -> each.length() >= average).forEach(
                     each -> each.fail(new BrokerError.Unavailable("cannot store the message body: " + state.reason())));
@@ -255,7 +248,7 @@ public final class LoopBodyStore implements BodyStore {
     @Override
     public BodyReader openReader(ChunkedBody body, BodyReader.Listener listener) {
         return body instanceof JournalBody stored
-                ? new JournalChunkReader(requireNonNull(reads), stored, listener)
+                ? new JournalChunkReader(reads, stored, listener)
                 : new HeapChunkReader((HeapBody) body);
     }
 

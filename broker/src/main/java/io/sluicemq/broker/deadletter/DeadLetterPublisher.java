@@ -345,7 +345,7 @@ public final class DeadLetterPublisher {
             Message message = message();
             long position = BrokerJournal.NONE;
             int share = 0;
-            if (message.durable() && route.isJournaled() && context.journal() != null) {
+            if (message.durable() && route.isJournaled()) {
                 position = context.journal().append(message, route.journaledIds());
                 if (position == BrokerJournal.NONE) {
                     return false;

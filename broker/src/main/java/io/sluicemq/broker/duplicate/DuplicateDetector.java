@@ -42,7 +42,7 @@ public final class DuplicateDetector {
         QueueProxy first = route.targets()[0];
         boolean toQueue = message.exchange().isEmpty() && message.scope() == AddressScope.NONE
                 && first.queue().name().equals(message.routingKey());
-        long queueId = toQueue ? incarnation(first) : 0;
+        long queueId = toQueue ? first.queue().persistence().originalId() : 0;
         String address = virtualHost + '\0' + message.exchange() + '\0' + message.routingKey() + '\0' + queueId;
         if (!message.extraKeys().isEmpty() || !message.hiddenKeys().isEmpty()) {
             // A message with other keys can reach queues that the earlier one did not.
@@ -56,11 +56,6 @@ public final class DuplicateDetector {
             lastAddressHash = DuplicateId.of(address).high();
         }
         message.duplicateId(requireNonNull(message.duplicateId()).within(virtualHostHash, lastAddressHash));
-    }
-
-    /** Queues have no IDs in a broker without a journal. */
-    private static long incarnation(QueueProxy target) {
-        return target.queue().id() == 0 ? System.identityHashCode(target) : target.queue().persistence().originalId();
     }
 
     /**

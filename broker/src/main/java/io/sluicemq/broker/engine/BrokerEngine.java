@@ -89,7 +89,7 @@ public final class BrokerEngine implements BridgeBroker {
     /** The latest settings and quotas, for a virtual host that is imported later. */
     private final SnapshotRef<BrokerConfig> settings;
     private final SnapshotRef<Map<String, VirtualHostQuotas>> quotas = new SnapshotRef<>(Map.of());
-    private final @Nullable Journal journal;
+    private final Journal journal;
     private final ConcurrentCounter queueIds = new ConcurrentCounter();
     private final PerNameCounter queuesByUser = new PerNameCounter();
 
@@ -100,29 +100,29 @@ public final class BrokerEngine implements BridgeBroker {
     private final SnapshotRef<Function<String, @Nullable String>> refusals = new SnapshotRef<>(_ -> null);
     private final UUID secret;
     private final String brokerId;
-    private @Nullable CheckpointCoordinator checkpoints;
+    private final CheckpointCoordinator checkpoints;
 
-    /** Creates an in-memory broker. Each loop's position in the list must equal its {@link Loop#index}. */
-    public BrokerEngine(BrokerConfig config, List<? extends Loop> loops) {
-        this(config, loops, null, state -> {});
+    public BrokerEngine(BrokerConfig config, List<? extends Loop> loops, RecoveredBrokerState store) {
+        this(config, loops, store, _ -> {});
     }
 
     /**
-     * @param store the recovered journal, whose virtual hosts must all be configured; null for an in-memory broker
+     * @param loops each loop's position in the list must equal its {@link Loop#index}
+     * @param store the recovered journal, whose virtual hosts must all be configured
      * @param stateListener called on an event loop when the journal's state changes
      */
     public BrokerEngine(
-            BrokerConfig config, List<? extends Loop> loops, @Nullable RecoveredBrokerState store,
+            BrokerConfig config, List<? extends Loop> loops, RecoveredBrokerState store,
             Consumer<JournalState> stateListener) {
-        MemoryBudget memory = new MemoryBudget(config.memoryBudgetBytes(), store != null, loops.get(0));
+        MemoryBudget memory = new MemoryBudget(config.memoryBudgetBytes(), loops.get(0));
         DuplicateIdStore duplicateIds = new DuplicateIdStore();
-        this.secret = store == null ? UUID.randomUUID() : store.journal().id();
+        this.secret = store.journal().id();
         this.brokerId = HostPlacement.publicId(secret);
         this.contexts = new LoopContext[loops.size()];
         this.sessions = new SessionRegistry[loops.size()];
         this.config = config;
         this.settings = new SnapshotRef<>(config);
-        this.journal = store == null ? null : store.journal();
+        this.journal = store.journal();
         this.credits = new CreditRegistry[loops.size()];
         BlockingEpisodeRecorder recorder = new BlockingEpisodeRecorder(hosts, contexts, sessions);
         for (int i = 0; i < contexts.length; i++) {
@@ -131,24 +131,22 @@ public final class BrokerEngine implements BridgeBroker {
                         "event loop at position " + i + " has index " + loops.get(i).index());
             }
             contexts[i] = new LoopContext(loops.get(i), loops, memory, duplicateIds,
-                    recorder, recorder);
+                    recorder, recorder, context -> attach(context, store, stateListener));
             credits[i] = new CreditRegistry();
             sessions[i] = new SessionRegistry(contexts[i], credits[i], sessions);
         }
-        queueIds.add(1 + (store == null ? 0 : store.recovery().highestQueueId()));
+        queueIds.add(1 + store.recovery().highestQueueId());
         Map<String, TopologyRecord.HostPlaced> initial = new LinkedHashMap<>();
         config.virtualHosts().forEach(name -> initial.put(name, unplaced(name)));
-        initial.putAll(store == null ? Map.of() : store.recovery().placements());
+        initial.putAll(store.recovery().placements());
         for (TopologyRecord.HostPlaced placed : initial.values()) {
             VirtualHost host = newHost(placed, config);
             loops.forEach(loop -> host.queueHost(loop.index()).open());
             register(host);
         }
-        if (store != null) {
-            recover(store, new MulticastAccountRecovery(store.journal(), config), stateListener);
-        } else {
-            hosts.values().forEach(VirtualHost::applyRoutingRules);
-        }
+        CompactionHandler compaction = new CompactionHandler(contexts);
+        this.checkpoints = new CheckpointCoordinator(contexts, hosts.values(), store.journal(), compaction);
+        recover(store, new MulticastAccountRecovery(store.journal(), config), compaction);
     }
 
     private TopologyRecord.HostPlaced unplaced(String name) {
@@ -253,7 +251,7 @@ public final class BrokerEngine implements BridgeBroker {
     /** @param worker runs the steps of an import that would delay an event loop; they do not block */
     public VirtualHostStore virtualHostStore(Executor worker) {
         return new EngineHostStore(
-                this, hosts, contexts, requireNonNull(journal), queueIds, requireNonNull(checkpoints), worker);
+                this, hosts, contexts, journal, queueIds, checkpoints, worker);
     }
 
     BrokerConfig settings() {
@@ -290,7 +288,7 @@ public final class BrokerEngine implements BridgeBroker {
     private CompletableFuture<Void> removeDuplicateIds(String virtualHost) {
         CompletableFuture<Void> done = new CompletableFuture<>();
         homeLoop().execute(() -> {
-            if (contexts[0].duplicateIds.removeVirtualHost(virtualHost) && checkpoints != null) {
+            if (contexts[0].duplicateIds.removeVirtualHost(virtualHost)) {
                 contexts[0].requireJournal().appendPadding(); // the last checkpoint may be at the end of the journal
                 checkpoints.checkpointNow(() -> done.complete(null));
             } else {
@@ -315,34 +313,36 @@ public final class BrokerEngine implements BridgeBroker {
         });
     }
 
+    private BrokerJournal attach(
+            LoopContext context, RecoveredBrokerState store, Consumer<JournalState> stateListener) {
+        return new BrokerJournal(store.journal(), context.loop, new BrokerJournal.Listener() {
+            @Override
+            public void onCapacity() {
+                context.onJournalCapacity();
+            }
+
+            @Override
+            public void onStateChanged(JournalState state) {
+                context.onJournalState(state);
+                if (context == contexts[0]) {
+                    checkpoints.segmentEmptied(); // segments may have been emptied earlier
+                    stateListener.accept(state);
+                }
+            }
+
+            @Override
+            public void onSegmentEmptied() {
+                context.loop.send(contexts[0].loop, checkpoints::segmentEmptied);
+            }
+        });
+    }
+
     private void recover(
-            RecoveredBrokerState store, MulticastAccountRecovery accounts, Consumer<JournalState> stateListener) {
+            RecoveredBrokerState store, MulticastAccountRecovery accounts, CompactionHandler compaction) {
         for (String name : store.virtualHosts()) {
             if (!hosts.containsKey(name)) {
                 throw new IllegalArgumentException("journal contains unconfigured virtual host '" + name + "'");
             }
-        }
-        for (LoopContext context : contexts) {
-            context.journal(new BrokerJournal(store.journal(), context.loop, new BrokerJournal.Listener() {
-                @Override
-                public void onCapacity() {
-                    context.onJournalCapacity();
-                }
-
-                @Override
-                public void onStateChanged(JournalState state) {
-                    context.onJournalState(state);
-                    if (context == contexts[0]) {
-                        requireNonNull(checkpoints).segmentEmptied(); // segments may have been emptied earlier
-                        stateListener.accept(state);
-                    }
-                }
-
-                @Override
-                public void onSegmentEmptied() {
-                    context.loop.send(contexts[0].loop, requireNonNull(checkpoints)::segmentEmptied);
-                }
-            }));
         }
         Map<VirtualHost, List<QueueProxy>> queues = new LinkedHashMap<>();
         hosts.forEach(
@@ -350,8 +350,6 @@ public final class BrokerEngine implements BridgeBroker {
         hosts.forEach((name, host) -> store.recovery().marks(name).forEach(host.streamMarks()::restore));
         hosts.forEach((name, host) -> host.clientSessions().restore(store.recovery().sessions(name)));
         store.recovery().duplicateIds().forEach(contexts[0].duplicateIds::restore);
-        CompactionHandler compaction = new CompactionHandler(contexts);
-        checkpoints = new CheckpointCoordinator(contexts, hosts.values(), store.journal(), compaction);
         contexts[0].bodies.trackIndex(store.journal().chunks(), checkpoints::segmentEmptied);
         store.journal().start(compaction);
         // Starting a queue dead-letters its expired messages, which needs a running journal and all other queues.
@@ -368,13 +366,8 @@ public final class BrokerEngine implements BridgeBroker {
      */
     public CompletableFuture<Void> finalCheckpoint() {
         CompletableFuture<Void> done = new CompletableFuture<>();
-        CheckpointCoordinator coordinator = checkpoints;
-        if (coordinator == null) {
-            done.complete(null);
-        } else {
-            contexts[0].loop
-                    .execute(() -> afterWaitingWrites(0, () -> coordinator.checkpointNow(() -> done.complete(null))));
-        }
+        contexts[0].loop
+                .execute(() -> afterWaitingWrites(0, () -> checkpoints.checkpointNow(() -> done.complete(null))));
         return done;
     }
 

@@ -1,7 +1,5 @@
 package io.sluicemq.broker.eventloop;
 
-import static java.util.Objects.requireNonNull;
-
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.Completion;
 import io.sluicemq.base.Loop;
@@ -23,6 +21,7 @@ import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
 /** Assembles the services of one event loop. A class that needs only one or two of them takes those instead. */
@@ -46,7 +45,7 @@ public final class LoopContext {
     /** This loop's queues of all virtual hosts, oldest first. */
     public final Set<Queue> queues = new LinkedHashSet<>();
 
-    /** The same queues by id; empty if there is no journal. */
+    /** The same queues by id. */
     public final Map<Long, Queue> queuesById = new HashMap<>();
 
     public final List<? extends Loop> loops;
@@ -54,11 +53,12 @@ public final class LoopContext {
     /** The tasks that have yielded. */
     final Set<SlicedTask> slicedTasks = new LinkedHashSet<>();
 
-    private @Nullable BrokerJournal journal;
+    private final BrokerJournal journal;
 
+    /** @param journals attaches the loop to the journal; it must not use the context before the journal starts */
     public LoopContext(Loop loop, List<? extends Loop> loops, MemoryBudget budget, DuplicateIdStore duplicateIds,
             BlockedProducerGate.Listener gateListener,
-            ResourceAlarmMonitor.Observer alarmObserver) {
+            ResourceAlarmMonitor.Observer alarmObserver, Function<LoopContext, BrokerJournal> journals) {
         this.gateListener = gateListener;
         this.duplicateIds = duplicateIds;
         this.loop = loop;
@@ -66,35 +66,24 @@ public final class LoopContext {
         this.metrics = new LoopMetrics(loop, loops.size(), counters);
         this.alarms = new ResourceAlarmMonitor(loop, metrics.events, alarmObserver);
         this.memory = budget.addLoop(loop, queues, counters, alarms);
-        this.bodies = new LoopBodyStore(loop, counters, memory, this::whenDurable);
+        this.journal = journals.apply(this);
+        this.bodies = new LoopBodyStore(loop, counters, memory, journal, this::whenDurable);
         this.journalBackpressure = new JournalBackpressure(alarms);
         this.crossLoop = new CrossLoopBackpressure(loop, loops.size(), journalBackpressure);
         this.periodicTasks = new PeriodicTaskScheduler(loop, counters);
         this.matching = new WorkScheduler(loop);
     }
 
-    /** Call once, before the loop has work. */
-    public void journal(BrokerJournal journal) {
-        this.journal = journal;
-        bodies.journal(journal);
-    }
-
-    /** Returns null for an in-memory broker. */
-    public @Nullable BrokerJournal journal() {
+    public BrokerJournal journal() {
         return journal;
     }
 
-    /** Returns the journal to a caller that works with journaled or paged-out messages, so that there must be one. */
     public BrokerJournal requireJournal() {
-        return requireNonNull(journal, "the broker has no journal");
+        return journal;
     }
 
-    /** Runs {@code task} when this loop's changes so far are durable; immediately if there is no journal. */
+    /** Runs {@code task} when this loop's changes so far are durable. */
     public void whenDurable(Runnable task) {
-        if (journal == null) {
-            task.run();
-            return;
-        }
         // The journal releases the initial count.
         journal.awaitAll(new Completion(loop) {
             @Override
@@ -106,7 +95,7 @@ public final class LoopContext {
 
     /** Runs {@code task} when the records that this loop has appended precede whatever any loop appends next. */
     public void whenAppended(Runnable task) {
-        if (journal != null && journal.hasBufferedRecords()) {
+        if (journal.hasBufferedRecords()) {
             whenDurable(task);
         } else {
             task.run();

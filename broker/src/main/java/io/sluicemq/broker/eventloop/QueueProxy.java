@@ -150,9 +150,7 @@ public record QueueProxy(Queue queue, LoopContext home, @Nullable String declare
 
     private void register() {
         home.queues.add(queue);
-        if (queue.id() != 0) {
-            home.queuesById.put(queue.id(), queue);
-        }
+        home.queuesById.put(queue.id(), queue);
     }
 
     /** Durably pauses or resumes deliveries on an operator's request. Call on the queue's loop. */

@@ -2,45 +2,33 @@ package io.sluicemq.broker.journal;
 
 import io.sluicemq.api.message.ChunkedBody;
 import java.nio.ByteBuffer;
-import java.util.List;
 
-/**
- * The body of a broker that cannot write chunk records. A message record contains it like an ordinary body, and the garbage
- * collector frees it, so references need no counting.
- */
+/** The result of a conversion that the journal could not store, or an empty body. References need no counting. */
 public final class HeapBody implements ChunkedBody {
 
-    private final List<byte[]> pages;
-    private final int length;
+    private final byte[] bytes;
 
-    /** @param pages of equal size, of which the last may be shorter or partly used */
-    public HeapBody(List<byte[]> pages, int length) {
-        this.pages = pages;
-        this.length = length;
+    public HeapBody(byte[] bytes) {
+        this.bytes = bytes;
     }
 
-    /** Returns 1 to {@code maxBytes} bytes from the offset on. */
+    /** Returns up to {@code maxBytes} bytes from the offset on. */
     public ByteBuffer slice(int offset, int maxBytes) {
-        int pageBytes = pages.getFirst().length;
-        int from = offset % pageBytes;
-        int bytes = Math.min(maxBytes, Math.min(pageBytes - from, length - offset));
-        return ByteBuffer.wrap(pages.get(offset / pageBytes), from, bytes).slice();
+        return ByteBuffer.wrap(bytes, offset, Math.min(maxBytes, bytes.length - offset)).slice();
     }
 
     void writeTo(ByteBuffer target) {
-        for (int start = target.position(); target.position() - start < length;) {
-            target.put(slice(target.position() - start, length));
-        }
+        target.put(bytes);
     }
 
     @Override
     public int length() {
-        return length;
+        return bytes.length;
     }
 
     @Override
     public int heapBytes() {
-        return length;
+        return bytes.length;
     }
 
     @Override

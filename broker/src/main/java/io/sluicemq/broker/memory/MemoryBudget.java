@@ -79,9 +79,9 @@ public final class MemoryBudget {
     private final OneShotTimer logTimer;
     private boolean collectingHolders;
 
-    public MemoryBudget(long budgetBytes, boolean hasJournal, Loop home) {
+    public MemoryBudget(long budgetBytes, Loop home) {
         this.budgetBytes = budgetBytes;
-        this.limits = new MessageMemoryLimits(budgetBytes, hasJournal);
+        this.limits = new MessageMemoryLimits(budgetBytes);
         for (Budget each : Budget.values()) {
             shared.put(each, new SharedBudget(each.limitBytes(limits)));
         }

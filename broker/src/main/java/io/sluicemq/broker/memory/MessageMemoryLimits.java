@@ -6,7 +6,7 @@ package io.sluicemq.broker.memory;
  * <p>The shares overlap: all of them except {@link #duplicateIdCacheBytes} count as message memory, so the alarm bounds
  * their sum. The worst case is {@link #maxUsedBytes}, plus one message, plus the two caches of duplicate IDs.
  */
-public record MessageMemoryLimits(long budgetBytes, boolean hasJournal) {
+public record MessageMemoryLimits(long budgetBytes) {
 
     static final int ALARM_PERCENT = 80;
 
@@ -30,16 +30,16 @@ public record MessageMemoryLimits(long budgetBytes, boolean hasJournal) {
         return alarmBytes() - alarmBytes() / 10;
     }
 
-    /** How far large messages on the heap may exceed the budget, in a broker without a journal or from an old one. */
+    /** How far large messages on the heap may exceed the budget, such as those in records of version 1. */
     long overshootBytes() {
-        return budgetBytes / (hasJournal ? 8 : 2); // without a journal, large bodies stay on the heap
+        return budgetBytes / 8;
     }
 
     public long maxUsedBytes() {
         return Math.min(budgetBytes, Long.MAX_VALUE - overshootBytes()) + overshootBytes();
     }
 
-    // ---- the working set of a broker that pages
+    // ---- the working set
 
     /** The ready messages that all queues keep in memory. */
     long residentBytes() {
@@ -63,12 +63,7 @@ public record MessageMemoryLimits(long budgetBytes, boolean hasJournal) {
 
     /** The conversions of large bodies. The minimum lets one run. */
     long conversionBytes() {
-        return Math.max(MIN_CONVERSION_BYTES, budgetBytes / (hasJournal ? 4 : 2));
-    }
-
-    /** The partial bodies of a broker without a journal, unless there is only one. */
-    public long partialHeapBodyBytes() {
-        return budgetBytes / 2;
+        return Math.max(MIN_CONVERSION_BYTES, budgetBytes / 4);
     }
 
     /** The messages that one transaction keeps in memory. */

@@ -324,7 +324,7 @@ public final class Queue {
     /** Limits resident plus unsettled messages, counted like {@link QueueGauges#readyBytes}; -1 means unlimited. */
     public void pageLimits(long maxResidentBytes, long maxResidentMessages) {
         parts.loop().assertCurrent();
-        if (parts.canPage() && !parts.isRemoved()) {
+        if (!parts.isRemoved()) {
             parts.pager.setLimits(maxResidentBytes, maxResidentMessages);
             parts.dispatcher.readAhead();
         }
@@ -337,7 +337,7 @@ public final class Queue {
     /** Pages out excess messages within the budget; returns whether it finished. */
     public boolean pageOut(PageOutBudget budget) {
         parts.loop().assertCurrent();
-        if (!parts.canPage() || parts.isRemoved()) {
+        if (parts.isRemoved()) {
             return true;
         }
         boolean all = parts.pager.pageOut(budget) && parts.scheduled.pageOut(budget);

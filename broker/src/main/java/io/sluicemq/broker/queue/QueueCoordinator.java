@@ -303,9 +303,7 @@ final class QueueCoordinator extends QueueState {
         services.counters().add(Counter.DELAYED_MESSAGES, -count);
         long bytes = pager.pagedBytes();
         int paged = pager.discard(deleted);
-        if (canPage()) {
-            account().release(loop(), bytes, paged);
-        }
+        account().release(loop(), bytes, paged);
         services.counters().add(Counter.READY_MESSAGES, -paged);
         count += paged;
         RemovalReason reason = deleted ? RemovalReason.QUEUE_DELETED : RemovalReason.PURGED;

@@ -53,7 +53,7 @@ public final class JournalReplayer implements JournalReplayVisitor {
     private final Map<Long, RecoveredSession> sessions = new TreeMap<>();
     private final Map<Long, XaRecord.Branch> branches = new TreeMap<>();
     private DuplicateIdStore duplicateIds = DuplicateIdStore.forReplay(
-            new MessageMemoryLimits(Runtime.getRuntime().maxMemory(), true).duplicateIdCacheBytes());
+            new MessageMemoryLimits(Runtime.getRuntime().maxMemory()).duplicateIdCacheBytes());
     private final AddressSettings settings;
     private long highestQueueId;
     /** The checkpoint's position, or 0 if there is none. */

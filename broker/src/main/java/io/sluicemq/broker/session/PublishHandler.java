@@ -269,7 +269,7 @@ final class PublishHandler {
     private void write(RoutedPublish publish, boolean @Nullable [] reserved) {
         if (publish.route().mustWaitForJournal(context.journalBackpressure, publish.message().durable())) {
             awaitJournal(publish, reserved);
-        } else if (!publish.isJournaled() || context.journal() == null) {
+        } else if (!publish.isJournaled()) {
             enqueue(publish, reserved, BrokerJournal.NONE, 0);
         } else {
             long position = append(publish);

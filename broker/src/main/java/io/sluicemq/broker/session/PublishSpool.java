@@ -64,14 +64,18 @@ final class PublishSpool {
     private final PublishHandler publisher;
     private final SpoolReader reader;
     private final Map<Producer, List<Lane>> lanes = new LinkedHashMap<>(0);
+
+    /** The lanes that may submit more in the next task. */
+    private final SequencedSet<Lane> resumable = new LinkedHashSet<>(0);
+
     private long diskBytes;
 
     /** The size of the publishes beyond the allowance whose bodies were written to the journal as they arrived. */
     private long excessBytes;
 
+    private final SequencedSet<Lane> unwrittenLanes = new LinkedHashSet<>(0);
     private long unwrittenBytes;
     private int submitted;
-    private boolean submitScheduled;
     private int pendingWrites;
     private @Nullable Runnable onCaughtUp;
 
@@ -84,8 +88,7 @@ final class PublishSpool {
 
     /** Whether a further blocked publish of this size would move to the journal. */
     boolean hasCapacity(long bytes) {
-        return context.journal() != null
-                && !context.alarms.hasDiskAlarm()
+        return !context.alarms.hasDiskAlarm()
                 && diskBytes + bytes <= allowance().limit() / CONNECTIONS_PER_ALLOWANCE;
     }
 
@@ -165,6 +168,7 @@ final class PublishSpool {
         }
         if (entry.onDisk && message.chunks() == null) {
             lane.unwritten.add(entry);
+            unwrittenLanes.add(lane);
             unwrittenBytes += entry.sizeBytes;
         }
         diskBytes += entry.onDisk ? entry.sizeBytes : 0;
@@ -218,7 +222,9 @@ final class PublishSpool {
     void write() {
         if (unwrittenBytes > 0 && !context.alarms.hasDiskAlarm()) {
             unwrittenBytes = 0;
-            lanes.values().forEach(all -> all.forEach(Lane::write));
+            while (!unwrittenLanes.isEmpty()) {
+                unwrittenLanes.removeFirst().write();
+            }
         }
     }
 
@@ -256,12 +262,12 @@ final class PublishSpool {
         }
     }
 
-    private void submitLater() {
-        if (!submitScheduled && !lanes.isEmpty()) {
-            submitScheduled = true;
+    private void submitLater(Lane lane) {
+        if (!lane.waiting.isEmpty() && resumable.add(lane) && resumable.size() == 1) {
             context.loop.execute(() -> {
-                submitScheduled = false;
-                allLanes().forEach(Lane::submit);
+                List<Lane> due = List.copyOf(resumable);
+                resumable.clear();
+                due.forEach(Lane::submit);
             });
         }
     }
@@ -365,6 +371,9 @@ final class PublishSpool {
             waiting.addAll(other.waiting);
             other.waiting.clear();
             unwritten.addAll(other.unwritten);
+            if (unwrittenLanes.remove(other)) {
+                unwrittenLanes.add(this);
+            }
             requests.addAll(other.requests);
             other.requests.forEach(request -> request.lane = this);
             waitingBytes += other.waitingBytes;
@@ -375,7 +384,7 @@ final class PublishSpool {
             long window = Math.min(MAX_SUBMITTED, session.fairShareBytes() / (2 * LANE_BYTES));
             for (int left = MAX_SUBMITTED; !waiting.isEmpty() && (requests.isEmpty() || submitted < window); left--) {
                 if (left == 0) {
-                    submitLater();
+                    submitLater(this);
                     return;
                 }
                 submit(removeFirst());
@@ -447,6 +456,7 @@ final class PublishSpool {
                 targets.computeIfPresent(target, (_, count) -> count == 1 ? null : count - 1);
             }
             if (requests.isEmpty() && waiting.isEmpty()) {
+                unwrittenLanes.remove(this);
                 lanes.computeIfPresent(producer, (_, all) -> all.remove(this) && all.isEmpty() ? null : all);
             }
             Message resident = entry.message;
@@ -466,7 +476,7 @@ final class PublishSpool {
                 adjustMemory(-entry.overheadBytes - (resident == null ? 0 : resident.memoryBytes()));
                 context.counters.decrement(Counter.PARKED_MESSAGES);
                 context.counters.add(Counter.PARKED_BYTES, -entry.sizeBytes);
-                submitLater();
+                submitLater(this);
                 producer.onUnparked(entry.sizeBytes, entry.chargedBytes);
             }
         }

@@ -32,9 +32,8 @@ final class SessionWaits {
                         || route.mustWaitForJournal(context.journalBackpressure, false))) {
             waits.put(WaitReason.JOURNAL_CAPACITY, "");
         }
-        if (context.journal() instanceof BrokerJournal journal
-                && route.isJournaled()
-                && journal.syncWaitNanos() > SLOW_SYNC_NANOS) {
+        BrokerJournal journal = context.journal();
+        if (route.isJournaled() && journal.syncWaitNanos() > SLOW_SYNC_NANOS) {
             waits.put(journal.isReplicated() ? WaitReason.REPLICATION : WaitReason.JOURNAL_SYNC, "");
         }
         waits.replaceAll((reason, holder) -> holder.isEmpty() ? holder(session, reason) : holder);

@@ -154,9 +154,6 @@ final class CommitTask implements Runnable {
     /** Journals the commit; returns false if the journal is full or the commit was rejected. */
     private boolean append() {
         BrokerJournal journal = here.journal();
-        if (journal == null) {
-            return true;
-        }
         while (next < all.size()) {
             if (!appendNext()) {
                 return false;
@@ -183,7 +180,7 @@ final class CommitTask implements Runnable {
     /** Journals the next message; returns false if there is none or the journal is full. */
     private boolean appendNext() {
         BrokerJournal journal = here.journal();
-        if (journal == null || next == all.size() || !all.get(next).appendBody(journal)) {
+        if (next == all.size() || !all.get(next).appendBody(journal)) {
             return false;
         }
         PendingPublish publish = all.get(next++);
@@ -245,7 +242,7 @@ final class CommitTask implements Runnable {
     }
 
     private void settle(Delivery delivery, Delivery.Outcome outcome) {
-        if (here.journal() != null && outcome.isFinal() && isJournaled(delivery)) {
+        if (outcome.isFinal() && isJournaled(delivery)) {
             ((QueueEntry) delivery.origin()).settleCommitted(here.loop, outcome);
             return;
         }

@@ -204,7 +204,7 @@ final class TransactionBuffer {
     }
 
     private boolean canPage() {
-        return !sealed && here.journal() != null && !here.alarms.hasDiskAlarm();
+        return !sealed && !here.alarms.hasDiskAlarm();
     }
 
     /** Returns false if the rest must wait for journal capacity. */

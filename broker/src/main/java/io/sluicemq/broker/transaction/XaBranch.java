@@ -403,9 +403,7 @@ final class XaBranch {
 
     private void write(State next) {
         setState(next);
-        if (home.journal() != null) {
-            home.journal().append(requireNonNull(toRecord()));
-        }
+        home.journal().append(requireNonNull(toRecord()));
     }
 
     private void setState(State next) {

@@ -108,10 +108,8 @@ public final class XaBranchRegistry implements MemoryHolderTracker.Source {
         if (cache.claim(id) != null) {
             return false;
         }
-        cache.add(id, home.journal() != null);
-        if (home.journal() != null) {
-            home.journal().append(id);
-        }
+        cache.add(id, true);
+        home.journal().append(id);
         cache.release(id, true);
         return true;
     }

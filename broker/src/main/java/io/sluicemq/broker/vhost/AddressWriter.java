@@ -106,9 +106,7 @@ public final class AddressWriter {
     }
 
     private void publish(String name, Set<RoutingType> types) {
-        if (home.journal() != null) {
-            home.requireJournal().append(AddressDeclared.of(host.name(), name, types));
-        }
+        home.requireJournal().append(AddressDeclared.of(host.name(), name, types));
         RoutingTable<QueueProxy> before = published.get();
         published.publish(before.withAddress(name, types));
         host.routesChanged();

@@ -102,7 +102,7 @@ public final class ClientSession {
     }
 
     void append(LoopContext here, SessionRecord record) {
-        if (durable && here.journal() != null) {
+        if (durable) {
             here.requireJournal().append(record);
         }
     }

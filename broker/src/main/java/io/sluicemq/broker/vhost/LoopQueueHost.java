@@ -118,9 +118,7 @@ public final class LoopQueueHost implements QueueHost {
     }
 
     void deleteFromJournal(Queue queue) {
-        if (queue.id() != 0) {
-            context.queuesById.remove(queue.id());
-        }
+        context.queuesById.remove(queue.id());
         if (queue.isJournaled()) {
             context.requireJournal().append(new TopologyRecord.QueueDeleted(queue.id()));
         }

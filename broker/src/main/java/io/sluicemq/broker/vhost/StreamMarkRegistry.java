@@ -160,9 +160,7 @@ public final class StreamMarkRegistry {
     }
 
     private void append(BridgeRecord record) {
-        if (host.home().journal() != null) {
-            host.home().journal().append(record);
-        }
+        host.home().journal().append(record);
     }
 
     /** Returns the marks for a checkpoint. */

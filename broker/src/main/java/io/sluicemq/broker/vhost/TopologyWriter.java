@@ -299,22 +299,20 @@ public final class TopologyWriter {
         RoutingTable<QueueProxy> before = published.get();
         applied.removedBindings().forEach(binding -> budget.release(TopologyBudget.bytesOf(binding, before)));
         applied.deletedExchanges().forEach(exchange -> budget.release(HeapSizeEstimator.ofExchange(exchange.spec())));
-        if (home.journal() != null) {
-            for (Binding binding : applied.removedBindings()) {
-                if (isDurable(before, binding)) {
-                    durable = true;
-                    append(new TopologyRecord.Unbound(Bound.of(host.name(), binding.toSpec())));
-                }
+        for (Binding binding : applied.removedBindings()) {
+            if (isDurable(before, binding)) {
+                durable = true;
+                append(new TopologyRecord.Unbound(Bound.of(host.name(), binding.toSpec())));
             }
-            for (Exchange<QueueProxy> exchange : applied.deletedExchanges()) {
-                if (exchange.spec().durable()) {
-                    durable = true;
-                    append(new TopologyRecord.ExchangeDeleted(host.name(), exchange.name()));
-                }
+        }
+        for (Exchange<QueueProxy> exchange : applied.deletedExchanges()) {
+            if (exchange.spec().durable()) {
+                durable = true;
+                append(new TopologyRecord.ExchangeDeleted(host.name(), exchange.name()));
             }
-            if (added != null) {
-                append(added);
-            }
+        }
+        if (added != null) {
+            append(added);
         }
         published.publish(applied.table());
         host.routesChanged();
@@ -463,8 +461,8 @@ public final class TopologyWriter {
         }
         boolean owned = options.exclusive() || options.deletedWithConnection();
         LoopContext context = owned ? session.context() : nextContext();
-        long id = home.journal() == null ? 0 : host.newQueueId();
-        boolean durable = id != 0 && options.durable() && !owned;
+        long id = host.newQueueId();
+        boolean durable = options.durable() && !owned;
         CapacityAccount account = host.newAccount(spec, context.loop);
         Queue queue = new Queue(new QueueDefinition(spec, options, id, durable, owned ? session : null, account),
                 host.queueHost(context.loop.index()));

@@ -83,7 +83,7 @@ public final class VirtualHostDeletion {
     static CompletableFuture<Void> awaitDurable(Loop home, LoopContext context) {
         CompletableFuture<Void> done = new CompletableFuture<>();
         home.execute(() -> home.send(context.loop, () -> context.whenDurable(() -> {
-            if (context.journal() != null && context.journal().state().isFinal()) {
+            if (context.journal().state().isFinal()) {
                 done.completeExceptionally(new IllegalStateException(context.journal().state().reason()));
             } else {
                 context.loop.send(home, () -> done.complete(null));

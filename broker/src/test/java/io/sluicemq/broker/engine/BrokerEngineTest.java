@@ -17,6 +17,7 @@ import io.sluicemq.broker.engine.TestBroker.RecordingCallback;
 import io.sluicemq.broker.engine.TestBroker.TestClient;
 import io.sluicemq.broker.engine.TestBroker.TestConsumer;
 import io.sluicemq.broker.metrics.BrokerCounters;
+import io.sluicemq.testkit.PagingFault;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.TimeUnit;
@@ -358,6 +359,7 @@ class BrokerEngineTest {
         TestBroker small = new TestBroker(2, 1 << 20);
         TestClient client = small.connect(1);
         client.declares("q", Map.of());
+        PagingFault.inject(small.engine);
         String large = "x".repeat(200_000);
         for (int i = 0; i < 6; i++) {
             client.publishes(message("", "q", large));

@@ -567,19 +567,4 @@ class ChunkedBodyTest {
         assertThat(loaded.group()).isEqualTo("g");
         assertNothingLeft();
     }
-
-    @Test
-    void shouldKeepBodiesInBoundedMemoryWithoutAJournal() {
-        client = new TestBroker(2, 1 << 20).connect(1);
-        client.declares("q", Map.of());
-        publish(to("q", false)).result();
-        assertThat(count(Counter.MESSAGE_BYTES)).isGreaterThan(CONTENT.length);
-        consume("q");
-        assertThat(count(Counter.MESSAGE_BYTES)).isZero();
-
-        uploadPart(300_000);
-
-        assertThat(upload(to("q", false), CONTENT, _ -> {}).error).isInstanceOf(BrokerError.Unavailable.class);
-        assertThat(count(Counter.PARTIAL_BODY_BYTES)).isEqualTo(300_000);
-    }
 }

@@ -24,7 +24,7 @@ class ClientIdTest {
     private static final BrokerError IN_USE = new BrokerError.IdentityInUse("app", "/");
 
     private final TestBroker broker = new TestBroker(
-            new ManualLoopGroup(3), new BrokerConfig(List.of("/", "other"), 1L << 40, () -> "name"), null, state -> {});
+            new ManualLoopGroup(3), new BrokerConfig(List.of("/", "other"), 1L << 40, () -> "name"));
 
     private static RecordingCallback<BrokerSession> asksLater(
             TestBroker broker, int loop, String virtualHost, String identity, boolean sole) {

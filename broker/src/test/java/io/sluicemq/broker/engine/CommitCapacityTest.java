@@ -47,7 +47,7 @@ class CommitCapacityTest {
         config = limited.equals("/")
                 ? config.withVirtualHostLimits(Map.of("/", limits))
                 : config.withAddressSettings(new AddressSettings(List.of(rule)));
-        TestBroker broker = new TestBroker(new ManualLoopGroup(2), config, null, state -> {});
+        TestBroker broker = new TestBroker(new ManualLoopGroup(2), config);
         producer = broker.connect(0);
         worker = broker.connect(1);
         producer.declares("q", Map.of());

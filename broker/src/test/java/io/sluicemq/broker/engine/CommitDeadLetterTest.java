@@ -34,7 +34,7 @@ class CommitDeadLetterTest {
     void shouldCommitAndCountTheDeadLetterUntilItReachesItsTarget(String limited) {
         BrokerConfig config = new BrokerConfig(List.of("/"), 1L << 40, () -> "n")
                 .withAddressSettings(new AddressSettings(List.of(blockAtOne(limited), blockAtOne("dead"))));
-        TestBroker broker = new TestBroker(new ManualLoopGroup(2), config, null, state -> {});
+        TestBroker broker = new TestBroker(new ManualLoopGroup(2), config);
         TestClient producer = broker.connect(0);
         TestClient worker = broker.connect(1);
         producer.declares("dead", Map.of());

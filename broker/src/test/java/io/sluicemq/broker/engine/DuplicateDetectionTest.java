@@ -241,7 +241,7 @@ class DuplicateDetectionTest {
     }
 
     @Test
-    void shouldForgetTheIdsOfADeletedQueueWithoutAJournal() {
+    void shouldForgetTheIdsOfADeletedNonDurableQueue() {
         client = new TestBroker(2).connect(1);
         for (int i = 0; i < 2; i++) {
             client.declares("q", Map.of());

@@ -46,6 +46,7 @@ import java.util.Map;
 import java.util.Set;
 import java.util.SplittableRandom;
 import java.util.concurrent.TimeUnit;
+import java.util.stream.IntStream;
 import java.util.stream.LongStream;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
@@ -114,7 +115,7 @@ class FlowScheduleIT {
             if (random.nextInt(3) == 0) {
                 config = config.withVirtualHostLimits(Map.of("/", limits(rule("/", AddressFullPolicy.BLOCK))));
             }
-            broker = new TestBroker(loops, config, null, state -> {});
+            broker = new TestBroker(loops, config);
             broker.schedule = random;
             admin = broker.connect(0);
             host = ((ServerSession) admin.client).host();
@@ -625,7 +626,10 @@ class FlowScheduleIT {
             assertThat(counters.get(Counter.PARKED_BYTES)).as("parked bytes").isZero();
             assertThat(counters.readyMessages()).as("ready").isZero();
             assertThat(counters.unsettledMessages()).as("unsettled").isZero();
-            assertThat(counters.messageBytes()).as("message bytes").isZero();
+            assertThat(counters.messageBytes()).as("message bytes, of which an empty queue keeps its paged index")
+                    .isEqualTo(IntStream.range(0, loops.size()).boxed()
+                            .flatMap(i -> broker.engine.context(i).queues.stream())
+                            .mapToLong(queue -> queue.gauges().memoryBytes() - queue.gauges().residentBytes()).sum());
             for (CapacityAccount account : accounts) {
                 assertThat(account.usedBytes()).as("bytes left in %s", account).isZero();
                 assertThat(account.usedMessages()).as("messages left in %s", account).isZero();

@@ -55,7 +55,7 @@ class FullAddressCasesTest {
                 AddressLimits.NONE, messages, AddressFullPolicy.BLOCK, 80, AddressLimits.NONE, AddressLimits.NONE,
                 UncooperativeProducerAction.PAUSE);
         broker = new TestBroker(new ManualLoopGroup(2), new BrokerConfig(List.of("/"), 1L << 40, () -> "n")
-                .withVirtualHostLimits(Map.of("/", limits)), null, state -> {});
+                .withVirtualHostLimits(Map.of("/", limits)));
         first = broker.connect(0);
         second = broker.connect(1);
     }

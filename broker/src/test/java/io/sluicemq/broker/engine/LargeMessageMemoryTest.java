@@ -12,14 +12,14 @@ import java.util.Map;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 
-/** The effect of large messages on the memory alarm. */
+/** The effect of large messages on the memory alarm. None of the messages fits in a record of this journal. */
 class LargeMessageMemoryTest {
 
     private static final int MIB = 1 << 20;
-    private static final String LARGE = "x".repeat(11 * MIB);
+    private static final String LARGE = "x".repeat(7 * MIB + MIB / 4);
     private static final String SMALL = "x".repeat(MIB / 2);
 
-    private final TestBroker broker = new TestBroker(2, 10 * MIB);
+    private final TestBroker broker = JournaledTestBroker.open(new JournaledTestBroker.Setup(2).withMemory(10 * MIB));
     private final TestClient client = broker.connect(1);
 
     @BeforeEach
@@ -35,7 +35,7 @@ class LargeMessageMemoryTest {
         int count = 0;
         while (client.lowCalls == before) {
             client.publishes(message("", "small", SMALL));
-            count++;
+            assertThat(++count).isLessThan(100);
         }
         purge("small");
         assertThat(client.recoveredCalls).isEqualTo(client.lowCalls);
@@ -51,10 +51,10 @@ class LargeMessageMemoryTest {
     }
 
     @Test
-    void shouldNotBlockForOneMessageLargerThanTheBudget() {
+    void shouldExemptAnEighthOfTheBudgetForALargeMessage() {
         client.publishes(message("", "large", LARGE));
         assertThat(client.lowCalls).isZero();
-        // 11 MiB less half the budget, plus 4 messages of just over 0.5 MiB, exceeds the threshold of 8 MiB.
+        // 7.25 MiB less an eighth of the budget, plus 4 messages of just over 0.5 MiB, exceeds the threshold of 8 MiB.
         assertThat(smallOnesUntilHeld()).isEqualTo(4);
     }
 
@@ -77,7 +77,7 @@ class LargeMessageMemoryTest {
 
     @Test
     void shouldBlockForTooManyLargeMessages() {
-        for (int i = 0; i < 5; i++) {
+        for (int i = 0; i < 4; i++) {
             assertThat(client.lowCalls).isZero();
             client.publishes(message("", "large", "x".repeat(3 * MIB)));
         }

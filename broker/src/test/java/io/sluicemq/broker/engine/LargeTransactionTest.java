@@ -239,8 +239,9 @@ class LargeTransactionTest {
     }
 
     @Test
-    void shouldShareHalfOfTheMemoryBudgetWithoutAJournal() {
+    void shouldShareHalfOfTheMemoryBudgetOnAFullDisk() {
         client = new TestBroker(2, 2 << 20).connect(0);
+        client.does(() -> client.broker.engine.context(0).alarms.diskAlarm("the disk is full", false));
         client.declares("a", Map.of());
         client.binds("amq.fanout", "a");
         client.does(() -> transaction = client.client.beginTransaction());

@@ -7,6 +7,7 @@ import ch.qos.logback.classic.Level;
 import io.sluicemq.api.admin.ResourceAlarmView;
 import io.sluicemq.broker.engine.TestBroker.TestClient;
 import io.sluicemq.testkit.LogCapture;
+import io.sluicemq.testkit.PagingFault;
 import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
@@ -24,6 +25,7 @@ class MemoryBudgetTest {
     void shouldLogLargestQueuesAndBlockedTime() {
         client.declares("small", Map.of());
         client.declares("large", Map.of());
+        PagingFault.inject(broker.engine);
         client.publishes(message("", "small", "x"));
         try (var log = new LogCapture()) {
             fill();
@@ -40,6 +42,7 @@ class MemoryBudgetTest {
     @Test
     void shouldLogAtMostOnceInTenSeconds() {
         client.declares("large", Map.of());
+        PagingFault.inject(broker.engine);
         try (var log = new LogCapture()) {
             for (int i = 0; i < 20; i++) {
                 fill();
@@ -57,6 +60,7 @@ class MemoryBudgetTest {
     @Test
     void shouldLogALastingAlarmSoonAfterAnother() {
         client.declares("large", Map.of());
+        PagingFault.inject(broker.engine);
         try (var log = new LogCapture()) {
             fill();
             purge();
@@ -75,6 +79,7 @@ class MemoryBudgetTest {
     @Test
     void shouldReportHowLongPublishersHaveBeenBlocked() {
         client.declares("large", Map.of());
+        PagingFault.inject(broker.engine);
         assertThat(resourceAlarm()).isEmpty();
 
         fill();

@@ -123,7 +123,7 @@ class ScheduledDeliveryTest {
     }
 
     @Test
-    void shouldWorkWithoutAJournal() {
+    void shouldReleaseTheMemoryOfATransientMessage() {
         TestBroker memory = new TestBroker(1);
         TestClient there = memory.connect(0);
         there.declares("q", Map.of());

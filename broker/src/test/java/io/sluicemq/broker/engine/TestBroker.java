@@ -22,6 +22,7 @@ import io.sluicemq.broker.config.BrokerConfig;
 import io.sluicemq.broker.metrics.BrokerCounters;
 import io.sluicemq.broker.recovery.RecoveredBrokerState;
 import io.sluicemq.store.JournalState;
+import io.sluicemq.store.sim.BackgroundJournal;
 import io.sluicemq.testkit.ManualLoop;
 import io.sluicemq.testkit.ManualLoopGroup;
 import java.nio.charset.StandardCharsets;
@@ -41,16 +42,18 @@ class TestBroker {
     /** Randomises the loop schedule; null for round-robin. */
     RandomGenerator schedule;
 
-    private int names;
-
     TestBroker(int loopCount) {
         this(loopCount, 1L << 40);
     }
 
     TestBroker(int loopCount, long memoryBudgetBytes) {
-        loops = new ManualLoopGroup(loopCount);
-        engine = new BrokerEngine(
-                new BrokerConfig(List.of("/"), memoryBudgetBytes, () -> "name-" + names++), all(loops));
+        this(new ManualLoopGroup(loopCount), new JournaledTestBroker.Setup(loopCount).withMemory(memoryBudgetBytes).config());
+    }
+
+    TestBroker(ManualLoopGroup loops, BrokerConfig config) {
+        this(loops, config.withFormats(List.of(TestFormat.INSTANCE)),
+                BackgroundJournal.open(loops, RecoveredBrokerState::open), _ -> {});
+        loops.runAll();
     }
 
     TestBroker(ManualLoopGroup loops, BrokerConfig config, RecoveredBrokerState store,

@@ -382,22 +382,6 @@ class TransientPagingIT {
         assertNothingIsLeft();
     }
 
-    @Test
-    void shouldKeepAllInMemoryWithoutAJournal() {
-        TestBroker inMemory = new TestBroker(2);
-        TestClient client = inMemory.connect(0);
-        client.declares("q", Map.of());
-        Queue queue = inMemory.engine.context(0).queues.stream().findAny()
-                .orElseGet(() -> inMemory.engine.context(1).queues.iterator().next());
-        queue.loop().execute(() -> queue.pageLimits(0, 0));
-        inMemory.settle();
-        for (int i = 0; i < 100; i++) {
-            client.publishes(small("q", i));
-        }
-        assertThat(queue.gauges().residentMessages()).isEqualTo(100);
-        assertThat(client.consumes("q", 0).texts()).isEqualTo(texts(0, 100));
-    }
-
     // ---- during paging
 
     /** Pauses the disk so that a page-out stalls on full buffers. */

@@ -16,7 +16,7 @@ class MessageMemoryLimitsTest {
     long budgetBytes;
 
     private MessageMemoryLimits limits() {
-        return new MessageMemoryLimits(budgetBytes, false);
+        return new MessageMemoryLimits(budgetBytes);
     }
 
     @Test

@@ -11,11 +11,9 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermissions;
-import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
 import java.util.UUID;
-import java.util.stream.Stream;
 
 /** The layout of a member's data directory. */
 public record MemberFiles(Path data) {
@@ -94,7 +92,7 @@ public record MemberFiles(Path data) {
 
     /** Undoes an incomplete {@code cluster init}, which has not changed the journal. */
     public void deleteClusterState() throws IOException {
-        deleteTree(raft());
+        DurableFiles.deleteTree(raft());
         for (String name : List.of("marker", "high-water", "membership", "member")) {
             Files.deleteIfExists(cluster().resolve(name));
         }
@@ -120,16 +118,6 @@ public record MemberFiles(Path data) {
     private static void restrictToOwner(Path directory) throws IOException {
         if (directory.getFileSystem().supportedFileAttributeViews().contains("posix")) {
             Files.setPosixFilePermissions(directory, PosixFilePermissions.fromString("rwx------"));
-        }
-    }
-
-    static void deleteTree(Path root) throws IOException {
-        if (Files.exists(root)) {
-            try (Stream<Path> tree = Files.walk(root)) {
-                for (Path path : tree.sorted(Comparator.reverseOrder()).toList()) {
-                    Files.delete(path);
-                }
-            }
         }
     }
 }

@@ -50,7 +50,7 @@ public final class RaftDirectory {
     public void format(StoredMembership membership) throws IOException {
         new DirectoryOrigin(files.cluster()).delete();
         Files.deleteIfExists(generationsFile);
-        MemberFiles.deleteTree(root());
+        DurableFiles.deleteTree(root());
         Files.createDirectories(current);
         Path metadata = Files.writeString(current.resolve("raft-meta"), "term=0\nvotedFor=\n");
         for (Path path : List.of(metadata, current, current.resolve(".."), root())) {

@@ -38,7 +38,7 @@ record HeapPlan(long heapBytes, long messageBytes, long topologyBytes, long conn
 
     /** The memory that the broker may use for messages beyond their limit, and for duplicate IDs. */
     long derivedBytes() {
-        return new MessageMemoryLimits(messageBytes, true).worstCaseBytes() - messageBytes;
+        return new MessageMemoryLimits(messageBytes).worstCaseBytes() - messageBytes;
     }
 
     /** For the broker's fixed state, management requests and the garbage collector. */

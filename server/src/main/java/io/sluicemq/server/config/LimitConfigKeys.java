@@ -70,7 +70,7 @@ public final class LimitConfigKeys {
     public static final Option<Long> MAX_MESSAGE_SIZE = Option.of(
             "max-message-size",
             OptionType.SIZE,
-            "Maximum size of a message body. Without a data directory, a body must also fit in 45% of the heap.")
+            "Maximum size of a message body.")
             .between(1L, (long) BodyStore.MAX_BYTES)
             .defaultsTo(1100L << 20); // a payload of 1 GiB must fit together with its AMQP 1.0 sections
 

@@ -44,7 +44,7 @@ import org.jspecify.annotations.Nullable;
 /**
  * A validated broker configuration.
  *
- * @param data the data directory, or null for an in-memory broker
+ * @param data the data directory, or null for a temporary journal
  * @param listeners at least one
  * @param virtualHosts at least one, without duplicates
  * @param usersFile the file of stored users, or null

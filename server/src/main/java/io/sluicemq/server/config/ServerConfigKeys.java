@@ -30,7 +30,7 @@ public final class ServerConfigKeys {
             OptionType.PATH,
             "Data directory, used by this broker only and created if missing. A relative path is resolved against the"
                     + " working directory. If unset, `sluicemq serve` uses `data` and an embedded broker keeps"
-                    + " everything in memory.")
+                    + " a temporary journal.")
             .example("data");
 
     public static final Option<Integer> IO_THREADS = Option.of(

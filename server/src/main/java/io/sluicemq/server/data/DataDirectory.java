@@ -71,6 +71,7 @@ public final class DataDirectory implements AutoCloseable {
     private final String openKey;
     private @Nullable FileChannel lockChannel;
     private boolean exclusive;
+    private boolean temporary;
     private boolean closed;
 
     private DataDirectory(Path path) throws IOException, DataDirectoryException {
@@ -91,6 +92,26 @@ public final class DataDirectory implements AutoCloseable {
         } catch (IOException e) {
             throw unusable(path, e);
         }
+    }
+
+    /**
+     * Creates a directory in {@code java.io.tmpdir} that only this user can read, and that {@link #close} deletes. No
+     * other process uses it, so it has neither a format file nor a lock.
+     */
+    public static DataDirectory createTemporary() throws DataDirectoryException {
+        Path parent = Path.of(System.getProperty("java.io.tmpdir"));
+        try {
+            DataDirectory directory = new DataDirectory(Files.createTempDirectory(parent, "sluicemq-journal-"));
+            directory.temporary = true;
+            return directory;
+        } catch (IOException e) {
+            throw new DataDirectoryException("cannot create a temporary directory in " + parent + ": "
+                    + FileErrorFormatter.describe(e) + "; set data, or the system property java.io.tmpdir", e);
+        }
+    }
+
+    public boolean isTemporary() {
+        return temporary;
     }
 
     static DataDirectoryException unusable(Path path, IOException failure) {
@@ -286,6 +307,9 @@ public final class DataDirectory implements AutoCloseable {
             }
         } finally {
             System.getProperties().remove(openKey);
+        }
+        if (temporary) {
+            DurableFiles.deleteTree(path);
         }
     }
 }

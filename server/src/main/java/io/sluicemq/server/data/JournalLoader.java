@@ -34,6 +34,9 @@ public final class JournalLoader {
     /** Record space for routing keys, queue ids and history, in addition to the message body and header. */
     private static final int MAX_RECORD_OVERHEAD_BYTES = 4 << 20;
 
+    /** Small, because the first segment is filled with zeros before the broker starts. */
+    private static final int MAX_TEMPORARY_SEGMENT_BYTES = 4 << 20;
+
     private JournalLoader() {}
 
     /**
@@ -60,7 +63,7 @@ public final class JournalLoader {
         }
         RecoveredBrokerState store = open(dir, new FileSystemDisk(path), config);
         try {
-            if (Files.notExists(marker)) {
+            if (!dir.isTemporary() && Files.notExists(marker)) {
                 DurableFiles.sync(dir.path()); // the journal directory must be durable before the marker
                 Files.createFile(marker);
             }
@@ -77,9 +80,14 @@ public final class JournalLoader {
         Path path = dir.path().resolve(DataDirectory.JOURNAL_DIRECTORY);
         String prefix = "cannot use the journal in " + path + ": ";
         long startNanos = System.nanoTime();
+        JournalOptions options = options(config.storage(), config.limits());
+        if (dir.isTemporary()) {
+            options = options.withSync(new SyncMode.Os())
+                    .withSegmentBytes(Math.min(options.segmentBytes(), MAX_TEMPORARY_SEGMENT_BYTES));
+        }
         RecoveredBrokerState store;
         try {
-            store = RecoveredBrokerState.open(disk, options(config.storage(), config.limits()),
+            store = RecoveredBrokerState.open(disk, options,
                     new ThreadWorkerScheduler("sluicemq-"), UUID.randomUUID(), config.addressSettings());
         } catch (CorruptJournalException e) {
             throw new DataDirectoryException(e.getMessage() + "; nothing was changed", e);
@@ -95,7 +103,9 @@ public final class JournalLoader {
                         + "', which is not listed in virtual-hosts");
             }
         }
-        report(store, path, System.nanoTime() - startNanos);
+        if (!dir.isTemporary()) {
+            report(store, path, System.nanoTime() - startNanos);
+        }
         return store;
     }
 

@@ -13,7 +13,7 @@ class HeapPlanTest {
 
     /** Sums the limits that the broker enforces. A new budget does not compile until it is counted here. */
     private static long sumOfBudgets(HeapPlan plan) {
-        MemoryBudget memory = new MemoryBudget(plan.messageBytes(), true, ManualLoop.single());
+        MemoryBudget memory = new MemoryBudget(plan.messageBytes(), ManualLoop.single());
         long sum = memory.limits().maxUsedBytes();
         for (Budget budget : Budget.values()) {
             long limit = memory.of(budget).limit();

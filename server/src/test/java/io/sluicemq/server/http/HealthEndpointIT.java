@@ -8,6 +8,7 @@ import com.rabbitmq.client.ConnectionFactory;
 import com.rabbitmq.client.GetResponse;
 import com.rabbitmq.client.MessageProperties;
 import io.sluicemq.server.SluiceMQ;
+import io.sluicemq.testkit.PagingFault;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -103,6 +104,7 @@ class HealthEndpointIT {
                 Connection consuming = connect(broker)) {
             Channel publisher = publishing.createChannel();
             publisher.queueDeclare("q", false, false, false, null);
+            PagingFault.inject(broker, "q");
             Thread.ofPlatform().daemon().start(() -> {
                 try {
                     for (int i = 0; i < 1_000; i++) {

@@ -8,7 +8,9 @@ import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
 import java.nio.file.StandardOpenOption;
 import java.nio.file.attribute.FileAttribute;
+import java.util.Comparator;
 import java.util.Objects;
+import java.util.stream.Stream;
 
 /** File operations that are durable when they return. */
 public final class DurableFiles {
@@ -56,5 +58,16 @@ public final class DurableFiles {
         }
         sync(directory);
         sync(Objects.requireNonNull(directory.toAbsolutePath().getParent()));
+    }
+
+    /** Deletes a directory with its contents, if it exists. This is durable only after a {@link #sync} of its parent. */
+    public static void deleteTree(Path root) throws IOException {
+        if (Files.exists(root)) {
+            try (Stream<Path> tree = Files.walk(root)) {
+                for (Path path : tree.sorted(Comparator.reverseOrder()).toList()) {
+                    Files.delete(path);
+                }
+            }
+        }
     }
 }

@@ -63,7 +63,7 @@ public final class BrokerProcess implements AutoCloseable {
         return command;
     }
 
-    /** Describes an in-memory broker on a free AMQP port. */
+    /** Describes a broker with a temporary journal on a free AMQP port. */
     public static Builder probed(int heapMebibytes) {
         return new Builder().jvmOptions("-Xmx" + heapMebibytes + "m");
     }
@@ -115,7 +115,13 @@ public final class BrokerProcess implements AutoCloseable {
         /** Starts the broker and waits until it is ready. */
         public BrokerProcess start() throws IOException, InterruptedException {
             Path log = ChildJvm.newLog();
-            List<String> command = BrokerJvm.probedCommand(jvmOptions);
+            List<String> options = new ArrayList<>(jvmOptions);
+            if (!arguments.contains("--data")) {
+                // A killed broker cannot delete its temporary journal.
+                temporaryData = Files.createTempDirectory("sluicemq-process-");
+                options.add("-Djava.io.tmpdir=" + temporaryData);
+            }
+            List<String> command = BrokerJvm.probedCommand(options);
             command.addAll(portArguments);
             command.addAll(arguments);
             if (!config.isEmpty()) {

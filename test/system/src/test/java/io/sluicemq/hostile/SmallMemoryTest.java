@@ -42,7 +42,8 @@ class SmallMemoryTest {
 
     @BeforeEach
     void start() throws Exception {
-        broker = BrokerProcess.probed(HEAP_MIB).jvmOptions(ChildJvm.QUICK_JIT).start();
+        broker = BrokerProcess.probed(HEAP_MIB).jvmOptions(ChildJvm.QUICK_JIT)
+.config("limits: {max-message-size: 50MiB, max-transaction-size: 150MiB}").start();
     }
 
     @AfterEach
@@ -75,7 +76,9 @@ class SmallMemoryTest {
     }
 
     private Amqp091HostileClient publisher() throws IOException {
-        return peer(0).queue(1, "q");
+        Amqp091HostileClient publisher = peer(0).queue(1, "q");
+        broker.refusePaging();
+        return publisher;
     }
 
     /** Sends until the broker stops reading. The thread ends when the connection closes. */
@@ -190,6 +193,7 @@ class SmallMemoryTest {
                     RawFrames.queueBind(1, "f" + i, "f", "", true, none -> {}));
         }
         publisher.depth(1, "q");
+        broker.refusePaging();
         flood(publisher, many(RawFrames.message(1, "f", "", new byte[10], 100), 10), 300);
         awaitBlocked();
         assertMemoryBounded();
@@ -204,7 +208,7 @@ class SmallMemoryTest {
         assertMemoryBounded();
         publisher.send(RawFrames.txCommit(1));
         assertThat(publisher.expect(1, 20, 40).payload()).asString(StandardCharsets.ISO_8859_1)
-                .contains("bytes of memory in open transactions");
+                .contains("bytes in a transaction");
         assertThat(broker.log()).noneMatch(line -> line.contains("Memory alarm raised"));
     }
 
@@ -222,8 +226,6 @@ class SmallMemoryTest {
     /** Eight concurrent messages that do not fit in memory together, delivered to clients that do not read. */
     @Test
     void shouldStreamLargeMessagesThatExceedTheHeapTogether() throws Exception {
-        broker.close();
-        broker = BrokerProcess.probed(HEAP_MIB).jvmOptions(ChildJvm.QUICK_JIT).temporaryData().start();
         int size = 25 << 20;
         List<Thread> floods = new ArrayList<>();
         byte[] body = many(RawFrames.body(1, new byte[1 << 16]), size >> 16);
@@ -278,7 +280,7 @@ class SmallMemoryTest {
         reader.skipTo(1, 50, 41);
     }
 
-    /** Both messages are below the default limits.max-message-size. Core does not declare a size in advance. */
+    /** Core does not declare a size in advance. */
     @Test
     void shouldRefuseMessagesThatWouldExhaustTheHeap() throws IOException {
         Amqp091HostileClient publisher = publisher();

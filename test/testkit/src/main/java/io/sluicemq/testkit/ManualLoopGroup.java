@@ -3,6 +3,7 @@ package io.sluicemq.testkit;
 import io.sluicemq.base.TaskFailureHandler;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.function.BooleanSupplier;
 import java.util.random.RandomGenerator;
 
 /**
@@ -22,6 +23,7 @@ public final class ManualLoopGroup {
     private long nanoTime = START_NANOS;
     private ManualLoop current;
     private long expectedFailures;
+    private BooleanSupplier idleWork = () -> false;
 
     public ManualLoopGroup(int count) {
         for (int i = 0; i < count; i++) {
@@ -37,11 +39,17 @@ public final class ManualLoopGroup {
         return loops.size();
     }
 
+    /** Adds work of other threads that {@code runAll} runs when the loops are idle. It returns whether it had any. */
+    public void whenIdle(BooleanSupplier work) {
+        BooleanSupplier earlier = idleWork;
+        idleWork = () -> earlier.getAsBoolean() || work.getAsBoolean();
+    }
+
     /** Runs the loops round-robin until all are idle, without advancing time. */
     public void runAll() {
         int iterations = 0;
         boolean ran = true;
-        while (ran) {
+        while (ran || idleWork.getAsBoolean()) {
             ran = false;
             for (ManualLoop loop : loops) {
                 if (loop.isReady()) {
@@ -56,12 +64,12 @@ public final class ManualLoopGroup {
     /** Like {@link #runAll()}, with a reproducible random schedule. */
     public void runAll(RandomGenerator random) {
         int iterations = 0;
-        List<ManualLoop> ready = readyLoops();
-        while (!ready.isEmpty()) {
-            ready.get(random.nextInt(ready.size())).runIteration();
-            iterations = countIteration(iterations);
-            ready = readyLoops();
-        }
+        do {
+            for (List<ManualLoop> ready = readyLoops(); !ready.isEmpty(); ready = readyLoops()) {
+                ready.get(random.nextInt(ready.size())).runIteration();
+                iterations = countIteration(iterations);
+            }
+        } while (idleWork.getAsBoolean());
     }
 
     /** Runs ready work, then advances time, stopping at each timer to run it and the work it causes. */

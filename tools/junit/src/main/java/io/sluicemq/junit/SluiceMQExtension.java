@@ -16,8 +16,8 @@ import org.junit.jupiter.api.extension.ParameterResolutionException;
 import org.junit.jupiter.api.extension.ParameterResolver;
 
 /**
- * Runs a broker for JUnit tests, by default in memory on a free port. One broker serves a test class and its nested
- * classes; if the extension is an instance field, each test gets its own.
+ * Runs a broker for JUnit tests, by default with a temporary journal and a free port. One broker serves a test class
+ * and its nested classes; if the extension is an instance field, each test gets its own.
  *
  * <pre>{@code
  * @ExtendWith(SluiceMQExtension.class)

@@ -29,7 +29,7 @@ public final class TestBrokerOptions {
         return set(Request.HTTP_PORT, Integer.toString(port));
     }
 
-    /** Sets the data directory. By default, the broker keeps everything in memory. */
+    /** Sets the data directory. By default, the broker has a temporary journal, which it deletes when it stops. */
     public TestBrokerOptions data(Path directory) {
         return set(Request.DATA, directory.toString());
     }

@@ -10,7 +10,7 @@ import org.jspecify.annotations.Nullable;
  * The properties of a queue that are fixed when it is declared or recovered.
  *
  * @param options the declared options, without those of policies and address settings
- * @param id the id under which its messages are journaled or paged; 0 without a journal
+ * @param id the id under which its messages are journaled or paged
  * @param durable whether the queue and its persistent messages survive a restart
  * @param owner the connection that has exclusive use of the queue or whose close deletes it; may be null
  */

@@ -9,7 +9,7 @@ import java.io.IOException;
 import java.util.function.BooleanSupplier;
 import org.jspecify.annotations.Nullable;
 
-/** One queue's access to the journal. Called on the queue's loop, and only if the broker has a journal. */
+/** One queue's access to the journal. Called on the queue's loop. */
 public interface QueueJournal {
 
     /** The journal is temporarily full; page-out is retried when it has capacity. */
@@ -79,9 +79,9 @@ public interface QueueJournal {
 
     void recordXa(XaRecord record);
 
-    /** Runs {@code task} when everything recorded so far is durable. May be called without a journal. */
+    /** Runs {@code task} when everything recorded so far is durable. */
     void whenDurable(Runnable task);
 
-    /** Whether the queue fails over to other nodes. May be called on any loop, and without a journal. */
+    /** Whether the queue fails over to other nodes. May be called on any loop. */
     boolean isReplicated();
 }

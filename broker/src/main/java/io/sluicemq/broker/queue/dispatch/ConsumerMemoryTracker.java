@@ -28,15 +28,15 @@ final class ConsumerMemoryTracker {
         this.dispatch = dispatch;
     }
 
-    /** Call directly after {@link QueueConsumer#onDelivered}. Without paging, stopping a consumer saves no memory. */
+    /** Call directly after {@link QueueConsumer#onDelivered}. */
     void onDelivered(QueueConsumer consumer, Message message) {
-        if (queue.canPage() && !consumer.isPresettled()) {
+        if (!consumer.isPresettled()) {
             allowance(consumer).add(message);
         }
         if (consumer.hasEnded()) {
             return;
         }
-        if (queue.canPage() && queue.memory.isLow()) {
+        if (queue.memory.isLow()) {
             consumer.shrinkWindow();
         }
         if (message.sizeBytes() >= OutputHold.MIN_BYTES || message.chunks() != null) {

@@ -301,7 +301,7 @@ public final class Dispatcher {
         if (!queue.consumers.hasFiltering() || queue.groups.anyReady() && queue.consumers.hasUnfiltered()
                 || waited && expiresAt <= queue.loop().currentTimeMillis()
                 || queue.options().lastValueKey() != null
-                || dispatching || !queue.canPage() || queue.dequeue.isDeadLetterBacklogFull()
+                || dispatching || queue.dequeue.isDeadLetterBacklogFull()
                 || queue.ready.resident() == 0 && !queue.ready.hasPaged(level)) {
             return false;
         }

@@ -83,7 +83,7 @@ public final class ScheduledDeliveryHandler {
     void add(int level, Message message, long position, int share, long expiresAtMillis) {
         long location = position;
         int bytes = share;
-        if (position == QueueEntry.NOT_JOURNALED && queue.memory.isTight() && queue.canPage()) {
+        if (position == QueueEntry.NOT_JOURNALED && queue.memory.isTight()) {
             long written = queue.journal.writeTransient(message);
             if (written >= 0) {
                 location = written + PagedIndex.TRANSIENT;
@@ -104,7 +104,7 @@ public final class ScheduledDeliveryHandler {
     }
 
     public boolean needsPageOut() {
-        return residentBytes > 0 && queue.memory.isLow() && queue.canPage();
+        return residentBytes > 0 && queue.memory.isLow();
     }
 
     /** Pages out the resident messages within the budget; returns whether it finished. */
@@ -112,7 +112,7 @@ public final class ScheduledDeliveryHandler {
         if (pagingOut == null && heap != null && needsPageOut()) {
             pagingOut = new ArrayDeque<>(heap.stream().filter(entry -> entry.message != null).toList());
         }
-        while (pagingOut != null && !pagingOut.isEmpty() && queue.canPage()) {
+        while (pagingOut != null && !pagingOut.isEmpty()) {
             if (budget.isExhausted()) {
                 return false;
             }

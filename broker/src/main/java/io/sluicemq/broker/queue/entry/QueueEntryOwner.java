@@ -16,7 +16,7 @@ public interface QueueEntryOwner {
 
     String name();
 
-    /** Returns an id that is unique in this process and in the journal's history; 0 without a journal. */
+    /** Returns an id that is unique in this process and in the journal's history. */
     long id();
 
     QueueOptions options();

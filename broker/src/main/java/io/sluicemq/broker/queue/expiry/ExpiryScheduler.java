@@ -91,7 +91,7 @@ public final class ExpiryScheduler {
         if (suspended && !mustSuspend()) {
             suspended = false;
             startTimer(queue.loop().currentTimeMillis(), queue.loop().currentTimeMillis());
-        } else if (!suspended && queue.canPage() && queue.pending.hasExpiring()) {
+        } else if (!suspended && queue.pending.hasExpiring()) {
             long next = paged.nextExpiry();
             if (next < timerMillis) {
                 startTimer(next, queue.loop().currentTimeMillis());
@@ -137,7 +137,7 @@ public final class ExpiryScheduler {
         if (entry != null) {
             startTimer(entry.expiresAtMillis, now);
         }
-        if (queue.canPage() && queue.pending.hasExpiring()) {
+        if (queue.pending.hasExpiring()) {
             paged.expireDue(now, queue.options().deadLetters(DeadLetterEvent.Reason.EXPIRED));
             trackPaged();
         }

@@ -30,7 +30,7 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>A per-queue limit covers resident and unsettled messages. One ready message always stays resident. If unsettled
  * messages fill the limit, messages are paged in singly.
- * A message that the journal cannot accept stays in memory regardless of the limit. Without a journal nothing is paged.
+ * A message that the journal cannot accept stays in memory regardless of the limit.
  *
  * <p>Invariants: in each level, resident messages precede paged ones. At most one page-in is in flight, and its entries
  * leave the index only to consumers.
@@ -170,7 +170,7 @@ public final class QueuePager {
     }
 
     public boolean needsPageOut() {
-        return queue.canPage() && (hasExcessPinned() || exceeds(0, 0) && ready.resident() > minResident());
+        return (hasExcessPinned() || exceeds(0, 0) && ready.resident() > minResident());
     }
 
     /** Messages that found no journal capacity on arrival must not stay in memory until they cause an alarm. */
@@ -191,9 +191,7 @@ public final class QueuePager {
 
     /** Requests an asynchronous page-out if too many unacknowledged messages are in memory. */
     public void trimUnacked() {
-        if (queue.canPage()) {
-            unackedPager.trim();
-        }
+        unackedPager.trim();
     }
 
     // ---- page-out
@@ -202,7 +200,7 @@ public final class QueuePager {
     public boolean tryAppend(int level, long position, int share, Message message, long expiresAtMillis) {
         boolean hasPaged = ready.hasPaged(level);
         boolean durable = position != QueueEntry.NOT_JOURNALED;
-        if (!queue.canPage() || !hasPaged && ready.resident() == 0) {
+        if (!hasPaged && ready.resident() == 0) {
             return false;
         }
         boolean full = isMemoryFull(message, durable);

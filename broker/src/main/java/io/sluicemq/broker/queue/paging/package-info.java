@@ -1,6 +1,6 @@
 /**
  * Bounds the memory of a long queue. {@code QueuePager} pages ready messages out to the journal and back in ahead of
- * the consumers. Without a journal, all messages stay in memory.
+ * the consumers.
  */
 @NullMarked
 package io.sluicemq.broker.queue.paging;

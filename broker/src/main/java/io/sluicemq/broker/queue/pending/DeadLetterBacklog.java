@@ -89,7 +89,7 @@ public final class DeadLetterBacklog {
     void add(
             Message message, DeadLetterEvent.Reason reason, @Nullable String description, long location, int share,
             @Nullable Completion completion) {
-        if (!queue.canPage() || waiting.isEmpty() && message.hasContent() && freeBytes() > 0) {
+        if (waiting.isEmpty() && message.hasContent() && freeBytes() > 0) {
             queue.deadLetters.deadLetter(
                     message, reason, description, releaseIfTransient(location, share), share, completion);
             return;

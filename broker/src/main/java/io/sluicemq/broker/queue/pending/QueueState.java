@@ -126,11 +126,6 @@ public abstract class QueueState implements QueueEntryOwner, TopicRing.Member {
         return "queue '" + name + "' in vhost '" + account.virtualHost() + "'";
     }
 
-    /** Returns whether the broker has a journal to which the queue can page messages out. */
-    public final boolean canPage() {
-        return id != 0;
-    }
-
     /** See {@link QueueServices#frozen}. */
     public final boolean isFrozen() {
         return services.frozen().getAsBoolean();

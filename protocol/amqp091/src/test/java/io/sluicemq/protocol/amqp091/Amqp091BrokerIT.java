@@ -7,14 +7,17 @@ import io.sluicemq.api.consumer.ConsumerOperations.ReplyAddress;
 import io.sluicemq.broker.config.BrokerConfig;
 import io.sluicemq.broker.engine.BrokerEngine;
 import io.sluicemq.broker.metrics.BrokerCounters;
+import io.sluicemq.broker.recovery.RecoveredBrokerState;
 import io.sluicemq.protocol.amqp091.codec.BasicProperties;
 import io.sluicemq.protocol.amqp091.codec.BasicProperty;
 import io.sluicemq.protocol.amqp091.codec.MethodId;
 import io.sluicemq.protocol.amqp091.codec.RawArguments;
 import io.sluicemq.protocol.amqp091.codec.RawFrame;
 import io.sluicemq.protocol.amqp091.codec.RawFrames;
+import io.sluicemq.store.sim.BackgroundJournal;
 import io.sluicemq.testkit.ManualLoop;
 import io.sluicemq.testkit.ManualLoopGroup;
+import io.sluicemq.testkit.PagingFault;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -35,8 +38,8 @@ class Amqp091BrokerIT {
 
     private final ManualLoopGroup loops = new ManualLoopGroup(3);
     private final BrokerEngine broker = new BrokerEngine(
-            new BrokerConfig(List.of("/"), 1 << 20),
-            IntStream.range(0, 3).mapToObj(loops::get).toList());
+            new BrokerConfig(List.of("/"), 1 << 20).withFormats(List.of(new Amqp091Provider().format())),
+            IntStream.range(0, 3).mapToObj(loops::get).toList(), BackgroundJournal.open(loops, RecoveredBrokerState::open));
 
     private Amqp091TestPeer connect(int loop) {
         return Amqp091TestPeer.connected(loops.get(loop), broker);
@@ -186,6 +189,7 @@ class Amqp091BrokerIT {
         Amqp091TestPeer producer = connect(0);
         Amqp091TestPeer consumer = connect(1);
         declare(producer, "q", NONE);
+        PagingFault.inject(broker);
         for (int i = 0; i < 20 && producer.frames().stream().noneMatch(f -> f.isMethod(10, 60)); i++) {
             producer.send(Amqp091TestPeer.message(1, "", "q", "x".repeat(100_000)));
         }
@@ -203,6 +207,7 @@ class Amqp091BrokerIT {
         Amqp091TestPeer producer = connect(0);
         declare(producer, "q", NONE);
         declare(producer, "own", NONE);
+        PagingFault.inject(broker);
         for (int i = 0; i < 20 && producer.frames().stream().noneMatch(f -> f.isMethod(10, 60)); i++) {
             producer.send(Amqp091TestPeer.message(1, "", "q", "x".repeat(100_000)));
         }

@@ -3,6 +3,7 @@ package io.sluicemq.protocol.amqp091;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.sluicemq.api.Callback;
+import io.sluicemq.api.admin.Counter;
 import io.sluicemq.api.auth.UserAccess;
 import io.sluicemq.api.auth.UserPrincipal;
 import io.sluicemq.api.message.Message;
@@ -199,12 +200,12 @@ class ChannelPublishHandlerTest {
                     RawFrames.publish(channel, "", "q", false, false),
                     RawFrames.header(channel, 1 << 20, new byte[2]),
                     piece);
-            if (peer.frames().stream().anyMatch(frame -> frame.closeCode() == 506)) {
-                assertThat(channel).isGreaterThan(100);
-                return;
-            }
+            assertThat(peer.frames()).noneMatch(frame -> frame.closeCode() == 506);
         }
-        throw new AssertionError("not rejected");
+        var counters = broker.bodyEngine.counters();
+        loop.runAll();
+        assertThat(counters.resultNow().get(Counter.PARTIAL_BODY_BYTES)).isEqualTo(400 * 100_000);
+        assertThat(counters.resultNow().messageBytes()).isLessThan(8 << 20);
     }
 
     // ---- routing

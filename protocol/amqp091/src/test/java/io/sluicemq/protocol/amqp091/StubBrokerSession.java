@@ -3,6 +3,8 @@ package io.sluicemq.protocol.amqp091;
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.Callback;
 import io.sluicemq.api.Completion;
+import io.sluicemq.api.auth.UserAccess;
+import io.sluicemq.api.auth.UserPrincipal;
 import io.sluicemq.api.consumer.ConsumerHandle;
 import io.sluicemq.api.consumer.ConsumerOperations;
 import io.sluicemq.api.consumer.ConsumerSpec;
@@ -31,9 +33,10 @@ import io.sluicemq.api.topology.TopologyOperations;
 import io.sluicemq.base.Loop;
 import io.sluicemq.base.SharedBudget;
 import io.sluicemq.broker.body.LoopBodyStore;
-import io.sluicemq.broker.memory.MemoryBudget;
-import io.sluicemq.broker.memory.ResourceAlarmMonitor;
-import io.sluicemq.broker.metrics.LoopCounters;
+import io.sluicemq.broker.config.BrokerConfig;
+import io.sluicemq.broker.engine.BrokerEngine;
+import io.sluicemq.broker.recovery.RecoveredBrokerState;
+import io.sluicemq.store.sim.BackgroundJournal;
 import io.sluicemq.testkit.ManualLoop;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
@@ -54,6 +57,7 @@ final class StubBrokerSession
     /** A request and its callback. */
     record PendingRequest(Object request, Callback<Object> reply) {}
 
+    BrokerEngine bodyEngine;
     private final ManualLoop loop;
     private BodyStore bodies;
     SessionSpec spec;
@@ -325,6 +329,7 @@ final class StubBrokerSession
             park(new Parked(message, completion, producer), hold);
             return result;
         }
+        message.retainBody();
         published.add(message);
         if (result.queueCount() > 0 && completion != null) {
             completion.addPending();
@@ -413,14 +418,17 @@ final class StubBrokerSession
         loop.runAll();
     }
 
-    /** The real store of a broker without a journal. */
+    /** The real store of a broker with a simulated disk. */
     @Override
     public BodyStore bodies() {
         if (bodies == null) {
-            LoopCounters counters = new LoopCounters();
-            var memory = new MemoryBudget(64 << 20, false, loop)
-                    .addLoop(loop, List.of(), counters, new ResourceAlarmMonitor(loop, null, null));
-            bodies = new LoopBodyStore(loop, counters, memory, Runnable::run);
+            bodyEngine = new BrokerEngine(new BrokerConfig(List.of("/"), 64 << 20), List.of(loop),
+                    BackgroundJournal.open(loop.loops(), RecoveredBrokerState::open));
+            UserPrincipal guest = UserPrincipal.named("guest", UserAccess.ALL);
+            bodyEngine.connect(new SessionSpec("/", guest, "", "", "", "", false, spec.listener()),
+                    loop, Callback.of(session -> bodies = session.bodies(), error -> {
+                        throw new AssertionError(error);
+                    }));
         }
         return bodies;
     }

@@ -13,8 +13,11 @@ import io.sluicemq.api.topology.TopologyOperations.QueueStatus;
 import io.sluicemq.broker.config.BrokerConfig;
 import io.sluicemq.broker.engine.BrokerEngine;
 import io.sluicemq.broker.metrics.BrokerCounters;
+import io.sluicemq.broker.recovery.RecoveredBrokerState;
 import io.sluicemq.broker.settings.AddressSettings;
 import io.sluicemq.protocol.amqp10.terminus.TerminusOptions;
+import io.sluicemq.store.sim.BackgroundJournal;
+import io.sluicemq.store.sim.SimulatedDisk;
 import io.sluicemq.testkit.ManualLoop;
 import io.sluicemq.testkit.ManualLoopGroup;
 import java.time.Duration;
@@ -46,6 +49,7 @@ final class Amqp10BrokerFixture {
     }
 
     final ManualLoopGroup loops = new ManualLoopGroup(2);
+    final SimulatedDisk disk = new SimulatedDisk();
     final BrokerEngine broker;
     /** Shared by all connections. */
     final ResumableLinkRegistry links;
@@ -60,7 +64,7 @@ final class Amqp10BrokerFixture {
                         .withFormats(List.of(io.sluicemq.protocol.amqp10.message.Amqp10MessageFormat.INSTANCE))
                         .withTransactionTimeoutMillis(TRANSACTION_TIMEOUT_MILLIS)
                         .withAddressSettings(settings),
-                IntStream.range(0, 2).mapToObj(loops::get).toList());
+                IntStream.range(0, 2).mapToObj(loops::get).toList(), BackgroundJournal.open(loops, disk, RecoveredBrokerState::open));
         links = new ResumableLinkRegistry(broker);
     }
 

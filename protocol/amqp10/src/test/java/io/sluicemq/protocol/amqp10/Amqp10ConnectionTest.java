@@ -104,9 +104,9 @@ class Amqp10ConnectionTest {
         peer.expectHeader(Amqp10TestFrames.AMQP);
         peer.expect(Open.class);
         peer.expect(Begin.class);
-        peer.expect(Attach.class);
-        peer.expect(Attach.class);
-        peer.expect(Flow.class);
+        // The link that creates the queue waits for the journal, so the other one may attach first.
+        assertThat(peer.frames()).<Class<?>>extracting(frame -> frame.performative().getClass())
+                .containsExactlyInAnyOrder(Attach.class, Attach.class, Flow.class);
         peer.send(Amqp10TestPeer.send(1, 0, "hello"));
         assertThat(peer.receive(0, 0)).isEqualTo("hello");
     }

@@ -48,6 +48,7 @@ final class Amqp10TestPeer {
     final FakeTransportConnection wire;
     final Amqp10Connection session;
     private final Deque<Frame> inbox = new ArrayDeque<>();
+    private boolean unflushed;
 
     Amqp10TestPeer(Amqp10BrokerFixture lab, int loopIndex, Amqp10Options options, Amqp10TestAuthenticator login) {
         loop = lab.loops.get(loopIndex);
@@ -80,10 +81,12 @@ final class Amqp10TestPeer {
     private void read() {
         byte[] bytes = wire.writtenBytes();
         inbox.addAll(Amqp10TestFrames.read(bytes));
-        if (bytes.length > 0 && wire.writable && !wire.ended()) {
+        if ((unflushed || bytes.length > 0) && wire.writable && !wire.ended()) {
             loop.run(session::flushed);
             loop.loops().runAll();
-            inbox.addAll(Amqp10TestFrames.read(wire.writtenBytes()));
+            byte[] more = wire.writtenBytes();
+            unflushed = more.length > 0;
+            inbox.addAll(Amqp10TestFrames.read(more));
         }
     }
 

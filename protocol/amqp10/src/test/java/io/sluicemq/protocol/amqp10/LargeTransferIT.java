@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.sluicemq.protocol.amqp10.codec.Amqp10TestFrames;
 import io.sluicemq.protocol.amqp10.codec.Amqp10TestFrames.Frame;
+import io.sluicemq.testkit.PagingFault;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Random;
@@ -20,7 +21,7 @@ import org.apache.qpid.protonj2.types.transport.Transfer;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 
-/** Messages that arrive in chunks, with a 64 MiB message memory limit and no journal. */
+/** Messages that arrive in chunks, with a 64 MiB message memory limit. */
 class LargeTransferIT {
 
     private static final int MIB = 1 << 20;
@@ -76,6 +77,7 @@ class LargeTransferIT {
         receiver.send(Amqp10TestPeer.credit(0, 0, 100).setIncomingWindow(1 << 30));
         for (int id = 0, left = (int) lab.counters().readyMessages(); id < left || lab.counters().readyMessages() > 0;
                 id++) {
+            assertThat(id).isLessThan(1000);
             receiver.frames();
             receiver.send(Amqp10TestPeer.settle(Role.RECEIVER, 0, id, Accepted.getInstance()));
         }
@@ -166,12 +168,13 @@ class LargeTransferIT {
     void shouldPauseReadingWhileAPeerSpendsRevokedCreditDuringAnAlarm() {
         Amqp10TestPeer sender = connect();
         assertThat(sender.attachSender(0, "q")).isGreaterThan(80);
-        for (int id = 0; id < 80 && !sender.wire.paused; id++) {
-            begin(sender, 0, id, 1_000_000);
-            more(sender, 0, 1_000_000);
+        PagingFault.inject(lab.broker);
+        for (int id = 0; id < 800 && !sender.wire.paused; id++) {
+            begin(sender, 0, id, 100_000);
+            more(sender, 0, 100_000);
             last(sender, 0);
         }
-        assertThat(lab.counters().messageBytes()).isLessThan(64 * MIB);
+        assertThat(lab.counters().messageBytes()).isGreaterThan(48 * MIB).isLessThan(64 * MIB);
 
         lab.deleteQueue("q");
 
@@ -183,10 +186,13 @@ class LargeTransferIT {
         Amqp10TestPeer peer = connect();
         peer.attachSender(0, "q");
         peer.attachSender(1, "q");
-        begin(peer, 0, 0, 20 * MIB);
+        lab.disk.setCapacityBytes(12 * MIB);
+        begin(peer, 0, 0, 2 * MIB);
         begin(peer, 1, 1, 20 * MIB);
-        more(peer, 0, 19 * MIB);
+        more(peer, 0, MIB);
         more(peer, 1, 19 * MIB);
+        lab.disk.setCapacityBytes(64 * MIB);
+        lab.loops.advance(TimeUnit.SECONDS.toNanos(2));
         peer.expectDetach(AmqpError.RESOURCE_LIMIT_EXCEEDED);
         peer.send(new Detach().setHandle(1).setClosed(true));
         more(peer, 0, MIB);

@@ -125,7 +125,7 @@ class CreditedConsumerTest {
     private final class RecordingConsumer extends CreditedConsumer {
 
         RecordingConsumer() {
-            super(client, client);
+            super(client, MinimalConnection.FORMAT);
         }
 
         @Override

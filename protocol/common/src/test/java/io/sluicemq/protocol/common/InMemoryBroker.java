@@ -19,9 +19,11 @@ import io.sluicemq.base.Loop;
 import io.sluicemq.broker.config.BrokerConfig;
 import io.sluicemq.broker.engine.BrokerEngine;
 import io.sluicemq.broker.metrics.BrokerCounters;
+import io.sluicemq.broker.recovery.RecoveredBrokerState;
 import io.sluicemq.broker.settings.AddressFullPolicy;
 import io.sluicemq.broker.settings.AddressRule;
 import io.sluicemq.broker.settings.AddressSettings;
+import io.sluicemq.store.sim.BackgroundJournal;
 import io.sluicemq.testkit.FakeTransportConnection;
 import io.sluicemq.testkit.ManualLoopGroup;
 import java.nio.ByteBuffer;
@@ -31,7 +33,7 @@ import java.util.List;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 
-/** The real broker with one protocol, on manually driven loops and without a journal. */
+/** The real broker with one protocol, on manually driven loops and with a simulated disk. */
 public final class InMemoryBroker implements AutoCloseable {
     /** The password of every user. */
     public static final String PASSWORD = "secret";
@@ -59,7 +61,7 @@ public final class InMemoryBroker implements AutoCloseable {
                         .with(ADDRESS_FULL_POLICY, AddressFullPolicy.BLOCK))))
                 .withTransactionTimeoutMillis(TRANSACTION_TIMEOUT.toMillis())
                 .withFormats(List.of(provider.format()));
-        engine = new BrokerEngine(config, List.of(loops.get(0), loops.get(1)));
+        engine = new BrokerEngine(config, List.of(loops.get(0), loops.get(1)), BackgroundJournal.open(loops, RecoveredBrokerState::open));
         protocol = provider.create(new ProtocolContext(engine, new OnePassword(), SETTINGS));
     }
 

@@ -21,6 +21,7 @@ import io.sluicemq.api.topology.TopologyOperations.QueueStatus;
 import io.sluicemq.base.Loop;
 import io.sluicemq.broker.config.BrokerConfig;
 import io.sluicemq.broker.engine.BrokerEngine;
+import io.sluicemq.broker.recovery.RecoveredBrokerState;
 import io.sluicemq.broker.settings.AddressSettings;
 import io.sluicemq.protocol.common.address.JmsDestination;
 import io.sluicemq.protocol.common.address.JmsDestinations;
@@ -29,6 +30,7 @@ import io.sluicemq.protocol.common.address.SubscriptionIdentity;
 import io.sluicemq.protocol.common.connection.LoginSequence;
 import io.sluicemq.protocol.common.connection.ProtocolChannel;
 import io.sluicemq.protocol.common.connection.ProtocolConnection;
+import io.sluicemq.store.sim.BackgroundJournal;
 import io.sluicemq.testkit.FakeTransportConnection;
 import io.sluicemq.testkit.ManualLoop;
 import io.sluicemq.testkit.ManualLoopGroup;
@@ -43,7 +45,19 @@ import java.util.function.Consumer;
 import org.slf4j.LoggerFactory;
 
 /** A protocol without frames, connected to a real broker on manually driven event loops. */
-final class MinimalConnection extends ProtocolConnection implements MessageFormat {
+final class MinimalConnection extends ProtocolConnection {
+
+    static final MessageFormat FORMAT = new MessageFormat() {
+        @Override
+        public String name() {
+            return "minimal";
+        }
+
+        @Override
+        public Map<String, Object> headers(Message any) {
+            return Map.of();
+        }
+    };
 
     static final int MAX_MESSAGE_BYTES = 4 << 20;
 
@@ -67,8 +81,9 @@ final class MinimalConnection extends ProtocolConnection implements MessageForma
 
     static MinimalConnection connect(int loopIndex, AddressSettings addresses) {
         ManualLoopGroup loops = new ManualLoopGroup(2);
-        Broker broker = new BrokerEngine(new BrokerConfig(List.of("/"), 64 << 20).withAddressSettings(addresses),
-                List.of(loops.get(0), loops.get(1)));
+        Broker broker = new BrokerEngine(new BrokerConfig(List.of("/"), 64 << 20).withAddressSettings(addresses)
+.withFormats(List.of(FORMAT)),
+                List.of(loops.get(0), loops.get(1)), BackgroundJournal.open(loops, RecoveredBrokerState::open));
         ProtocolSettings settings = new ProtocolSettings(
                 "1", Set.of("/"), 1, 4096, Duration.ZERO, Duration.ofSeconds(10), MAX_MESSAGE_BYTES, 1, 1, true,
                 _ -> null);
@@ -122,7 +137,7 @@ final class MinimalConnection extends ProtocolConnection implements MessageForma
         PublishDestination to = this.<Route>result(callback -> addresses().resolve(destination, callback)).current();
         byte[] body = ByteBuffer.allocate(bytes).putInt(number).array();
         Message message = new Message(
-                this, to.exchange(), to.keyOf(null), List.of(), new byte[0], body, false, 4, Message.NO_TTL, null);
+                FORMAT, to.exchange(), to.keyOf(null), List.of(), new byte[0], body, false, 4, Message.NO_TTL, null);
         run(() -> session().producers().publish(message, null));
     }
 
@@ -153,16 +168,6 @@ final class MinimalConnection extends ProtocolConnection implements MessageForma
     @Override
     protected void sendCloseResponse() {
         out().writeByte('c');
-    }
-
-    @Override
-    public String name() {
-        return "minimal";
-    }
-
-    @Override
-    public Map<String, Object> headers(Message message) {
-        return Map.of();
     }
 
     /** Accepts every user whose password is {@code secret}. */

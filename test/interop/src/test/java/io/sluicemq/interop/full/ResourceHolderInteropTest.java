@@ -12,6 +12,7 @@ import io.sluicemq.server.AddressOptions;
 import io.sluicemq.server.SluiceMQ;
 import io.sluicemq.server.SluiceMQBuilder;
 import io.sluicemq.server.config.LimitConfigKeys;
+import io.sluicemq.testkit.PagingFault;
 import jakarta.jms.JMSException;
 import jakarta.jms.MessageConsumer;
 import jakarta.jms.MessageProducer;
@@ -120,6 +121,8 @@ class ResourceHolderInteropTest {
         List<Connection> blocked = new ArrayList<>();
         try (SluiceMQ broker = smallBroker().start();
                 Connection bystander = connect(broker)) {
+            bystander.createChannel().queueDeclare("full", false, false, false, null);
+            PagingFault.inject(broker, "full");
             try {
                 for (int i = 0; i < 25; i++) {
                     blocked.add(connect(broker));

@@ -9,10 +9,13 @@ import io.sluicemq.interop.lab.InteropFixture;
 import io.sluicemq.protocol.openwire.codec.OpenWireFrames;
 import io.sluicemq.server.SluiceMQ;
 import io.sluicemq.server.config.LimitConfigKeys;
+import io.sluicemq.testkit.PagingFault;
 import jakarta.jms.Connection;
+import jakarta.jms.DeliveryMode;
 import jakarta.jms.JMSException;
 import jakarta.jms.Message;
 import jakarta.jms.MessageConsumer;
+import jakarta.jms.MessageProducer;
 import jakarta.jms.Queue;
 import jakarta.jms.Session;
 import java.net.Socket;
@@ -93,15 +96,22 @@ class OpenWireLimitsTest extends OpenWireTestBase {
                 Connection connection = login(broker, "guest")) {
             Session session = session(connection);
             Queue queue = session.createQueue("q");
+            send(session, queue, "first");
+            PagingFault.inject(broker, "q");
+            MessageProducer producer = session.createProducer(queue);
+            producer.setDeliveryMode(DeliveryMode.NON_PERSISTENT);
             String[] texts = Collections.nCopies(300, "x".repeat(32 << 10)).toArray(String[]::new);
             Future<?> sent = inBackground(() -> {
-                send(session, queue, texts);
+                for (String text : texts) {
+                    producer.send(session.createTextMessage(text));
+                }
                 return null;
             });
             InteropFixture.until("alarm", () -> log.takeLines().toString().contains("Memory alarm"));
 
             Session transacted = connection.createSession(true, Session.SESSION_TRANSACTED);
             MessageConsumer consumer = transacted.createConsumer(queue);
+            expect(consumer, "first");
             for (String text : texts) {
                 expect(consumer, text);
                 transacted.commit();

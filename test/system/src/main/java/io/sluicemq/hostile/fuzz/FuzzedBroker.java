@@ -8,16 +8,28 @@ import io.sluicemq.api.auth.SaslStep;
 import io.sluicemq.api.auth.UserAccess;
 import io.sluicemq.api.auth.UserPrincipal;
 import io.sluicemq.api.message.MessageFilter;
+import io.sluicemq.api.message.MessageFormat;
 import io.sluicemq.api.transport.Protocol;
 import io.sluicemq.api.transport.ProtocolEngine;
 import io.sluicemq.base.Loop;
 import io.sluicemq.broker.config.BrokerConfig;
 import io.sluicemq.broker.engine.BrokerEngine;
 import io.sluicemq.broker.metrics.BrokerCounters;
+import io.sluicemq.broker.recovery.RecoveredBrokerState;
+import io.sluicemq.protocol.amqp010.Amqp010Provider;
+import io.sluicemq.protocol.amqp091.Amqp091Provider;
+import io.sluicemq.protocol.amqp10.message.Amqp10MessageFormat;
+import io.sluicemq.protocol.artemis.CoreProvider;
 import io.sluicemq.protocol.common.ProtocolContext;
 import io.sluicemq.protocol.common.ProtocolSettings;
+import io.sluicemq.protocol.mqtt.MqttOptions;
+import io.sluicemq.protocol.mqtt.MqttProvider;
+import io.sluicemq.protocol.openwire.OpenWireProvider;
+import io.sluicemq.protocol.stomp.StompOptions;
+import io.sluicemq.protocol.stomp.StompProvider;
 import io.sluicemq.selector.InvalidSelectorException;
 import io.sluicemq.selector.SelectorCompiler;
+import io.sluicemq.store.sim.BackgroundJournal;
 import io.sluicemq.testkit.FakeTransportConnection;
 import io.sluicemq.testkit.ManualLoopGroup;
 import java.time.Duration;
@@ -36,6 +48,11 @@ final class FuzzedBroker {
             "fuzz", Set.of("/"), 2047, 128 << 10, Duration.ofSeconds(60), Duration.ofSeconds(10), 1 << 20, 1 << 20, 100,
             true, FuzzedBroker::selector);
 
+    private static final List<MessageFormat> FORMATS = List.of(
+            new Amqp091Provider().format(), new Amqp010Provider().format(), Amqp10MessageFormat.INSTANCE,
+            new CoreProvider().format(), new OpenWireProvider().format(),
+            new StompProvider(new StompOptions(false, false)).format(), new MqttProvider(MqttOptions.DEFAULT).format());
+
     private final ManualLoopGroup loops = new ManualLoopGroup(2);
     private final List<Client> clients = new ArrayList<>();
     private final BrokerEngine broker;
@@ -43,8 +60,9 @@ final class FuzzedBroker {
 
     FuzzedBroker() {
         broker = new BrokerEngine(
-                new BrokerConfig(List.of("/"), 16 << 20, () -> "name" + names++).withFilters(FuzzedBroker::selector),
-                List.of(loops.get(0), loops.get(1)));
+                new BrokerConfig(List.of("/"), 16 << 20, () -> "name" + names++).withFilters(FuzzedBroker::selector)
+.withFormats(FORMATS),
+                List.of(loops.get(0), loops.get(1)), BackgroundJournal.open(loops, RecoveredBrokerState::open));
     }
 
     private static MessageFilter selector(String text) {

@@ -20,7 +20,8 @@ import org.junit.jupiter.api.Test;
 class ConversionMemoryTest {
 
     private static final Duration TIMEOUT = Duration.ofSeconds(60);
-    private static final String MEMORY = "limits: {message-memory: 32MiB}\n";
+    private static final String MEMORY = "limits: {message-memory: 64MiB, max-message-size: 5MiB}\n"
++ "storage: {max-size: 15MiB, segment-size: 1MiB}";
 
     private static void send(BrokerProcess broker, String queue, String text) throws Exception {
         try (Connection connection = JmsLibrary.AMQP10.connect(broker.port(), false)) {
@@ -47,7 +48,7 @@ class ConversionMemoryTest {
             try (Connection stalled = JmsLibrary.CORE.connect(broker.port(), false)) {
                 // The client receives the rest of the body only when the application reads it.
                 subscribe(stalled, "first");
-                await().atMost(TIMEOUT).until(() -> broker.messageBytes() > 18_000_000);
+                await().atMost(TIMEOUT).until(() -> broker.messageBytes() > 9_000_000);
                 second = subscribe(waiting, "second");
 
                 await().atMost(TIMEOUT).untilAsserted(
