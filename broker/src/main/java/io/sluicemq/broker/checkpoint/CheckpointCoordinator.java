@@ -120,7 +120,7 @@ public final class CheckpointCoordinator {
     private void scheduleAt(long at) {
         for (LoopContext context : contexts) {
             // Use a separate task: the callback fires during a publish, before its queues have the message.
-            home.send(context.loop, () -> context.requireJournal().watchEnd(at, () -> home.execute(this::due)));
+            home.send(context.loop, () -> context.journal().watchEnd(at, () -> home.execute(this::due)));
         }
     }
 
@@ -176,7 +176,7 @@ public final class CheckpointCoordinator {
         long freed = journal.bytesAwaitingCheckpoint();
         long threshold = isFull() ? 1 : Math.max(1, lastBytes * GROWTH_FACTOR);
         // Deleting a segment needs two checkpoints at different positions.
-        if (freed >= threshold && (journal.end() != last || contexts[0].requireJournal().appendPadding())) {
+        if (freed >= threshold && (journal.end() != last || contexts[0].journal().appendPadding())) {
             begin();
         }
     }
@@ -198,7 +198,7 @@ public final class CheckpointCoordinator {
     public CompletableFuture<Void> checkpoint() {
         CompletableFuture<Void> done = new CompletableFuture<>();
         home.execute(() -> {
-            contexts[0].requireJournal().appendPadding(); // the last checkpoint may be at the end of the journal
+            contexts[0].journal().appendPadding(); // the last checkpoint may be at the end of the journal
             checkpointNow(() -> {
                 if (lastFailed || journal.state().isFinal()) {
                     done.completeExceptionally(new IllegalStateException("cannot write a checkpoint"));

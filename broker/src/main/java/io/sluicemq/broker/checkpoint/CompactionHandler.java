@@ -102,7 +102,7 @@ public final class CompactionHandler implements CompactionListener {
     }
 
     private ChunkIndex chunkIndex() {
-        return contexts[0].requireJournal().chunks();
+        return contexts[0].journal().chunks();
     }
 
     private void onLoopDone(Runnable all) {
@@ -155,7 +155,7 @@ public final class CompactionHandler implements CompactionListener {
                 for (Long id : ids) {
                     Queue queue = context.queuesById.get(id);
                     if (queue != null) {
-                        queue.persistence().move(from, to, newPositions::get, context.requireJournal()::moved);
+                        queue.persistence().move(from, to, newPositions::get, context.journal()::moved);
                     }
                 }
                 context.loop.send(home, () -> onLoopDone(moves::markApplied));

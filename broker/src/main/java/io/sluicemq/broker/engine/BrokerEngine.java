@@ -289,7 +289,7 @@ public final class BrokerEngine implements BridgeBroker {
         CompletableFuture<Void> done = new CompletableFuture<>();
         homeLoop().execute(() -> {
             if (contexts[0].duplicateIds.removeVirtualHost(virtualHost)) {
-                contexts[0].requireJournal().appendPadding(); // the last checkpoint may be at the end of the journal
+                contexts[0].journal().appendPadding(); // the last checkpoint may be at the end of the journal
                 checkpoints.checkpointNow(() -> done.complete(null));
             } else {
                 done.complete(null);

@@ -78,10 +78,6 @@ public final class LoopContext {
         return journal;
     }
 
-    public BrokerJournal requireJournal() {
-        return journal;
-    }
-
     /** Runs {@code task} when this loop's changes so far are durable. */
     public void whenDurable(Runnable task) {
         // The journal releases the initial count.

@@ -161,7 +161,7 @@ public record QueueProxy(Queue queue, LoopContext home, @Nullable String declare
             return;
         }
         if (queue.isJournaled() && paused != queue.consumers().isPausedByOperator()) {
-            home.requireJournal().append(new TopologyRecord.QueuePaused(queue.id(), paused));
+            home.journal().append(new TopologyRecord.QueuePaused(queue.id(), paused));
         }
         queue.consumers().pauseDeliveries(paused);
         whenDurable(() -> response.done(home.loop, null));

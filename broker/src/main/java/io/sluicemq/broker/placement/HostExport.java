@@ -183,7 +183,7 @@ public final class HostExport implements VirtualHostStore.Export {
         if (!MessageRecord.isChunked(record) || sentBodies.contains(MessageRecord.sequenceId(record))) {
             return null;
         }
-        ChunkSequence body = home.requireJournal().chunks().find(MessageRecord.sequenceId(record));
+        ChunkSequence body = home.journal().chunks().find(MessageRecord.sequenceId(record));
         if (body == null || body.corruption() != null) {
             throw new IllegalStateException("cannot read the body of the message at position " + message.key());
         }
@@ -218,7 +218,7 @@ public final class HostExport implements VirtualHostStore.Export {
     /** @param handler receives the first of the records, and returns whether the export can continue */
     private void read(long[] positions, BiPredicate<List<ByteBuffer>, @Nullable IOException> handler) {
         List<ByteBuffer> records = new ArrayList<>();
-        home.requireJournal().read(positions, positions.length, new JournalReadCallback() {
+        home.journal().read(positions, positions.length, new JournalReadCallback() {
             @Override
             public void onRecord(long position, int type, ByteBuffer payload) {
                 records.add(CheckpointChunks.chunk(payload.remaining()).put(payload).flip());

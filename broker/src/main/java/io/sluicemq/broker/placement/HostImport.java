@@ -192,7 +192,7 @@ public final class HostImport implements VirtualHostStore.Import {
     }
 
     private boolean appendBody(long id, ByteBuffer bytes) {
-        BrokerJournal writer = context.requireJournal();
+        BrokerJournal writer = context.journal();
         while (bytes.hasRemaining()) {
             int length = Math.min(bytes.remaining(), writer.maxChunkBytes());
             ChunkSequence body =
@@ -208,7 +208,7 @@ public final class HostImport implements VirtualHostStore.Import {
     }
 
     private boolean appendMessage(long exported, ByteBuffer record) {
-        long position = context.requireJournal().appendImported(record);
+        long position = context.journal().appendImported(record);
         if (position == BrokerJournal.NONE) {
             return false;
         }
@@ -264,6 +264,6 @@ public final class HostImport implements VirtualHostStore.Import {
         pin.close();
         renumbering = null;
         context.memory.adjustLater(-chargedBytes);
-        context.requireJournal().onUnpinned();
+        context.journal().onUnpinned();
     }
 }

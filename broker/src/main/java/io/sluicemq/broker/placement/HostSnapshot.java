@@ -149,7 +149,7 @@ public final class HostSnapshot {
         private void addRecord(long position, int share) {
             messages++;
             bytes += share;
-            if (context.requireJournal().chunks().linkedTo(position) instanceof ChunkSequence body
+            if (context.journal().chunks().linkedTo(position) instanceof ChunkSequence body
                     && largeBodies.put(body.id(), body) == null) {
                 bytes += body.length();
             }

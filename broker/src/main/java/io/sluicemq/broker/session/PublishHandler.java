@@ -276,7 +276,7 @@ final class PublishHandler {
             if (position == BrokerJournal.NONE) {
                 awaitJournal(publish, reserved);
             } else {
-                enqueue(publish, reserved, position, context.requireJournal().lastShare());
+                enqueue(publish, reserved, position, context.journal().lastShare());
             }
         }
     }
@@ -285,10 +285,10 @@ final class PublishHandler {
     private long append(RoutedPublish publish) {
         Completion completion = publish.completion();
         StreamSequence sequence = completion instanceof StreamCompletion link ? link.sequence() : null;
-        long position = context.requireJournal().append(publish.message(), publish.route().journaledIds(), sequence);
+        long position = context.journal().append(publish.message(), publish.route().journaledIds(), sequence);
         if (position != BrokerJournal.NONE && completion != null) {
             completion.addPending();
-            context.requireJournal().await(position, completion);
+            context.journal().await(position, completion);
         }
         return position;
     }
@@ -302,7 +302,7 @@ final class PublishHandler {
                 context.journalBackpressure.stillFull();
                 return;
             }
-            int share = publish.isJournaled() ? context.requireJournal().lastShare() : 0;
+            int share = publish.isJournaled() ? context.journal().lastShare() : 0;
             releaseInput(publish.message());
             enqueue(publish, reserved, position, share);
             publish.endStep(context.loop);

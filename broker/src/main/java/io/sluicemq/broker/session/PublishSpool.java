@@ -201,10 +201,10 @@ final class PublishSpool {
      */
     private void rejectExcess() {
         MemoryBudget budget = context.memory.budget();
-        if (excessBytes > 0 && context.alarms.hasDiskAlarm() && context.requireJournal()
+        if (excessBytes > 0 && context.alarms.hasDiskAlarm() && context.journal()
                 .isMostlyFilledBy(budget.excessBlockedBytes().sum() + budget.partialBodyBytes().sum())) {
             BrokerError error = new BrokerError.Unavailable(
-                    "cannot keep the blocked message: " + context.requireJournal().state().reason());
+                    "cannot keep the blocked message: " + context.journal().state().reason());
             allLanes().forEach(lane -> lane.rejectExcess(error));
         }
     }

@@ -74,7 +74,7 @@ public final class AdmittedTransaction {
         if (publish.duplicateId instanceof DuplicateId id) {
             here.duplicateIds.cacheFor(id).add(id, publish.isJournaled());
             if (publish.isJournaled()) {
-                here.requireJournal().append(id);
+                here.journal().append(id);
             }
         }
     }

@@ -213,10 +213,10 @@ final class PendingPublish implements CommittedMessage {
     /** Call once the queues have the message. Until then, compaction could not move its records. */
     void onEnqueued(LoopContext here) {
         if (message == null && bodyPosition != BrokerJournal.NONE) {
-            here.requireJournal().onMovable(bodyPosition);
+            here.journal().onMovable(bodyPosition);
         }
         if (pagedLocation != PagedIndex.IN_MEMORY) {
-            here.requireJournal().onMovable(PagedIndex.position(pagedLocation));
+            here.journal().onMovable(PagedIndex.position(pagedLocation));
         }
     }
 
@@ -241,7 +241,7 @@ final class PendingPublish implements CommittedMessage {
     private void releaseShare(QueueProxy target, LoopContext here) {
         boolean journaled = target.queue().isJournaled();
         if (location(journaled) >= 0) {
-            here.requireJournal().releasePaged(PagedIndex.position(location(journaled)), share(journaled));
+            here.journal().releasePaged(PagedIndex.position(location(journaled)), share(journaled));
         }
     }
 }

@@ -212,8 +212,8 @@ final class TransactionBuffer {
         while (nextToPage < publishes.size() && canPage()) {
             PendingPublish publish = publishes.get(nextToPage);
             int bytes = publish.memoryBytes();
-            boolean fits = here.requireJournal().fits(publish.residentMessage(), publish.route.size());
-            if (fits && !publish.pageOut(here.requireJournal())) {
+            boolean fits = here.journal().fits(publish.residentMessage(), publish.route.size());
+            if (fits && !publish.pageOut(here.journal())) {
                 return false;
             }
             nextToPage++;

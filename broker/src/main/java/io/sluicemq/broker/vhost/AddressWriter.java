@@ -106,7 +106,7 @@ public final class AddressWriter {
     }
 
     private void publish(String name, Set<RoutingType> types) {
-        home.requireJournal().append(AddressDeclared.of(host.name(), name, types));
+        home.journal().append(AddressDeclared.of(host.name(), name, types));
         RoutingTable<QueueProxy> before = published.get();
         published.publish(before.withAddress(name, types));
         host.routesChanged();

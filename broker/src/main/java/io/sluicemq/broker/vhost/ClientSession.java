@@ -103,7 +103,7 @@ public final class ClientSession {
 
     void append(LoopContext here, SessionRecord record) {
         if (durable) {
-            here.requireJournal().append(record);
+            here.journal().append(record);
         }
     }
 

@@ -163,7 +163,7 @@ public final class HostPlacement {
         LoopContext home = host.home();
         return BatchedLoopQuery.query(home.loop, () -> {
             change.run();
-            home.requireJournal().append(toRecord());
+            home.journal().append(toRecord());
             VirtualHostCopy recorded = copy();
             return VirtualHostDeletion.awaitDurable(home.loop, home).thenRun(() -> durableCopy.publish(recorded));
         }).thenCompose(durable -> durable);

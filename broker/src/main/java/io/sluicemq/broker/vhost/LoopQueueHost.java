@@ -78,7 +78,7 @@ public final class LoopQueueHost implements QueueHost {
     }
 
     Message decode(ByteBuffer record) throws MalformedRecordException {
-        return MessageRecord.decode(record, host.config()::format, context.requireJournal().chunks()::find);
+        return MessageRecord.decode(record, host.config()::format, context.journal().chunks()::find);
     }
 
     public AdmissionController admission() {
@@ -109,8 +109,8 @@ public final class LoopQueueHost implements QueueHost {
         context.memory.holders().onRemoved(queue);
         context.periodicTasks.cancel(queue);
         if (queue.persistence().hasJournaledDeadLetters()) {
-            queue.persistence().recordDeadLetters(context.requireJournal()::append);
-            context.requireJournal().append(queue.persistence().tombstone());
+            queue.persistence().recordDeadLetters(context.journal()::append);
+            context.journal().append(queue.persistence().tombstone());
         } else {
             deleteFromJournal(queue);
         }
@@ -120,7 +120,7 @@ public final class LoopQueueHost implements QueueHost {
     void deleteFromJournal(Queue queue) {
         context.queuesById.remove(queue.id());
         if (queue.isJournaled()) {
-            context.requireJournal().append(new TopologyRecord.QueueDeleted(queue.id()));
+            context.journal().append(new TopologyRecord.QueueDeleted(queue.id()));
         }
     }
 

@@ -50,7 +50,7 @@ final class QueueJournalAdapter implements QueueJournal {
 
     @Override
     public void recordRemoval(long position, int share, @Nullable Completion completion) {
-        context.requireJournal().removed(queue.id(), position, share, completion);
+        context.journal().removed(queue.id(), position, share, completion);
         if (hasTombstone() && !queue.persistence().hasJournaledDeadLetters()) {
             queueHost.deleteFromJournal(queue);
         }
@@ -62,7 +62,7 @@ final class QueueJournalAdapter implements QueueJournal {
 
     @Override
     public void releaseRecord(long position, int share, @Nullable Completion completion) {
-        context.requireJournal().releaseWhenDurable(position, share, completion);
+        context.journal().releaseWhenDurable(position, share, completion);
     }
 
     @Override
@@ -77,27 +77,27 @@ final class QueueJournalAdapter implements QueueJournal {
 
     @Override
     public void recordDelivered() {
-        context.requireJournal().beforeFlush(() -> {
+        context.journal().beforeFlush(() -> {
             long upTo = queue.persistence().takeDeliveredUpTo();
             if (!queue.isRemoved()) {
-                context.requireJournal().delivered(queue.id(), upTo);
+                context.journal().delivered(queue.id(), upTo);
             }
         });
     }
 
     @Override
     public void recordTransfers(BridgeRecord.Transfers transfers) {
-        context.requireJournal().append(transfers);
+        context.journal().append(transfers);
     }
 
     @Override
     public void recordXa(XaRecord record) {
-        context.requireJournal().append(record);
+        context.journal().append(record);
     }
 
     @Override
     public boolean isReplicated() {
-        return queue.isJournaled() && context.requireJournal().isReplicated();
+        return queue.isJournaled() && context.journal().isReplicated();
     }
 
     @Override
@@ -107,7 +107,7 @@ final class QueueJournalAdapter implements QueueJournal {
 
     @Override
     public void recordFailedDelivery(long position, int count) {
-        context.requireJournal().failed(queue.id(), position, count);
+        context.journal().failed(queue.id(), position, count);
     }
 
     @Override
@@ -122,19 +122,19 @@ final class QueueJournalAdapter implements QueueJournal {
 
     private long pageOut(Message message, boolean retries) {
         long position = message.holders() instanceof SharedMessageState shared
-                ? shared.pageOut(message, queue.id(), retries, context.requireJournal())
-                : context.requireJournal().pageOut(message, queue.id(), retries);
+                ? shared.pageOut(message, queue.id(), retries, context.journal())
+                : context.journal().pageOut(message, queue.id(), retries);
         return position >= 0 ? position : position == BrokerJournal.TOO_LARGE ? TOO_LARGE : JOURNAL_FULL;
     }
 
     @Override
     public int lastRecordBytes() {
-        return context.requireJournal().lastShare();
+        return context.journal().lastShare();
     }
 
     @Override
     public void releaseTransient(long position, int share) {
-        context.requireJournal().releasePaged(position, share);
+        context.journal().releasePaged(position, share);
     }
 
     @Override
@@ -164,7 +164,7 @@ final class QueueJournalAdapter implements QueueJournal {
     private long withoutChunks(long[] positions, int count, long sizeBytes) {
         long bytes = sizeBytes;
         for (int i = 0; i < count && sizeBytes / count >= OutputHold.MIN_BYTES; i++) {
-            if (context.requireJournal().chunks().linkedTo(positions[i]) instanceof ChunkSequence sequence) {
+            if (context.journal().chunks().linkedTo(positions[i]) instanceof ChunkSequence sequence) {
                 bytes -= sequence.length();
             }
         }
@@ -195,7 +195,7 @@ final class QueueJournalAdapter implements QueueJournal {
     }
 
     private void startRead(long[] positions, int count, long bytes, boolean large, MessageReadCallback batch) {
-        context.requireJournal().read(positions, count, new JournalReadCallback() {
+        context.journal().read(positions, count, new JournalReadCallback() {
             private @Nullable IOException decodeError;
             private int decoded;
 

@@ -334,7 +334,7 @@ public final class TopologyWriter {
     }
 
     private void append(TopologyRecord record) {
-        home.requireJournal().append(record);
+        home.journal().append(record);
     }
 
     // ---- queues
@@ -472,11 +472,11 @@ public final class TopologyWriter {
         if (durable) {
             record = declared(proxy);
             // Journal the queue before it becomes routable: recovery discards messages for unknown queues.
-            if (!home.requireJournal().tryAppend(record)) {
+            if (!home.journal().tryAppend(record)) {
                 budget.release(bytes);
                 releaseQuotas(user.id());
-                if (home.requireJournal().state().isFinal()) {
-                    response.failed(home.loop, new BrokerError.Unavailable(home.requireJournal().state().reason()));
+                if (home.journal().state().isFinal()) {
+                    response.failed(home.loop, new BrokerError.Unavailable(home.journal().state().reason()));
                     return;
                 }
                 host.postpone(() -> declareQueue(session, spec, ownership, options, bound, response));

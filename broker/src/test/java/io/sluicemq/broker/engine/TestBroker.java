@@ -47,7 +47,8 @@ class TestBroker {
     }
 
     TestBroker(int loopCount, long memoryBudgetBytes) {
-        this(new ManualLoopGroup(loopCount), new JournaledTestBroker.Setup(loopCount).withMemory(memoryBudgetBytes).config());
+        this(new ManualLoopGroup(loopCount),
+                new JournaledTestBroker.Setup(loopCount).withMemory(memoryBudgetBytes).config());
     }
 
     TestBroker(ManualLoopGroup loops, BrokerConfig config) {

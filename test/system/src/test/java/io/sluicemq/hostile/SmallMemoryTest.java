@@ -43,7 +43,7 @@ class SmallMemoryTest {
     @BeforeEach
     void start() throws Exception {
         broker = BrokerProcess.probed(HEAP_MIB).jvmOptions(ChildJvm.QUICK_JIT)
-.config("limits: {max-message-size: 50MiB, max-transaction-size: 150MiB}").start();
+                .config("limits: {max-message-size: 50MiB, max-transaction-size: 150MiB}").start();
     }
 
     @AfterEach

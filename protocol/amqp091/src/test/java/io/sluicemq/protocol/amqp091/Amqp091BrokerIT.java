@@ -39,7 +39,8 @@ class Amqp091BrokerIT {
     private final ManualLoopGroup loops = new ManualLoopGroup(3);
     private final BrokerEngine broker = new BrokerEngine(
             new BrokerConfig(List.of("/"), 1 << 20).withFormats(List.of(new Amqp091Provider().format())),
-            IntStream.range(0, 3).mapToObj(loops::get).toList(), BackgroundJournal.open(loops, RecoveredBrokerState::open));
+            IntStream.range(0, 3).mapToObj(loops::get).toList(),
+            BackgroundJournal.open(loops, RecoveredBrokerState::open));
 
     private Amqp091TestPeer connect(int loop) {
         return Amqp091TestPeer.connected(loops.get(loop), broker);

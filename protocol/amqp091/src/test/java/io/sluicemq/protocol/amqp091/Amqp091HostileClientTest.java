@@ -28,8 +28,8 @@ class Amqp091HostileClientTest {
 
     private final ManualLoop loop = ManualLoop.single();
     private final BrokerEngine broker = new BrokerEngine(
-new BrokerConfig(List.of("/"), 1 << 20).withFormats(List.of(new Amqp091Provider().format())),
-List.of(loop), BackgroundJournal.open(loop.loops(), RecoveredBrokerState::open));
+            new BrokerConfig(List.of("/"), 1 << 20).withFormats(List.of(new Amqp091Provider().format())),
+            List.of(loop), BackgroundJournal.open(loop.loops(), RecoveredBrokerState::open));
 
     private static byte[] frame(Random random) {
         int channel = random.nextInt(4);

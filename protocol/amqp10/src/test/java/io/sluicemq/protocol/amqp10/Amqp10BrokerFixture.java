@@ -64,7 +64,8 @@ final class Amqp10BrokerFixture {
                         .withFormats(List.of(io.sluicemq.protocol.amqp10.message.Amqp10MessageFormat.INSTANCE))
                         .withTransactionTimeoutMillis(TRANSACTION_TIMEOUT_MILLIS)
                         .withAddressSettings(settings),
-                IntStream.range(0, 2).mapToObj(loops::get).toList(), BackgroundJournal.open(loops, disk, RecoveredBrokerState::open));
+                IntStream.range(0, 2).mapToObj(loops::get).toList(),
+                BackgroundJournal.open(loops, disk, RecoveredBrokerState::open));
         links = new ResumableLinkRegistry(broker);
     }
 

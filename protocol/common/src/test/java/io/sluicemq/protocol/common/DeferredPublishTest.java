@@ -39,7 +39,8 @@ class DeferredPublishTest {
 
     private void send(PublishDestination to, int number, boolean transacted) {
         Message message = new Message(
-                MinimalConnection.FORMAT, to.exchange(), to.keyOf(null), List.of(), new byte[0], new byte[number], true, 4,
+                MinimalConnection.FORMAT, to.exchange(), to.keyOf(null), List.of(), new byte[0], new byte[number], true,
+                4,
                 Message.NO_TTL, null).scope(to.scope());
         client.run(() -> {
             Completion completion = new Completion(client.loop) {

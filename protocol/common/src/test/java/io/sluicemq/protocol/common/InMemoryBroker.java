@@ -61,7 +61,8 @@ public final class InMemoryBroker implements AutoCloseable {
                         .with(ADDRESS_FULL_POLICY, AddressFullPolicy.BLOCK))))
                 .withTransactionTimeoutMillis(TRANSACTION_TIMEOUT.toMillis())
                 .withFormats(List.of(provider.format()));
-        engine = new BrokerEngine(config, List.of(loops.get(0), loops.get(1)), BackgroundJournal.open(loops, RecoveredBrokerState::open));
+        engine = new BrokerEngine(config, List.of(loops.get(0), loops.get(1)),
+                BackgroundJournal.open(loops, RecoveredBrokerState::open));
         protocol = provider.create(new ProtocolContext(engine, new OnePassword(), SETTINGS));
     }
 

@@ -82,7 +82,7 @@ final class MinimalConnection extends ProtocolConnection {
     static MinimalConnection connect(int loopIndex, AddressSettings addresses) {
         ManualLoopGroup loops = new ManualLoopGroup(2);
         Broker broker = new BrokerEngine(new BrokerConfig(List.of("/"), 64 << 20).withAddressSettings(addresses)
-.withFormats(List.of(FORMAT)),
+                .withFormats(List.of(FORMAT)),
                 List.of(loops.get(0), loops.get(1)), BackgroundJournal.open(loops, RecoveredBrokerState::open));
         ProtocolSettings settings = new ProtocolSettings(
                 "1", Set.of("/"), 1, 4096, Duration.ZERO, Duration.ofSeconds(10), MAX_MESSAGE_BYTES, 1, 1, true,

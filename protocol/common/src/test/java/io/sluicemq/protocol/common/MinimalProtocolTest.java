@@ -165,7 +165,8 @@ class MinimalProtocolTest {
             int published = 0;
             for (; client.canRead() && published < 1000; published++) {
                 Message message = new Message(
-                        MinimalConnection.FORMAT, "amq.topic", "wide", List.of(), empty, empty, false, 4, Message.NO_TTL, null);
+                        MinimalConnection.FORMAT, "amq.topic", "wide", List.of(), empty, empty, false, 4,
+                        Message.NO_TTL, null);
                 client.session().producers().publish(message, null);
             }
             assertThat(published).isBetween(50, 60);

@@ -61,7 +61,7 @@ final class FuzzedBroker {
     FuzzedBroker() {
         broker = new BrokerEngine(
                 new BrokerConfig(List.of("/"), 16 << 20, () -> "name" + names++).withFilters(FuzzedBroker::selector)
-.withFormats(FORMATS),
+                        .withFormats(FORMATS),
                 List.of(loops.get(0), loops.get(1)), BackgroundJournal.open(loops, RecoveredBrokerState::open));
     }
 
