@@ -5,6 +5,7 @@ import io.sluicemq.api.admin.StorageWarning;
 import io.sluicemq.api.auth.Authenticator;
 import io.sluicemq.api.bridge.BridgeConfig;
 import io.sluicemq.api.shard.ShardDirectory;
+import io.sluicemq.api.shard.ShardUnavailableException;
 import io.sluicemq.api.transport.Protocol;
 import io.sluicemq.base.LogEvent;
 import io.sluicemq.base.TaskFailureHandler;
@@ -302,16 +303,16 @@ final class EngineRuntime {
      */
     List<String> declare(ServerConfig config) {
         return declare(config.declarations().stream()
-                .filter(each -> shards == null || shards.servesAlone(each.resources().virtualHost())).toList());
+                .filter(each -> shards == null || shards.declares(each.resources().virtualHost())).toList());
     }
 
     List<String> declare(List<DeclaredTopology> declarations) {
         List<String> failures = new ArrayList<>();
         for (DeclaredTopology declared : declarations) {
             try {
-                await(_ -> operations().declare(declared.resources()), "creating resources")
+                await(_ -> shards == null ? operations().declare(declared.resources()) : shards.declare(declared.resources()), "creating resources")
                         .forEach(rejection -> failures.add(declared.problem(rejection).toString()));
-            } catch (IllegalStateException e) {
+            } catch (IllegalStateException | ShardUnavailableException e) {
                 failures.add("vhost '" + declared.resources().virtualHost() + "': " + e.getMessage());
             }
         }

@@ -1,21 +1,29 @@
 package io.sluicemq.server;
 
+import io.sluicemq.api.admin.TopologyDeclarations.Rejection;
 import io.sluicemq.api.admin.TopologyDeclarations;
 import io.sluicemq.api.bridge.BridgeConfig;
 import io.sluicemq.api.placement.VirtualHostCopy;
 import io.sluicemq.api.placement.VirtualHostStore;
+import io.sluicemq.api.shard.PartitionStore;
 import io.sluicemq.api.shard.Placement;
 import io.sluicemq.api.shard.PlacementRequest;
 import io.sluicemq.api.shard.ShardUnavailableException;
+import io.sluicemq.base.LogEvent;
 import io.sluicemq.management.http.route.ApiJson;
+import io.sluicemq.server.config.ServerConfig;
 import io.sluicemq.server.config.ShardsConfig;
 import io.sluicemq.server.config.declaration.DeclaredTopology;
+import io.sluicemq.server.data.BackupPositions;
 import io.sluicemq.shard.ShardNode;
 import io.sluicemq.shard.catalog.Catalog;
 import io.sluicemq.shard.catalog.CatalogDirectory;
 import io.sluicemq.shard.catalog.CatalogReplica;
 import io.sluicemq.shard.catalog.LocalShard;
 import io.sluicemq.shard.control.ShardMesh;
+import io.sluicemq.shard.partition.PartitionBackup;
+import io.sluicemq.shard.partition.PartitionedHosts;
+import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.HashMap;
 import java.util.List;
@@ -24,8 +32,11 @@ import java.util.Objects;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutorService;
+import java.util.concurrent.TimeUnit;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 import tools.jackson.databind.node.ObjectNode;
 
 /**
@@ -34,6 +45,10 @@ import tools.jackson.databind.node.ObjectNode;
  */
 final class ShardRuntime implements CatalogReplica.Host {
 
+    private static final Logger LOG = LoggerFactory.getLogger(ShardRuntime.class);
+
+    private static final long DRAIN_INSPECTION_MILLIS = 500;
+    private static final long MAX_BACKUP_PAUSE_SECONDS = 15;
     private static final String RELOAD_SERVICE = "reload";
 
     private final BrokerRuntime runtime;
@@ -41,6 +56,10 @@ final class ShardRuntime implements CatalogReplica.Host {
     private final ExecutorService applier = ShardNode.serialExecutor("sluicemq-shard");
     private final VirtualHostStore virtualHosts;
     private final ShardNode node;
+    private final ExecutorService partitionThread = ShardNode.serialExecutor("sluicemq-partitions");
+    private final PartitionedHosts partitions;
+    private final BackupPositions backupPositions;
+    private final PartitionBackup backup;
     private final Object storeLock = new Object();
     private volatile ShardsConfig config;
     private volatile boolean stopped;
@@ -54,6 +73,12 @@ final class ShardRuntime implements CatalogReplica.Host {
         this.virtualHosts = engine.engine().virtualHostStore(ShardRuntime::startThread);
         this.node = new ShardNode(runtime.settings().documents().openShard(config.list()), this,
                 engine.engine().homeLoop(), engine.linkConnector(), config.secret(), config.tls());
+        PartitionStore store = engine.engine().partitions();
+        this.partitions = new PartitionedHosts(catalog(), network(), store, virtualHosts, partitionThread,
+                CompletableFuture.delayedExecutor(DRAIN_INSPECTION_MILLIS, TimeUnit.MILLISECONDS, Runnable::run));
+        this.backupPositions = new BackupPositions(Objects.requireNonNull(runtime.config().data()), partitionThread);
+        this.backup = new PartitionBackup(catalog(), network(), store, backupPositions, partitionThread,
+                CompletableFuture.delayedExecutor(MAX_BACKUP_PAUSE_SECONDS, TimeUnit.SECONDS, Runnable::run));
     }
 
     private static void startThread(Runnable task) {
@@ -65,7 +90,8 @@ final class ShardRuntime implements CatalogReplica.Host {
         runtime.shardTunnel().register(network());
         network().serve(RELOAD_SERVICE, (_, body) -> CompletableFuture.supplyAsync(
                 () -> ApiJson.bytes(runtime.settings().reconfigure(ApiJson.read(body))), ShardRuntime::startThread));
-        engine.engine().joinShards(network());
+        connectPartitions();
+        catalog().addListener(this::connectPartitions);
         // Clients follow the applied state, so they find the declarations of a new virtual host.
         engine.startHandover(
                 new CatalogDirectory(() -> Objects.requireNonNullElse(catalog().applied(), catalog().state()),
@@ -82,6 +108,7 @@ final class ShardRuntime implements CatalogReplica.Host {
         }
         node.stop();
         applier.shutdown();
+        partitionThread.shutdown();
     }
 
     private void requireRunning() {
@@ -102,12 +129,30 @@ final class ShardRuntime implements CatalogReplica.Host {
         return node.network();
     }
 
+    private synchronized void connectPartitions() {
+        if (!stopped) {
+            var _ = engine.links().applyShards(network(),
+                    catalog().applied() instanceof LocalShard applied ? PartitionedHosts.servedBy(applied) : Map.of(),
+                    config.secret(), config.tls());
+        }
+    }
+
+    /** Returns when this shard has a position for its next backup that is consistent with those of the others. */
+    void prepareBackup() {
+        node.await(backup.prepare());
+    }
+
+    BackupPositions backupPositions() {
+        return backupPositions;
+    }
+
     /** Applies a reloaded section, and adds the changed keys to {@code applied}. */
     void reload(ShardsConfig next, List<String> applied) {
         node.reloadMembers(next.list(), applied);
         node.warnIfDifferent(next.list());
         config = next;
         network().setCredentials(next.secret(), next.tls());
+        connectPartitions();
         next.placements().forEach((name, request) -> {
             if (catalog().placements().get(name) instanceof Placement placement && !request.isMetBy(placement)) {
                 applied.add("shards.placements (not applied: vhost '" + name + "' is already on " + placement.shards()
@@ -124,20 +169,47 @@ final class ShardRuntime implements CatalogReplica.Host {
     }
 
     /** Places the virtual hosts that have no placement: first those for which the operator has chosen. */
-    Catalog place(Catalog current, List<String> names, Map<String, PlacementRequest> requested) {
+    Catalog place(Catalog current, ServerConfig settings, Map<String, PlacementRequest> requested) {
         Map<String, PlacementRequest> requests = new HashMap<>(config.placements());
         requests.putAll(requested);
         Catalog next = current;
-        for (String name : names.stream().sorted(Comparator.comparing(each -> !requests.containsKey(each))).toList()) {
+        for (String name : settings.virtualHosts().stream().sorted(Comparator.comparing(each -> !requests.containsKey(each))).toList()) {
             next = next.place(name, requests.getOrDefault(name, PlacementRequest.ANY),
-                    shard -> network().unavailable(shard) == null);
+                    shard -> network().unavailable(shard) == null)
+                    .addPartitions(name, requested.getOrDefault(name, PlacementRequest.ANY));
+        }
+        for (DeclaredTopology each : settings.declarations()) {
+            String name = each.resources().virtualHost();
+            if (!current.placements().containsKey(name) && isPartitioned(next, name)) {
+                List<Rejection> rejections = new ArrayList<>();
+                next = partitions.withDeclarations(next, each.resources(), rejections);
+                rejections.forEach(rejection -> LogEvent.DECLARATION_NOT_APPLIED.log(
+                        LOG, "Declaration not applied: {}", each.problem(rejection)));
+            }
         }
         return next;
     }
 
+    private static boolean isPartitioned(Catalog catalog, String virtualHost) {
+        return catalog.placements().get(virtualHost) instanceof Placement placement && placement.partitioned();
+    }
+
+    /** Whether a reload of this shard applies the configured declarations of a virtual host. */
+    boolean declares(String virtualHost) {
+        LocalShard state = catalog().state();
+        return servesAlone(virtualHost) || state.holdsCatalog() && isPartitioned(state.catalog(), virtualHost);
+    }
+
+    CompletableFuture<List<Rejection>> declare(TopologyDeclarations resources) {
+        return isPartitioned(catalog().state().catalog(), resources.virtualHost())
+                ? CompletableFuture.completedFuture(node.await( // its errors name the shards that lack the change
+                        partitions.change(resources, TopologyDeclarations.of(resources.virtualHost(), List.of()))))
+                : engine.operations().declare(resources);
+    }
+
     @Override
     public Catalog initialize(Catalog empty) {
-        return place(empty, runtime.effectiveConfig().virtualHosts(), Map.of())
+        return place(empty, runtime.effectiveConfig(), Map.of())
                 .withSettings(runtime.settings().sharedText())
                 .withUsers(runtime.users().storedText().orElse(""));
     }
@@ -172,7 +244,8 @@ final class ShardRuntime implements CatalogReplica.Host {
                     return catalog().state().catalog();
                 });
                 applyCopies(state);
-                declare();
+                engine.await(_ -> partitions.apply(), "applying the partitions");
+                declareConfigured();
             }
             engine.refreshLinks();
             runtime.settings().documents().putReadiness(state.notReadyReasons());
@@ -182,6 +255,9 @@ final class ShardRuntime implements CatalogReplica.Host {
     /** The engine reports a virtual host that exists nowhere as a single broker does. */
     private @Nullable String refusal(String virtualHost) {
         LocalShard state = catalog().state();
+        if (isPartitioned(state.catalog(), virtualHost) && !engine.engine().partitions().isConfigured(virtualHost)) {
+            return Objects.requireNonNullElse(state.refusal(virtualHost), "vhost '" + virtualHost + "' is starting");
+        }
         return state.catalog().placements().containsKey(virtualHost)
                 || engine.engine().virtualHosts().contains(virtualHost) ? state.refusal(virtualHost) : state.refusal();
     }
@@ -201,7 +277,7 @@ final class ShardRuntime implements CatalogReplica.Host {
         });
     }
 
-    private void declare() {
+    private void declareConfigured() {
         List<DeclaredTopology> wanted = runtime.effectiveConfig().declarations().stream()
                 .filter(each -> servesAlone(each.resources().virtualHost())).toList();
         engine.declare(wanted.stream().filter(each -> !declared.contains(each.resources())).toList());
@@ -209,7 +285,7 @@ final class ShardRuntime implements CatalogReplica.Host {
     }
 
     /** Whether this shard serves the virtual host, and it is not partitioned. */
-    boolean servesAlone(String virtualHost) {
+    private boolean servesAlone(String virtualHost) {
         return servedPlacement(virtualHost).filter(each -> !each.partitioned()).isPresent();
     }
 

@@ -492,7 +492,7 @@ final class SharedSettings {
             throw new IllegalArgumentException("this broker's configuration has no shards section");
         }
         if (chosen && runtime.requireShards().catalog().placements().get(name) instanceof Placement placement
-                && !request.isMetBy(placement)) {
+                && !request.isMetBy(placement) && !request.addsPartitionsTo(placement)) {
             throw new IllegalStateException("vhost '" + name + "' already exists "
                     + (placement.partitioned() ? "with partitions on " : "on shard ")
                     + String.join(", ", placement.shards()));
@@ -611,7 +611,7 @@ final class SharedSettings {
         Set<String> deleted = new HashSet<>(effectiveConfig().virtualHosts());
         next.effective().virtualHosts().forEach(deleted::remove);
         commit(this::isInEffect, catalog -> {
-            Catalog changed = shards.place(catalog.withSettings(text), next.effective().virtualHosts(), placements);
+            Catalog changed = shards.place(catalog.withSettings(text), next.effective(), placements);
             for (String name : deleted) {
                 changed = changed.delete(name);
             }

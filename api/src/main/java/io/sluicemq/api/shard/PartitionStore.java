@@ -38,6 +38,9 @@ public interface PartitionStore {
     /** Makes a virtual host a partition, or updates it. The latest call wins. */
     CompletableFuture<?> configure(String virtualHost, State state);
 
+    /** Returns whether the rules of a partition are in effect for the virtual host. */
+    boolean isConfigured(String virtualHost);
+
     /** Returns the declarations that are invalid or that a partition refuses. The virtual host need not exist. */
     List<Rejection> check(TopologyDeclarations declarations);
 

@@ -20,6 +20,10 @@ public record PlacementRequest(List<String> shards, boolean partitioned) {
         }
     }
 
+    public boolean addsPartitionsTo(Placement placement) {
+        return partitioned && placement.partitioned() && shards.containsAll(placement.shards()) && !isMetBy(placement);
+    }
+
     public boolean isMetBy(Placement placement) {
         return equals(ANY) || (partitioned == placement.partitioned()
                 && (shards.isEmpty() || Set.copyOf(shards).equals(Set.copyOf(placement.shards()))));

@@ -19,8 +19,6 @@ import io.sluicemq.api.placement.VirtualHostCopy;
 import io.sluicemq.api.placement.VirtualHostStore;
 import io.sluicemq.api.session.BrokerSession;
 import io.sluicemq.api.shard.PartitionStore;
-import io.sluicemq.api.shard.ShardList;
-import io.sluicemq.api.shard.ShardNetwork;
 import io.sluicemq.api.topology.TopologyOperations;
 import io.sluicemq.base.ConcurrentCounter;
 import io.sluicemq.base.CopyOnWriteMap;
@@ -165,14 +163,6 @@ public final class BrokerEngine implements BridgeBroker {
                 host.shares().of(Budget.DUPLICATE_IDS), host.shares().of(Budget.PRODUCER_SEQUENCES));
         linkQueues.put(host, new BridgeQueueRegistry(host));
         hosts.put(host.name(), host);
-    }
-
-    /** Makes the broker a shard. Call once, before the network starts and before clients connect. */
-    public void joinShards(ShardNetwork network) {
-        network.addListener(new ShardNetwork.Listener() {
-            @Override
-            public void onListChanged(ShardList list) {}
-        });
     }
 
     public PartitionStore partitions() {

@@ -43,6 +43,11 @@ record EnginePartitionStore(
     }
 
     @Override
+    public boolean isConfigured(String virtualHost) {
+        return hosts.get(virtualHost) instanceof VirtualHost host && host.partition().isPartitioned();
+    }
+
+    @Override
     public List<Rejection> check(TopologyDeclarations declarations) {
         return plan(declarations, hosts.get(declarations.virtualHost())).rejections();
     }

@@ -57,8 +57,7 @@ public final class ServerXaSession implements XaSession {
 
     @Override
     public void start(XaId xid, StartMode mode, long timeoutMillis, Consumer<XaResult> callback) {
-        if (unsupported != null) {
-            reply(callback).accept(new XaResult(XaResult.Code.XAER_RMERR, unsupported.reason()));
+        if (isRefused(callback)) {
             return;
         }
         XaParticipant existing = participants.get(xid);
@@ -93,6 +92,13 @@ public final class ServerXaSession implements XaSession {
             participant.onEnded();
         }
         request(xid, callback, (branch, reply) -> reply.accept(branch.end(participant, mode)));
+    }
+
+    private boolean isRefused(Consumer<XaResult> callback) {
+        if (unsupported != null) {
+            reply(callback).accept(new XaResult(XaResult.Code.XAER_RMERR, unsupported.reason()));
+        }
+        return unsupported != null;
     }
 
     private void dissociate(XaParticipant participant) {
@@ -193,6 +199,9 @@ public final class ServerXaSession implements XaSession {
     }
 
     private void prepare(XaId xid, boolean onePhase, Consumer<XaResult> callback) {
+        if (isRefused(callback)) {
+            return; // an OpenWire client does not wait for the result of its start
+        }
         preparing.add(xid);
         Consumer<XaResult> done = result -> {
             preparing.remove(xid);

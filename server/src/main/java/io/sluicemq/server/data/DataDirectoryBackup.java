@@ -9,10 +9,12 @@ import io.sluicemq.server.config.stored.StoredSettings;
 import io.sluicemq.server.config.user.UserConfigKeys;
 import io.sluicemq.server.users.UsersFile;
 import io.sluicemq.shard.catalog.LocalShard;
+import io.sluicemq.shard.partition.PartitionBackup;
 import io.sluicemq.store.JournalBackup;
 import io.sluicemq.store.disk.DurableFiles;
 import java.io.IOException;
 import java.io.PrintWriter;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermissions;
@@ -34,6 +36,10 @@ public final class DataDirectoryBackup {
     private final PrintWriter err;
     private long nextProgressNanos = System.nanoTime();
 
+    /** The shards that exchange messages with this one, including itself, and its position in their backup set. */
+    private List<String> shards = List.of();
+    private BackupPositions.@Nullable Position position;
+
     private DataDirectoryBackup(Path data, Path target, PrintWriter out, PrintWriter err) {
         this.data = data;
         this.target = target;
@@ -53,7 +59,7 @@ public final class DataDirectoryBackup {
         DataDirectoryBackup backup = new DataDirectoryBackup(data, target, out, err);
         try {
             backup.checkArguments(usersFile);
-            return backup.syncMember(allowStale) && backup.copy(usersFile) ? 0 : 1;
+            return backup.syncMember(allowStale) && backup.joinSet(allowStale) && backup.copy(usersFile) ? 0 : 1;
         } catch (DataDirectoryException e) {
             err.println("sluicemq: " + e.getMessage());
             return 2;
@@ -92,19 +98,60 @@ public final class DataDirectoryBackup {
         if (!ClusterDirectory.isMember(data)) {
             return true;
         }
-        String reason;
-        try {
-            AdminSocketClient.Response response = AdminSocketClient.request(data, "POST", "/api/cluster/sync", null);
-            if (response.isSuccess()) {
-                return true;
-            }
-            reason = response.reason();
-        } catch (AdminSocketUnreachableException e) {
-            reason = e.getMessage();
+        if (!(request("POST", "/api/cluster/sync") instanceof String reason)) {
+            return true;
         }
         err.println("sluicemq: this cluster member may lack confirmed messages (" + reason + ")"
                 + (allowStale ? "" : "; back up a member that follows a leader, or add --allow-stale"));
         return allowStale;
+    }
+
+    /** Finds the position at which a shard with partitions is copied, and returns whether the backup may continue. */
+    private boolean joinSet(boolean allowStale) throws IOException {
+        if (!(readShard() instanceof LocalShard shard && PartitionBackup.shardsOf(shard.catalog()).contains(shard.name()))) {
+            return true;
+        }
+        shards = PartitionBackup.shardsOf(shard.catalog());
+        String failure = request("POST", BackupPositions.PATH);
+        position = failure == null ? BackupPositions.next(data) : null;
+        if (position == null) {
+            err.println("sluicemq: this backup may lack or repeat messages that move between the shards "
+                    + String.join(", ", shards) + ": " + Objects.requireNonNullElse(failure, "this node is not the leader")
+                    + (allowStale ? "" : "; start all of them, or stop all and add --allow-stale"));
+        }
+        return position != null || allowStale;
+    }
+
+    /** Returns why the running broker has not served the request, or null. */
+    private @Nullable String request(String method, String path) {
+        try {
+            AdminSocketClient.Response response = AdminSocketClient.request(data, method, path, null);
+            return response.isSuccess() ? null : response.reason();
+        } catch (AdminSocketUnreachableException e) {
+            return String.valueOf(e.getMessage());
+        }
+    }
+
+    private void copyJournal(Path journal) throws IOException {
+        if (!(position instanceof BackupPositions.Position fixed)) {
+            JournalBackup.copy(data.resolve(DataDirectory.JOURNAL_DIRECTORY), journal, this::onProgress);
+            return;
+        }
+        JournalBackup.copy(fixed.files(), journal, fixed.end(), this::onProgress);
+        if (!fixed.equals(BackupPositions.next(data))) {
+            throw new IOException("backup set " + fixed.set() + " has expired or was replaced; back up all shards again");
+        }
+    }
+
+    private void releasePosition() throws IOException {
+        if (position instanceof BackupPositions.Position fixed) {
+            if (request("DELETE", BackupPositions.PATH + "/" + fixed.set()) instanceof String failure) {
+                throw new IOException("cannot release backup set " + fixed.set() + ": " + failure);
+            }
+            DurableFiles.replace(target.resolve("backup-set.txt"), (fixed.set() + "\n").getBytes(StandardCharsets.UTF_8));
+            out.println("Backup set " + fixed.set() + " has the messages of that time. Back up each of the shards "
+                    + String.join(", ", shards) + " once, and restore them together.");
+        }
     }
 
     static List<Path> list(Path directory) throws IOException {
@@ -120,7 +167,7 @@ public final class DataDirectoryBackup {
             Files.setPosixFilePermissions(journal, PosixFilePermissions.fromString("rwx------"));
         }
         Optional<StoredSettings> settings = readSettings();
-        JournalBackup.copy(data.resolve(DataDirectory.JOURNAL_DIRECTORY), journal, this::onProgress);
+        copyJournal(journal);
         copySettings(settings);
         copyCatalog();
         boolean hasUsers = copyUsers(usersFile == null ? data.resolve(UserConfigKeys.DEFAULT_USERS_FILE) : usersFile);
@@ -131,6 +178,7 @@ public final class DataDirectoryBackup {
             err.println("sluicemq: the backup is corrupt; to salvage it, run 'sluicemq journal repair " + target + "'");
             return false;
         }
+        releasePosition();
         DataDirectory.writeFormat(target); // last, so that no broker starts on an incomplete backup
         DurableFiles.sync(Objects.requireNonNull(target.toAbsolutePath().getParent()));
         out.println("Backed up " + data + " to " + target + " and verified the copy"
@@ -158,12 +206,15 @@ public final class DataDirectoryBackup {
 
     /** A restored shard must not serve before it has compared its virtual hosts with the latest catalog. */
     private void copyCatalog() throws IOException {
+        if (readShard() instanceof LocalShard shard) {
+            UsersFile.replace(target.resolve(LocalShard.FILE).toAbsolutePath(), shard.withConfirmed(false).text());
+        }
+    }
+
+    private @Nullable LocalShard readShard() throws IOException {
         Path file = data.resolve(LocalShard.FILE);
         try {
-            if (Files.exists(file)) {
-                UsersFile.replace(target.resolve(LocalShard.FILE).toAbsolutePath(),
-                        LocalShard.parse(Files.readAllBytes(file)).withConfirmed(false).text());
-            }
+            return Files.exists(file) ? LocalShard.parse(Files.readAllBytes(file)) : null;
         } catch (IllegalArgumentException e) {
             throw new IOException(file + ": " + e.getMessage(), e);
         }

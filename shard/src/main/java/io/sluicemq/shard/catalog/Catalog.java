@@ -95,6 +95,20 @@ public record Catalog(
         return withPlacement(virtualHost, Placement.create(nextEpoch(), shards, request.partitioned()));
     }
 
+    /** Adds partitions after the existing ones, because links are pinned to the first. */
+    public Catalog addPartitions(String virtualHost, PlacementRequest request) {
+        if (!(placements.get(virtualHost) instanceof Placement placement && request.addsPartitionsTo(placement))) {
+            return this;
+        }
+        List<String> shards = new ArrayList<>(placement.shards());
+        for (String name : request.shards()) {
+            if (!shards.contains(name) && shards.add(name) && member(name).draining()) {
+                throw new ShardRequestException("shard " + name + " is draining and takes no new partition");
+            }
+        }
+        return withPlacement(virtualHost, placement.withShards(shards));
+    }
+
     public Catalog withPlacement(String virtualHost, Placement placement) {
         Map<String, Placement> next = new TreeMap<>(placements);
         next.put(virtualHost, placement);

@@ -2,10 +2,12 @@ package io.sluicemq.interop.shard;
 
 import static io.sluicemq.interop.shard.ShardedBrokers.eventually;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.rabbitmq.client.AMQP;
 import com.rabbitmq.client.Channel;
 import com.rabbitmq.client.MessageProperties;
+import io.sluicemq.api.bridge.BridgeState;
 import jakarta.jms.Connection;
 import jakarta.jms.ConnectionFactory;
 import jakarta.jms.Destination;
@@ -15,18 +17,31 @@ import jakarta.jms.MessageConsumer;
 import jakarta.jms.MessageProducer;
 import jakarta.jms.Session;
 import jakarta.jms.TextMessage;
+import jakarta.jms.XAConnection;
+import jakarta.jms.XASession;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Random;
+import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.stream.IntStream;
+import javax.transaction.xa.XAResource;
 import org.apache.activemq.ActiveMQConnectionFactory;
+import org.apache.activemq.ActiveMQXAConnectionFactory;
+import org.apache.activemq.artemis.core.transaction.impl.XidImpl;
 import org.apache.qpid.jms.JmsConnectionFactory;
+import org.assertj.core.api.ThrowableAssert.ThrowingCallable;
+import org.eclipse.paho.client.mqttv3.MqttClient;
+import org.eclipse.paho.client.mqttv3.MqttConnectOptions;
+import org.eclipse.paho.client.mqttv3.MqttException;
+import org.eclipse.paho.client.mqttv3.persist.MemoryPersistence;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
@@ -37,7 +52,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** Queues and subscriptions without a home shard, with producers and consumers on different shards. */
+/** The contract of a partitioned virtual host, with producers and consumers on different shards. */
 @Tag("full")
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
 class PartitionedQueueTest {
@@ -49,9 +64,18 @@ class PartitionedQueueTest {
             address-settings:
               - {match: "full.block", max-size-messages: 10, address-full-policy: block}
               - {match: "full.fail", max-size-messages: 10, address-full-policy: fail}
-            topics:
-              - key: slow
-                slow-consumer: {message-count: 20, check-period: 100ms, policy: {name: delete}}
+              - {match: "amq.topic", max-size-messages: 1000}
+              - {match: "amq.*", max-size-messages: 10, address-full-policy: block}
+            declarations:
+              - virtual-host: /
+                queues: [{name: order.QPID_JMS}, {name: order.ARTEMIS}, {name: order.ACTIVEMQ}, {name: selected},
+                  {name: requests.QPID_JMS}, {name: requests.ARTEMIS}, {name: requests.ACTIVEMQ}, {name: full.block},
+                  {name: full.fail}, {name: poison}, {name: pinned}, {name: large}, {name: stalled}, {name: moving},
+                  {name: starved}, {name: requeued}, {name: polled}, {name: idle}]
+                bindings: [{source: amq.direct, queue: idle, routing-key: idle}]
+                addresses:
+                  - {name: shared, subscriptions: [{name: shared}]}
+                  - {name: roving, subscriptions: [{name: roving}]}
             """;
 
     enum Client {
@@ -78,7 +102,12 @@ class PartitionedQueueTest {
 
     @BeforeAll
     void start(@TempDir Path directory) throws Exception {
-        shards = ShardedBrokers.start(directory, SETTINGS, "a", "b", "c");
+        shards = new ShardedBrokers(directory, "a", "b", "c");
+        shards.yaml = SETTINGS;
+        shards.placements = "{virtual-host: /, partitioned: true}";
+        shards.startAll();
+        eventually(() -> assertThat(shards.members).allSatisfy(
+                shard -> assertThat(shards.broker(shard).links()).filteredOn(link -> link.state() == BridgeState.FLOWING).hasSize(2)));
     }
 
     @AfterAll
@@ -172,18 +201,18 @@ class PartitionedQueueTest {
         }
     }
 
-    @ParameterizedTest
-    @EnumSource
-    void shouldGiveADurableSubscriberItsBacklogOnceOnEachShardThatItMovesTo(Client client) throws Exception {
-        String topic = "moving." + client;
+    @Test
+    void shouldGiveADurableSubscriberItsBacklogOnceOnEachShardThatItMovesTo() throws Exception {
+        Client client = Client.QPID_JMS;
+        String topic = "roving";
         List<Integer> received = new ArrayList<>();
         try (Connection producer = connect(client.other(), "a")) {
             Session sending = producer.createSession(Session.SESSION_TRANSACTED);
             int sent = 0;
             for (String shard : List.of("b", "c", "a", "b")) {
-                try (Connection connection = connect(client, shard, topic)) {
+                try (Connection connection = connect(client, shard)) {
                     Session session = connection.createSession(Session.SESSION_TRANSACTED);
-                    MessageConsumer subscriber = session.createDurableSubscriber(session.createTopic(topic), "s");
+                    MessageConsumer subscriber = session.createSharedDurableConsumer(session.createTopic(topic), topic);
                     // The last subscriber takes the rest; the others leave prefetched messages behind.
                     received.addAll(receive(subscriber, sent == 150 ? sent - received.size() : Math.min(sent, 10)));
                     session.commit();
@@ -196,18 +225,15 @@ class PartitionedQueueTest {
         assertThat(received).containsExactlyInAnyOrderElementsOf(range(0, 150));
     }
 
-    @ParameterizedTest
-    @ValueSource(booleans = {false, true})
-    void shouldGiveASharedSubscriptionEachMessageOnce(boolean durable) throws Exception {
-        String name = "shared-" + durable;
+    @Test
+    void shouldGiveASharedSubscriptionEachMessageOnce() throws Exception {
+        String name = "shared";
         List<Integer> received = new CopyOnWriteArrayList<>();
         try (Connection a = connect(Client.ACTIVEMQ, "a"); Connection b = connect(Client.QPID_JMS, "b");
-                Connection c = connect(Client.QPID_JMS, "c")) {
+                Connection c = connect(Client.ARTEMIS, "c")) {
             for (Connection connection : List.of(b, c)) {
                 Session session = connection.createSession(Session.AUTO_ACKNOWLEDGE);
-                MessageConsumer consumer = durable
-                        ? session.createSharedDurableConsumer(session.createTopic(name), name)
-                        : session.createSharedConsumer(session.createTopic(name), name);
+                MessageConsumer consumer = session.createSharedDurableConsumer(session.createTopic(name), name);
                 consumer.setMessageListener(message -> received.add(numberOf(message)));
             }
 
@@ -241,10 +267,17 @@ class PartitionedQueueTest {
             MessageConsumer replies = requester.createConsumer(request.getJMSReplyTo());
             requester.createProducer(requester.createQueue("requests." + client)).send(request);
 
-            Message received = server.createConsumer(server.createQueue("requests." + client)).receive(TIMEOUT_MILLIS);
+            MessageConsumer requests = server.createConsumer(server.createQueue("requests." + client));
+            Message received = requests.receive(TIMEOUT_MILLIS);
             server.createProducer(received.getJMSReplyTo()).send(server.createTextMessage("reply"));
 
             assertThat(((TextMessage) replies.receive(TIMEOUT_MILLIS)).getText()).isEqualTo("reply");
+
+            request.setJMSReplyTo(requester.createTemporaryTopic());
+            MessageConsumer subscriber = requester.createConsumer(request.getJMSReplyTo());
+            requester.createProducer(requester.createQueue("requests." + client)).send(request);
+            server.createProducer(requests.receive(TIMEOUT_MILLIS).getJMSReplyTo()).send(server.createMessage());
+            assertThat(subscriber.receive(TIMEOUT_MILLIS)).isNotNull();
         }
     }
 
@@ -264,26 +297,6 @@ class PartitionedQueueTest {
 
             assertThat(message.getJMSRedelivered()).isTrue();
             assertThat(message.getIntProperty("JMSXDeliveryCount")).isEqualTo(3);
-        }
-    }
-
-    @Test
-    void shouldGiveAnExclusiveConsumerTheGroupsThatWentToAnotherShardBefore() throws Exception {
-        try (Connection a = connect(Client.ACTIVEMQ, "a"); Connection b = connect(Client.QPID_JMS, "b")) {
-            Session local = a.createSession(Session.AUTO_ACKNOWLEDGE);
-            Session remote = b.createSession(Session.AUTO_ACKNOWLEDGE);
-            MessageProducer producer = local.createProducer(local.createQueue("grouped"));
-            Message message = local.createMessage();
-            message.setStringProperty("JMSXGroupID", "g");
-            message.setIntProperty("number", 0);
-            producer.send(message);
-            assertThat(receive(remote.createConsumer(remote.createQueue("grouped")), 1)).containsExactly(0);
-
-            MessageConsumer exclusive = local.createConsumer(local.createQueue("grouped?consumer.exclusive=true"));
-            message.setIntProperty("number", 1);
-            producer.send(message);
-
-            assertThat(receive(exclusive, 1)).containsExactly(1);
         }
     }
 
@@ -308,22 +321,6 @@ class PartitionedQueueTest {
 
             assertThat(receive(idle, 1)).containsExactly(1);
         }
-    }
-
-    @Test
-    void shouldDisconnectASlowSubscriberWhoseProducerIsOnAnotherShard() throws Exception {
-        Channel a = shards.channel("a");
-        Channel b = shards.channel("b");
-        b.queueDeclare("slow", true, false, true, null);
-        b.queueBind("slow", "amq.topic", "slow");
-        b.basicQos(1);
-        b.basicConsume("slow", false, (_, _) -> {}, _ -> {});
-
-        for (int i = 0; i < 100; i++) {
-            a.basicPublish("amq.topic", "slow", MessageProperties.PERSISTENT_BASIC, new byte[10]);
-        }
-
-        eventually(() -> assertThat(b.getCloseReason()).isNotNull().hasMessageContaining("too slow"));
     }
 
     @Test
@@ -363,5 +360,146 @@ class PartitionedQueueTest {
         assertThat(shards.broker("b").links().stream().flatMap(status -> status.links().stream()))
                 .filteredOn(link -> link.queue().equals("stalled"))
                 .allMatch(link -> link.messages() < 20);
+    }
+
+    private static void publish(Channel channel, String queue, byte[] body, int count) throws Exception {
+        for (int i = 0; i < count; i++) {
+            channel.basicPublish("", queue, MessageProperties.PERSISTENT_BASIC, body);
+        }
+        channel.waitForConfirmsOrDie(TIMEOUT_MILLIS);
+    }
+
+    @Test
+    void shouldDeliverAnOldMessageToAWorkerThatAlwaysHasNewerOnes() throws Exception {
+        Channel c = shards.channel("c");
+        publish(shards.channel("a"), "starved", new byte[1], 1);
+        publish(c, "starved", new byte[0], 500);
+        BlockingQueue<com.rabbitmq.client.Delivery> deliveries = new LinkedBlockingQueue<>();
+        c.basicQos(1);
+        c.basicConsume("starved", false, (_, delivery) -> deliveries.add(delivery), _ -> {});
+
+        long deadline = System.nanoTime() + TimeUnit.MILLISECONDS.toNanos(TIMEOUT_MILLIS);
+        for (var next = deliveries.take(); next.getBody().length == 0; next = deliveries.take()) {
+            assertThat(deadline - System.nanoTime()).isPositive();
+            publish(c, "starved", new byte[0], 1);
+            c.basicAck(next.getEnvelope().getDeliveryTag(), false);
+        }
+    }
+
+    @Test
+    void shouldMoveMessagesAgainThatWaitBehindAConsumerWithoutCredit() throws Exception {
+        Channel stalled = shards.channel("b");
+        Channel leaving = shards.channel("b");
+        AtomicInteger deliveries = new AtomicInteger();
+        publish(shards.channel("a"), "requeued", new byte[1], 10);
+        stalled.basicQos(1);
+        stalled.basicConsume("requeued", false, (_, _) -> deliveries.incrementAndGet(), _ -> {});
+        eventually(() -> assertThat(deliveries).hasValue(1));
+        leaving.basicConsume("requeued", false, (_, _) -> deliveries.incrementAndGet(), _ -> {});
+        eventually(() -> assertThat(deliveries).hasValue(10));
+        leaving.close();
+
+        shards.channel("c").basicConsume("requeued", true, (_, _) -> deliveries.incrementAndGet(), _ -> {});
+
+        eventually(() -> assertThat(deliveries).hasValue(19));
+    }
+
+    @Test
+    void shouldLetAPollWaitForTheMessageThatItHasRequested() throws Exception {
+        Channel b = shards.channel("b");
+        publish(shards.channel("a"), "polled", new byte[1], 21);
+        eventually(() -> assertThat(b.basicGet("polled", true)).isNotNull());
+
+        for (int i = 0; i < 10; i++) {
+            assertThat(b.basicGet("polled", true)).isNotNull();
+        }
+        try (Connection connection = new JmsConnectionFactory(shards.url("b") + "?jms.prefetchPolicy.all=0")
+                .createConnection("guest", "guest")) {
+            connection.start();
+            Session session = connection.createSession(Session.AUTO_ACKNOWLEDGE);
+            MessageConsumer consumer = session.createConsumer(session.createQueue("polled"));
+            for (int i = 0; i < 10; i++) {
+                assertThat(consumer.receiveNoWait()).isNotNull();
+            }
+            assertThat(consumer.receiveNoWait()).isNull();
+        }
+        assertThat(b.basicGet("polled", true)).isNull();
+    }
+
+    @Test
+    void shouldDropNoReplyToAQueueAtItsLimit() throws Exception {
+        Channel a = shards.channel("a");
+        String replies = a.queueDeclare().getQueue();
+        publish(shards.channel("b"), replies, new byte[100_000], 200);
+        eventually(() -> assertThat(a.messageCount(replies)).isEqualTo(10));
+
+        AtomicInteger received = new AtomicInteger();
+        a.basicConsume(replies, true, (_, _) -> received.incrementAndGet(), _ -> {});
+
+        eventually(() -> assertThat(received).hasValue(200));
+    }
+
+    private static void assertRefused(String feature, ThrowingCallable operation) {
+        assertThatThrownBy(operation).hasStackTraceContaining("a partitioned vhost does not support " + feature);
+    }
+
+    @Test
+    void shouldRefuseTheChangesOfAClient() throws Exception {
+        assertRefused("new declarations", () -> shards.channel("a").queueDeclare("new", true, false, false, null));
+        assertRefused("new declarations", () -> shards.channel("b").queueDeclare("", false, false, true, null));
+        assertRefused("new declarations", () -> shards.channel("c").exchangeDeclare("new", "fanout", true));
+        assertRefused("named exclusive", () -> shards.channel("a").queueDeclare("mine", false, true, false, null));
+        assertRefused("new bindings", () -> shards.channel("b").queueBind("idle", "amq.fanout", ""));
+        Channel subscriber = shards.channel("c");
+        assertRefused("new bindings", () -> subscriber.queueBind(subscriber.queueDeclare().getQueue(), "amq.topic", "#"));
+        assertRefused("deletions", () -> shards.channel("a").queueUnbind("idle", "amq.direct", "idle"));
+        assertRefused("deletions", () -> shards.channel("b").queueDelete("idle"));
+        assertRefused("purges", () -> shards.channel("c").queuePurge("idle"));
+        assertRefused("exclusive consumers",
+                () -> shards.channel("a").basicConsume("idle", true, "", false, true, null, (_, _) -> {}, _ -> {}));
+    }
+
+    @ParameterizedTest
+    @EnumSource
+    void shouldRefuseNewQueuesAndSubscriptions(Client client) throws Exception {
+        try (Connection connection = connect(client, "b", "refused-" + client)) {
+            Session session = connection.createSession(Session.AUTO_ACKNOWLEDGE);
+            assertRefused("new subscriptions", () -> session.createConsumer(session.createTopic("shared")));
+            assertRefused("new subscriptions", () -> session.createDurableSubscriber(session.createTopic("shared"), "s"));
+            assertRefused("new declarations",
+                    () -> session.createProducer(session.createQueue("new")).send(session.createMessage()));
+        }
+    }
+
+    @Test
+    void shouldRefuseXaAndTheExclusiveConsumersOfOpenWire() throws Exception {
+        try (XAConnection connection = new ActiveMQXAConnectionFactory("tcp://127.0.0.1:" + shards.port("c"))
+                .createXAConnection("guest", "guest")) {
+            XASession session = connection.createXASession();
+            assertRefused("exclusive", () -> session.createConsumer(session.createQueue("idle?consumer.exclusive=true")));
+            XidImpl xid = new XidImpl(new byte[1], 1, new byte[1]);
+            assertRefused("XA transactions", () -> {
+                session.getXAResource().start(xid, XAResource.TMNOFLAGS);
+                session.getXAResource().end(xid, XAResource.TMSUCCESS);
+                session.getXAResource().prepare(xid);
+            });
+        }
+    }
+
+    @Test
+    void shouldLetAnMqttClientPublishButKeepNoState() throws Exception {
+        MqttClient client = new MqttClient("tcp://127.0.0.1:" + shards.port("b"), "device", new MemoryPersistence());
+        client.setTimeToWait(TIMEOUT_MILLIS);
+        MqttConnectOptions options = new MqttConnectOptions();
+        options.setUserName("guest");
+        options.setPassword("guest".toCharArray());
+        options.setCleanSession(false);
+        assertThatThrownBy(() -> client.connect(options)).isInstanceOf(MqttException.class);
+
+        options.setCleanSession(true);
+        client.connect(options);
+        client.publish("readings", new byte[1], 1, false);
+        assertThat(client.subscribeWithResponse("readings", 1).getGrantedQos()).containsExactly(0x80);
+        assertThatThrownBy(() -> client.publish("readings", new byte[1], 1, true)).isInstanceOf(MqttException.class);
     }
 }

@@ -18,10 +18,10 @@ import java.net.http.HttpResponse;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.stream.Collectors;
-import java.util.stream.IntStream;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
@@ -29,7 +29,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import tools.jackson.databind.JsonNode;
 
-/** The HTTP API, the command line and the console over three shards. */
+/** The HTTP API, the command line and the console over virtual hosts with three partitions. */
 @Tag("full")
 class ShardManagementTest {
 
@@ -40,10 +40,19 @@ class ShardManagementTest {
 
     @BeforeAll
     static void start(@TempDir Path directory) throws Exception {
-        shards = ShardedBrokers.start(directory, ShardOperator.YAML + """
+        shards = new ShardedBrokers(directory, "a", "b", "c");
+        shards.placements = "{virtual-host: /, partitioned: true}, {virtual-host: other, partitioned: true}";
+        shards.yaml = ShardOperator.YAML + """
                 address-settings:
                   - {match: tight, max-size-messages: 2, address-full-policy: block}
-                """, "a", "b", "c");
+                declarations:
+                  - virtual-host: other
+                    queues: [{name: audit}, {name: offline}]
+                    bindings:
+                      - {source: amq.topic, queue: audit, routing-key: prices}
+                      - {source: amq.topic, queue: offline, routing-key: prices}
+                """;
+        shards.startAll();
         a = new ShardOperator(shards, "a", "guest");
         b = new ShardOperator(shards, "b", "guest");
         c = new ShardOperator(shards, "c", "guest");
@@ -61,6 +70,7 @@ class ShardManagementTest {
     }
 
     private static void fill(String queue, int onA, int onB, int onC) throws Exception {
+        assertThat(b.send("PUT", "/api/queues/%2F/" + queue, "{\"durable\":true}").statusCode()).isEqualTo(201);
         a.fill(queue, onA);
         b.fill(queue, onB);
         c.fill(queue, onC);
@@ -97,13 +107,14 @@ class ShardManagementTest {
 
     @Test
     void shouldListMoreLocalQueuesThanOneBatch() throws Exception {
-        List<String> names = IntStream.range(1000, 1600).mapToObj(i -> "many." + i).toList();
+        List<String> names = new ArrayList<>();
         List<Channel> owners = List.of(shards.channel("a"), shards.channel("c"));
-        for (int i = 0; i < names.size(); i++) {
-            owners.get(i % 2).queueDeclare(names.get(i), false, true, false, Map.of());
+        for (int i = 0; i < 600; i++) {
+            names.add(owners.get(i % 2).queueDeclare().getQueue());
         }
 
-        assertThat(column(b.get("queues?name=many.&columns=name"), "name")).isEqualTo(names);
+        assertThat(column(b.get("queues?name=amq.gen&columns=name"), "name"))
+                .isSorted().doesNotHaveDuplicates().containsAll(names);
         for (Channel owner : owners) {
             owner.getConnection().close();
         }
@@ -116,7 +127,6 @@ class ShardManagementTest {
             channel.queueDeclare("audit", true, false, false, Map.of());
             channel.queueBind("audit", "amq.topic", "prices");
             if (shard.equals("c")) {
-                channel.queueBind(channel.queueDeclare().getQueue(), "amq.topic", "prices");
                 channel.basicConsume("audit", true, (_, _) -> {}, _ -> {});
             }
         }
@@ -235,7 +245,7 @@ class ShardManagementTest {
             assertThat(b.run(new WhyBlockedCommand()).out()).contains("Shard a is unavailable", "messages wait");
             assertThat(b.send("GET", "/metrics", "").body()).contains("sluicemq_shard_connected{shard=\"a\"} 0");
             assertThat(b.send("GET", "/health/ready", "").statusCode()).isEqualTo(200);
-            assertThat(b.send("PUT", "/api/vhosts/new", "{}").body()).contains("owns the definitions");
+            assertThat(b.send("PUT", "/api/vhosts/new", "{}").body()).contains("catalog");
             assertThat(b.send("DELETE", "/api/connections/username/nobody", "").statusCode()).isEqualTo(503);
             assertThat(b.run(new ExportMessagesCommand(), "partial", directory.resolve("out").toString()).exitCode())
                     .isEqualTo(1);
@@ -250,7 +260,7 @@ class ShardManagementTest {
     }
 
     @Test
-    void shouldChangeDefinitionsAtOwner() throws Exception {
+    void shouldChangeDefinitionsAtCatalogShard() throws Exception {
         assertThat(c.send("PUT", "/api/users/ann", "{\"password\":\"ann\",\"tags\":\"monitoring\"}").statusCode())
                 .isEqualTo(201);
 
@@ -265,7 +275,7 @@ class ShardManagementTest {
             browser.submit("name", "guest", "guest");
             browser.awaitText("arunning1");
             for (String page : List.of("Queue shown:flow", "All connections:connections",
-                    "Blocking episodes:why", "a (owner):shards")) {
+                    "Blocking episodes:why", "a (catalog):shards")) {
                 browser.open(b.url() + "/#/" + page.substring(page.indexOf(':') + 1));
                 browser.awaitText(page.substring(0, page.indexOf(':')));
             }

@@ -1,0 +1,38 @@
+package io.sluicemq.broker.journal;
+
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import io.sluicemq.api.message.Message;
+import io.sluicemq.broker.recovery.JournalReplayer;
+import java.nio.ByteBuffer;
+import java.nio.ByteOrder;
+import java.util.List;
+import org.junit.jupiter.api.Test;
+
+/** Recovery refuses the records of the first, unreleased version of shards. */
+class EarlierShardJournalTest {
+
+    private static void assertRefused(int type, byte[] payload) {
+        assertThatThrownBy(() -> new JournalReplayer().record(4096, type, ByteBuffer.wrap(payload).order(ByteOrder.LITTLE_ENDIAN)))
+                .hasMessageContaining("export its definitions and messages with that build");
+    }
+
+    @Test
+    void shouldRefuseAReplicatedTopology() {
+        assertRefused(JournalRecordType.TOPOLOGY, new byte[] {10});
+        assertRefused(JournalRecordType.TOPOLOGY, new byte[] {11});
+    }
+
+    @Test
+    void shouldRefuseTheCopiesOfAHomeQueue() {
+        Message message = new Message(
+                StubMessageFormat.AMQP, "", "q", List.of(), new byte[1], new byte[1], true, 0, Message.NO_TTL, null);
+        byte[] names = MessageRecord.names(message);
+        ByteBuffer copy = ByteBuffer.allocate(MessageRecord.length(message, names, 1) + StreamSequence.BYTES)
+                .order(ByteOrder.LITTLE_ENDIAN);
+        MessageRecord.encode(copy, message, names, new long[] {1}, 1, 0, new StreamSequence(-7, 1));
+
+        assertRefused(JournalRecordType.MESSAGE, copy.array());
+        assertRefused(JournalRecordType.LINK, new BridgeRecord.Transfers(1, 1, "amq.copies.-7", "", List.of()).encode());
+    }
+}
