@@ -36,7 +36,8 @@ final class BackupCommand implements Callable<Integer> {
             description = "Users file, if it is outside the data directory.")
     private @Nullable Path usersFile;
 
-    @Option(names = "--allow-stale", description = "Copy a cluster member that is stopped, lags or has no leader, or a shard without its other partitions.")
+    @Option(names = "--allow-stale",
+            description = "Copy a cluster member that is stopped, lags or has no leader, or a shard without its other partitions.")
     private boolean allowStale;
 
     @Parameters(paramLabel = "TARGET", description = "New or empty directory.")

@@ -310,7 +310,9 @@ final class EngineRuntime {
         List<String> failures = new ArrayList<>();
         for (DeclaredTopology declared : declarations) {
             try {
-                await(_ -> shards == null ? operations().declare(declared.resources()) : shards.declare(declared.resources()), "creating resources")
+                await(_ -> shards == null
+                        ? operations().declare(declared.resources())
+                        : shards.declare(declared.resources()), "creating resources")
                         .forEach(rejection -> failures.add(declared.problem(rejection).toString()));
             } catch (IllegalStateException | ShardUnavailableException e) {
                 failures.add("vhost '" + declared.resources().virtualHost() + "': " + e.getMessage());

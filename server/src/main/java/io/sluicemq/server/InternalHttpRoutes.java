@@ -32,7 +32,8 @@ record InternalHttpRoutes(BrokerRuntime runtime) {
                         "the configuration and the actor", this::configure),
                 HttpRoute.post(BackupPositions.PATH, AdminRole.ADMINISTRATOR, "Fixes the positions of a backup set",
                         "an empty object", _ -> onShard(ShardRuntime::prepareBackup)),
-                HttpRoute.delete(BackupPositions.PATH + "/{name}", AdminRole.ADMINISTRATOR, "Releases this shard's position",
+                HttpRoute.delete(BackupPositions.PATH + "/{name}", AdminRole.ADMINISTRATOR,
+                        "Releases this shard's position",
                         call -> onShard(shard -> shard.backupPositions().release(call.path("name")))));
     }
 

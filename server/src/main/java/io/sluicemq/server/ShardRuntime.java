@@ -1,7 +1,7 @@
 package io.sluicemq.server;
 
-import io.sluicemq.api.admin.TopologyDeclarations.Rejection;
 import io.sluicemq.api.admin.TopologyDeclarations;
+import io.sluicemq.api.admin.TopologyDeclarations.Rejection;
 import io.sluicemq.api.bridge.BridgeConfig;
 import io.sluicemq.api.placement.VirtualHostCopy;
 import io.sluicemq.api.placement.VirtualHostStore;
@@ -173,7 +173,8 @@ final class ShardRuntime implements CatalogReplica.Host {
         Map<String, PlacementRequest> requests = new HashMap<>(config.placements());
         requests.putAll(requested);
         Catalog next = current;
-        for (String name : settings.virtualHosts().stream().sorted(Comparator.comparing(each -> !requests.containsKey(each))).toList()) {
+        for (String name : settings.virtualHosts().stream()
+                .sorted(Comparator.comparing(each -> !requests.containsKey(each))).toList()) {
             next = next.place(name, requests.getOrDefault(name, PlacementRequest.ANY),
                     shard -> network().unavailable(shard) == null)
                     .addPartitions(name, requested.getOrDefault(name, PlacementRequest.ANY));

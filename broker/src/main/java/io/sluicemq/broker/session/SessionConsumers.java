@@ -72,7 +72,8 @@ public final class SessionConsumers implements ConsumerOperations {
             return;
         }
         QueueProxy proxy = session.topology().accessibleQueue(consumerSpec.queue(), callback);
-        boolean exclusive = consumerSpec.exclusive() || consumerSpec.arguments().containsKey(ConsumerSpec.SINGLE_ACTIVE);
+        boolean exclusive =
+                consumerSpec.exclusive() || consumerSpec.arguments().containsKey(ConsumerSpec.SINGLE_ACTIVE);
         if (proxy == null || exclusive && rejectIf(host.partition().checkExclusiveUse(proxy), callback)
                 || rejectIf(budget.reserve(SessionBudget.bytesOf(consumerSpec)), callback)) {
             return;

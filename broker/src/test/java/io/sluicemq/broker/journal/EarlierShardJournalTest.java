@@ -13,7 +13,8 @@ import org.junit.jupiter.api.Test;
 class EarlierShardJournalTest {
 
     private static void assertRefused(int type, byte[] payload) {
-        assertThatThrownBy(() -> new JournalReplayer().record(4096, type, ByteBuffer.wrap(payload).order(ByteOrder.LITTLE_ENDIAN)))
+        assertThatThrownBy(
+                () -> new JournalReplayer().record(4096, type, ByteBuffer.wrap(payload).order(ByteOrder.LITTLE_ENDIAN)))
                 .hasMessageContaining("export its definitions and messages with that build");
     }
 
@@ -33,6 +34,7 @@ class EarlierShardJournalTest {
         MessageRecord.encode(copy, message, names, new long[] {1}, 1, 0, new StreamSequence(-7, 1));
 
         assertRefused(JournalRecordType.MESSAGE, copy.array());
-        assertRefused(JournalRecordType.LINK, new BridgeRecord.Transfers(1, 1, "amq.copies.-7", "", List.of()).encode());
+        assertRefused(JournalRecordType.LINK,
+                new BridgeRecord.Transfers(1, 1, "amq.copies.-7", "", List.of()).encode());
     }
 }

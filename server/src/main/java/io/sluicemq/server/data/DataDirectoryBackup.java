@@ -108,7 +108,8 @@ public final class DataDirectoryBackup {
 
     /** Finds the position at which a shard with partitions is copied, and returns whether the backup may continue. */
     private boolean joinSet(boolean allowStale) throws IOException {
-        if (!(readShard() instanceof LocalShard shard && PartitionBackup.shardsOf(shard.catalog()).contains(shard.name()))) {
+        if (!(readShard() instanceof LocalShard shard
+                && PartitionBackup.shardsOf(shard.catalog()).contains(shard.name()))) {
             return true;
         }
         shards = PartitionBackup.shardsOf(shard.catalog());
@@ -116,7 +117,8 @@ public final class DataDirectoryBackup {
         position = failure == null ? BackupPositions.next(data) : null;
         if (position == null) {
             err.println("sluicemq: this backup may lack or repeat messages that move between the shards "
-                    + String.join(", ", shards) + ": " + Objects.requireNonNullElse(failure, "this node is not the leader")
+                    + String.join(", ", shards) + ": "
+                    + Objects.requireNonNullElse(failure, "this node is not the leader")
                     + (allowStale ? "" : "; start all of them, or stop all and add --allow-stale"));
         }
         return position != null || allowStale;
@@ -139,7 +141,8 @@ public final class DataDirectoryBackup {
         }
         JournalBackup.copy(fixed.files(), journal, fixed.end(), this::onProgress);
         if (!fixed.equals(BackupPositions.next(data))) {
-            throw new IOException("backup set " + fixed.set() + " has expired or was replaced; back up all shards again");
+            throw new IOException(
+                    "backup set " + fixed.set() + " has expired or was replaced; back up all shards again");
         }
     }
 
@@ -148,7 +151,8 @@ public final class DataDirectoryBackup {
             if (request("DELETE", BackupPositions.PATH + "/" + fixed.set()) instanceof String failure) {
                 throw new IOException("cannot release backup set " + fixed.set() + ": " + failure);
             }
-            DurableFiles.replace(target.resolve("backup-set.txt"), (fixed.set() + "\n").getBytes(StandardCharsets.UTF_8));
+            DurableFiles.replace(target.resolve("backup-set.txt"),
+                    (fixed.set() + "\n").getBytes(StandardCharsets.UTF_8));
             out.println("Backup set " + fixed.set() + " has the messages of that time. Back up each of the shards "
                     + String.join(", ", shards) + " once, and restore them together.");
         }

@@ -103,13 +103,17 @@ class PartitionedHostTest {
             assertThat(channel.messageCount("billing")).isZero();
         }
         request("a", "DELETE", "exchanges/%2F/orders", "", 204);
-        assertThatThrownBy(() -> shards.channel("c").exchangeDeclarePassive("orders")).hasStackTraceContaining("NOT_FOUND");
+        assertThatThrownBy(() -> shards.channel("c").exchangeDeclarePassive("orders"))
+                .hasStackTraceContaining("NOT_FOUND");
 
-        assertThat(request("a", "PUT", "queues/%2F/x", "{'durable': true, 'arguments': {'x-single-active-consumer': true}}", 400))
+        assertThat(request("a", "PUT", "queues/%2F/x",
+                "{'durable': true, 'arguments': {'x-single-active-consumer': true}}", 400))
                 .contains("single active consumers; use an ordinary vhost");
-        assertThat(request("b", "PUT", "queues/%2F/x", "{'durable': true, 'arguments': {'x-last-value-key': 'k'}}", 400))
+        assertThat(
+                request("b", "PUT", "queues/%2F/x", "{'durable': true, 'arguments': {'x-last-value-key': 'k'}}", 400))
                 .contains("last-value");
-        assertThat(request("c", "PUT", "queues/%2F/x", "{'durable': true, 'auto_delete': true}", 400)).contains("auto-delete");
+        assertThat(request("c", "PUT", "queues/%2F/x", "{'durable': true, 'auto_delete': true}", 400))
+                .contains("auto-delete");
         assertThat(request("a", "DELETE", "queues/%2F/billing?if-empty=true", "", 400)).contains("if-empty");
 
         shards.yaml = shards.yaml.replace("{name: jobs}", "{name: jobs}, {name: reloaded}");
@@ -133,7 +137,8 @@ class PartitionedHostTest {
                 .hasStackTraceContaining("not on every partition");
 
         shards.start("c");
-        eventually(() -> assertThatCode(() -> shards.channel("b").queueDeclarePassive("late")).doesNotThrowAnyException());
+        eventually(
+                () -> assertThatCode(() -> shards.channel("b").queueDeclarePassive("late")).doesNotThrowAnyException());
         Channel c = shards.channel("c");
         publish(c, "amq.fanout", "", "bound");
         assertThat(c.messageCount("jobs")).isOne();
@@ -194,7 +199,8 @@ class PartitionedHostTest {
 
     private int backUp(String shard, String name) {
         PrintWriter writer = new PrintWriter(output, true);
-        return DataDirectoryBackup.run(shards.data(shard), directory.resolve(name + shard), null, false, writer, writer);
+        return DataDirectoryBackup.run(shards.data(shard), directory.resolve(name + shard), null, false, writer,
+                writer);
     }
 
     private void restoreAll(String name) throws Exception {
@@ -253,7 +259,8 @@ class PartitionedHostTest {
         });
         try {
             eventually(() -> assertThat(rounds).hasValueGreaterThan(3));
-            assertThat(shards.members.parallelStream().map(shard -> backUp(shard, "backup-"))).as("%s", output).containsOnly(0);
+            assertThat(shards.members.parallelStream().map(shard -> backUp(shard, "backup-"))).as("%s", output)
+                    .containsOnly(0);
             int before = rounds.get();
             eventually(() -> assertThat(rounds).hasValueGreaterThan(before + 2));
         } finally {

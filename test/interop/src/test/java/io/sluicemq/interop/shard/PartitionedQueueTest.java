@@ -107,7 +107,8 @@ class PartitionedQueueTest {
         shards.placements = "{virtual-host: /, partitioned: true}";
         shards.startAll();
         eventually(() -> assertThat(shards.members).allSatisfy(
-                shard -> assertThat(shards.broker(shard).links()).filteredOn(link -> link.state() == BridgeState.FLOWING).hasSize(2)));
+                shard -> assertThat(shards.broker(shard).links())
+                        .filteredOn(link -> link.state() == BridgeState.FLOWING).hasSize(2)));
     }
 
     @AfterAll
@@ -451,7 +452,8 @@ class PartitionedQueueTest {
         assertRefused("named exclusive", () -> shards.channel("a").queueDeclare("mine", false, true, false, null));
         assertRefused("new bindings", () -> shards.channel("b").queueBind("idle", "amq.fanout", ""));
         Channel subscriber = shards.channel("c");
-        assertRefused("new bindings", () -> subscriber.queueBind(subscriber.queueDeclare().getQueue(), "amq.topic", "#"));
+        assertRefused("new bindings",
+                () -> subscriber.queueBind(subscriber.queueDeclare().getQueue(), "amq.topic", "#"));
         assertRefused("deletions", () -> shards.channel("a").queueUnbind("idle", "amq.direct", "idle"));
         assertRefused("deletions", () -> shards.channel("b").queueDelete("idle"));
         assertRefused("purges", () -> shards.channel("c").queuePurge("idle"));
@@ -465,7 +467,8 @@ class PartitionedQueueTest {
         try (Connection connection = connect(client, "b", "refused-" + client)) {
             Session session = connection.createSession(Session.AUTO_ACKNOWLEDGE);
             assertRefused("new subscriptions", () -> session.createConsumer(session.createTopic("shared")));
-            assertRefused("new subscriptions", () -> session.createDurableSubscriber(session.createTopic("shared"), "s"));
+            assertRefused("new subscriptions",
+                    () -> session.createDurableSubscriber(session.createTopic("shared"), "s"));
             assertRefused("new declarations",
                     () -> session.createProducer(session.createQueue("new")).send(session.createMessage()));
         }
@@ -476,7 +479,8 @@ class PartitionedQueueTest {
         try (XAConnection connection = new ActiveMQXAConnectionFactory("tcp://127.0.0.1:" + shards.port("c"))
                 .createXAConnection("guest", "guest")) {
             XASession session = connection.createXASession();
-            assertRefused("exclusive", () -> session.createConsumer(session.createQueue("idle?consumer.exclusive=true")));
+            assertRefused("exclusive",
+                    () -> session.createConsumer(session.createQueue("idle?consumer.exclusive=true")));
             XidImpl xid = new XidImpl(new byte[1], 1, new byte[1]);
             assertRefused("XA transactions", () -> {
                 session.getXAResource().start(xid, XAResource.TMNOFLAGS);
