@@ -67,7 +67,7 @@ final class PeerProducerLink extends ProducerLink implements PeerReceiver {
         address = Objects.requireNonNullElse(queue, "");
         attach(response);
         if (attached()) {
-            // Without a reservation, even an empty one, the link would stop whenever an alarm blocks any other link.
+            // Without a reservation, even an empty one, an alarm would park the messages instead of stopping the link.
             credit().open(PublishDestination.queue(address));
         }
         sendFlow();

@@ -30,6 +30,7 @@ import io.sluicemq.protocol.common.connection.ParkedPublishLimiter;
 import io.sluicemq.protocol.common.producer.StoredBody;
 import java.nio.ByteBuffer;
 import java.util.Map;
+import java.util.function.Consumer;
 import org.apache.qpid.protonj2.types.Binary;
 import org.apache.qpid.protonj2.types.Symbol;
 import org.apache.qpid.protonj2.types.UnsignedLong;
@@ -306,22 +307,23 @@ sealed class ProducerLink extends TerminusLink permits PeerProducerLink {
 
     /**
      * Returns a task that discards the body of the partly received delivery if its address refuses it, so that it takes
-     * no space in the journal. Returns null unless the link is anonymous, because any other was checked at its attach.
+     * no space in the journal. The check at the attach does not cover a message's own address or subject.
      */
     final @Nullable Runnable addressCheck(Amqp10MessageParser sections) {
-        if (!(node instanceof AnonymousRelay relay)) {
-            return null;
-        }
         PartialDelivery checked = partial;
-        String to = sections.to();
         String subject = sections.subject();
-        DestinationKind kind = DestinationKind.ofAnnotation(sections.jmsDestination());
-        return () -> relay.resolve(to, kind, TerminusCallback.of(found -> {
+        Consumer<PublishDestination> checkAccess = found -> {
             if (partial == checked && connection().session().producers()
                     .checkPublishAccess(found.exchange(), found.keyOf(subject)) instanceof BrokerError denied) {
                 requireNonNull(partialPayload).refuse(Amqp10Error.of(denied));
             }
-        }, error -> {
+        };
+        if (!(node instanceof AnonymousRelay relay)) {
+            return node instanceof ResolvedTarget.Fixed fixed ? () -> checkAccess.accept(fixed.destination()) : null;
+        }
+        String to = sections.to();
+        DestinationKind kind = DestinationKind.ofAnnotation(sections.jmsDestination());
+        return () -> relay.resolve(to, kind, TerminusCallback.of(checkAccess, error -> {
             if (partial == checked) {
                 requireNonNull(partialPayload).refuse(error);
             }

@@ -69,6 +69,7 @@ final class MqttChannel implements ProtocolChannel, CommandQueue.Handler<Packet>
                 connection.session().retained().create(commands.<@Nullable Void>request(
                         _ -> publishes.publish(publish), error -> publishes.refuse(publish, error)));
             case Packet.Publish publish -> publishes.publish(publish);
+            case Packet.Denied denied -> publishes.deny(denied.publish(), denied.error());
             case Packet.Release release -> publishes.release(release.packetId());
             case Packet.Filters filters -> subscriptions.change(filters);
             case Packet.End end -> end.action().run();
@@ -80,6 +81,7 @@ final class MqttChannel implements ProtocolChannel, CommandQueue.Handler<Packet>
         return PACKET_BYTES + switch (packet) {
             case Packet.Publish each -> PublishDestination.MAX_KEY_BYTES + each.body().length
                     + 2 * each.properties().forwarded.length;
+            case Packet.Denied each -> sizeBytes(each.publish());
             case Packet.Filters each -> each.bytes() + PACKET_BYTES * each.filters().size();
             default -> 0;
         };

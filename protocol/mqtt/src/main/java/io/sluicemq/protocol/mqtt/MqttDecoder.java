@@ -8,8 +8,10 @@ import static java.util.Objects.requireNonNull;
 
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.Unpooled;
+import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.message.BodyStore;
 import io.sluicemq.api.session.ResumableSession.Subscription;
+import io.sluicemq.api.topology.AddressOperations;
 import io.sluicemq.api.topology.PublishDestination;
 import io.sluicemq.base.LoopOwned;
 import io.sluicemq.protocol.common.producer.BodyAssembler;
@@ -39,6 +41,8 @@ final class MqttDecoder implements BodyAssembler.Listener {
     private String lastTopic = "";
     private String lastKey = "";
     private Packet.@Nullable Publish incomplete;
+    /** What remains of the payload of a refused PUBLISH. */
+    private int skippedBytes;
 
     @SuppressWarnings("this-escape") // the assembler only stores the reference
     MqttDecoder(MqttConnection connection) {
@@ -50,6 +54,11 @@ final class MqttDecoder implements BodyAssembler.Listener {
     boolean read(ByteBuf in) {
         if (!in.isReadable()) {
             return false;
+        } else if (skippedBytes > 0) {
+            int length = Math.min(in.readableBytes(), skippedBytes);
+            skippedBytes -= length;
+            in.skipBytes(length);
+            return true;
         } else if (incomplete != null) {
             readBody(in);
             return true;
@@ -120,10 +129,18 @@ final class MqttDecoder implements BodyAssembler.Listener {
                 qos, (first & 1) != 0, packetId, key, properties, bytes, StoredBody.NONE);
         if (whole) {
             connection.submit(publish);
+        } else if (key == null) {
+            skippedBytes = bodyBytes;
+            connection.submit(publish);
+        } else if (bodyBytes > BodyStore.THRESHOLD_BYTES && connection.session().producers()
+                .checkPublishAccess(AddressOperations.TOPIC_EXCHANGE, key) instanceof BrokerError error) {
+            skippedBytes = bodyBytes; // it must take no space in the journal
+            connection.submit(new Packet.Denied(publish, error));
         } else {
             incomplete = publish;
             connection.inbound().addPartialBytes(properties.forwarded.length);
             body.begin(bodyBytes);
+            connection.parkedPublishes().beforeBody(AddressOperations.TOPIC_EXCHANGE, key, qos > 0, bodyBytes);
         }
     }
 

@@ -167,6 +167,17 @@ final class MqttProducer extends ParkingProducer {
                 LogEvent.SESSION_ERROR, "Dropped a publish with QoS 0: {}", ClientError.of(error).description());
     }
 
+    /** Responds as if the broker had refused the whole message. */
+    void deny(Packet.Publish packet, BrokerError error) {
+        if (packet.qos() == 0) {
+            logDropped(error);
+        } else if (packet.qos() == 2 && (receiving.containsKey(packet.packetId()) || state.isReceived(packet.packetId()))) {
+            publish(packet); // a repetition is only acknowledged
+        } else {
+            refuse(packet, ReasonCode.of(error), ClientError.of(error).description());
+        }
+    }
+
     void refuse(Packet.Publish packet, BrokerError error) {
         refuse(packet, ReasonCode.of(error), ClientError.of(error).description());
         packet.stored().release();

@@ -1,5 +1,6 @@
 package io.sluicemq.protocol.mqtt;
 
+import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.session.ResumableSession.Subscription;
 import io.sluicemq.protocol.common.producer.StoredBody;
 import java.util.List;
@@ -31,6 +32,9 @@ sealed interface Packet {
             return new Publish(qos, retain, packetId, key, properties, bytes, chunks);
         }
     }
+
+    /** A large PUBLISH that the user may not send, without its payload. */
+    record Denied(Publish publish, BrokerError error) implements Packet {}
 
     record Release(int packetId) implements Packet {}
 

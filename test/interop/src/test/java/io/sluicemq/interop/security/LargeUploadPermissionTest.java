@@ -1,7 +1,9 @@
 package io.sluicemq.interop.security;
 
+import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.sluicemq.clients.RawMqttClient;
 import io.sluicemq.interop.contract.CoreClient;
 import jakarta.jms.BytesMessage;
 import jakarta.jms.Connection;
@@ -10,9 +12,11 @@ import jakarta.jms.JMSSecurityException;
 import jakarta.jms.MessageProducer;
 import jakarta.jms.Session;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.Map;
 import org.apache.activemq.ActiveMQConnectionFactory;
 import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -22,11 +26,13 @@ import org.junit.jupiter.params.provider.ValueSource;
 @Timeout(60)
 class LargeUploadPermissionTest {
 
+    private static final String SMALL_JOURNAL = "storage: {segment-size: 1MiB, max-size: 6MiB}";
+
     /** The body is larger than the journal, so an attempt to store it would end in another error. */
     @ParameterizedTest
     @ValueSource(strings = {"Core", "OpenWire", "AMQP 1.0"})
     void shouldDenyALargeMessageWithoutStoringItsBody(String protocol, @TempDir Path directory) throws Exception {
-        try (SecuredBroker secured = new SecuredBroker(directory, "storage: {segment-size: 1MiB, max-size: 6MiB}")) {
+        try (SecuredBroker secured = new SecuredBroker(directory, SMALL_JOURNAL)) {
             secured.grant("q other", "other", "");
             int port = secured.broker.amqpPort();
             try (Connection connection = switch (protocol) {
@@ -45,6 +51,39 @@ class LargeUploadPermissionTest {
                         .hasMessageContaining("write access to queue 'q'");
 
                 anonymous.send(session.createQueue("other"), session.createTextMessage("x".repeat(200_000)));
+            }
+        }
+    }
+
+    @ParameterizedTest
+    @ValueSource(ints = {0, 1, 2})
+    void shouldDenyALargeMqttPublishWithoutStoringItsPayload(int qos, @TempDir Path directory) throws Exception {
+        try (SecuredBroker secured = new SecuredBroker(directory, SMALL_JOURNAL);
+                RawMqttClient client = new RawMqttClient(secured.broker.amqpPort(), 5, Duration.ofSeconds(30))) {
+            secured.grant("", "other", "");
+            client.connect("c", true, "", null, SecuredBroker.ANN, SecuredBroker.PASSWORD);
+
+            if (qos == 0) {
+                client.publish("t", 0, 0, "", new byte[10 << 20]);
+            } else {
+                assertThat(client.send("t", qos << 1, "x".repeat(10 << 20))).as("not authorized").isEqualTo(0x87);
+            }
+
+            client.ping();
+        }
+    }
+
+    @Test
+    void shouldDenyALargeMessageOnALinkWhosePermissionWasRevoked(@TempDir Path directory) throws Exception {
+        try (SecuredBroker secured = new SecuredBroker(directory, SMALL_JOURNAL)) {
+            secured.grant("q", "q", "");
+            try (Connection connection = secured.jms(SecuredBroker.ANN, SecuredBroker.PASSWORD, "")) {
+                Session session = connection.createSession(false, Session.AUTO_ACKNOWLEDGE);
+                MessageProducer producer = session.createProducer(session.createQueue("q"));
+                secured.grant("q", "other", "");
+
+                assertThatThrownBy(() -> producer.send(session.createTextMessage("x".repeat(10 << 20))))
+                        .hasMessageContaining("write access to queue 'q'");
             }
         }
     }
