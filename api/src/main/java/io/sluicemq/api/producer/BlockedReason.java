@@ -16,4 +16,9 @@ public record BlockedReason(String address, String virtualHost, String limit, Un
     public boolean isAlarm() {
         return address.isEmpty();
     }
+
+    /** Names the alarm, or the address and its limit. */
+    public String description() {
+        return isAlarm() ? limit : "capacity in '" + address + "' (" + limit + ")";
+    }
 }

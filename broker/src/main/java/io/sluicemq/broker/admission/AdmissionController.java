@@ -104,6 +104,12 @@ public final class AdmissionController {
         return waitQueues.isEmpty();
     }
 
+    /** Returns an account at whose gate a request waits, or null. */
+    public @Nullable CapacityAccount blockingAccount() {
+        return waitQueues.values().stream().flatMap(queue -> queue.requests().stream())
+                .filter(BlockedRequest::isAtGate).map(BlockedRequest::account).findFirst().orElse(null);
+    }
+
     /** Whether an earlier request with the same key is blocked under one of these {@link AdmissionRequest#orderKeys}. */
     public boolean mustFollow(Object key, Object[] orderKeys) {
         ProducerWaitQueue queue = waitQueues.get(key);

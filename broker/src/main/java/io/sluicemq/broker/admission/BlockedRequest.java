@@ -79,6 +79,10 @@ public final class BlockedRequest implements CapacityRequest.Requester {
         return requireNonNull(account);
     }
 
+    boolean isAtGate() {
+        return ticket != null;
+    }
+
     /** Describes what blocks the request. */
     public BrokerError error() {
         return alarm == null ? account().fullError() : new BrokerError.Unavailable(alarm.limit());

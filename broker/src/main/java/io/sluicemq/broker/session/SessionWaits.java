@@ -1,6 +1,7 @@
 package io.sluicemq.broker.session;
 
 import io.sluicemq.api.session.WaitReason;
+import io.sluicemq.broker.capacity.CapacityAccount;
 import io.sluicemq.broker.eventloop.LoopContext;
 import io.sluicemq.broker.eventloop.RoutingResult;
 import io.sluicemq.broker.journal.BrokerJournal;
@@ -26,6 +27,12 @@ final class SessionWaits {
         LoopContext context = session.context();
         Map<WaitReason, String> waits = new EnumMap<>(WaitReason.class);
         waits.putAll(reported);
+        // A protocol does not know why a commit waits, and handles a full address and an alarm alike.
+        if (session.producers().admission().blockingAccount() instanceof CapacityAccount full) {
+            waits.putIfAbsent(WaitReason.FULL_ADDRESS, full.blockedReason().description());
+        } else if (waits.containsKey(WaitReason.ALARM)) {
+            waits.remove(WaitReason.FULL_ADDRESS);
+        }
         RoutingResult route = session.producers().alarm().route();
         if ((context.journalBackpressure.hasWaitingWrites() || session.producers().awaitsJournal())
                 && (waits.remove(WaitReason.CONGESTION) != null

@@ -5,6 +5,7 @@ import static io.sluicemq.broker.engine.TestBroker.persistent;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.sluicemq.api.admin.ResourceHolderView;
+import io.sluicemq.api.consumer.Delivery;
 import io.sluicemq.api.consumer.Delivery.Outcome;
 import io.sluicemq.api.message.Message;
 import io.sluicemq.api.session.BrokerSession.Transaction;
@@ -157,6 +158,45 @@ class AlarmIsolationTest {
         scheduleUntilBlocked(producer, "q");
         assertThat(new TestCreditLink(producer, "", "q").asks(5, 100)).isZero();
         assertThat(new TestCreditLink(producer, "", "own").asks(5, 100)).isEqualTo(5);
+    }
+
+    private TestBroker.RecordingCallback<Void> commit(TestClient client, String queue, int messages, Delivery... acks) {
+        Transaction transaction = client.loop.call(client.client::beginTransaction);
+        client.does(() -> {
+            transaction.settle(List.of(acks), Outcome.ACCEPTED);
+            for (int i = 0; i < messages; i++) {
+                transaction.publish(persistent("", queue, "m"));
+            }
+        });
+        return client.asks(transaction::commit);
+    }
+
+    @Test
+    void shouldBlockOnlyTheCommitsThatGrowTheLargestQueue() {
+        producer.publishes(message("", "q", "first"));
+        producer.publishes(message("", "q", "second"));
+        producer.publishes(message("", "own", "third"));
+        scheduleUntilBlocked(producer, "q");
+
+        var growing = List.of(commit(producer, "q", 1), commit(producer, "q", 2, producer.gets("q")),
+                commit(producer, "q", 1, producer.gets("own")));
+        commit(producer, "q", 1, producer.gets("q")).result();
+        commit(producer, "own", 20).result();
+
+        assertThat(growing).noneMatch(commit -> commit.done);
+        producer.<Long>asks(reply -> producer.client.topology().purgeQueue("q", reply)).result();
+        growing.forEach(TestBroker.RecordingCallback::result);
+    }
+
+    @Test
+    void shouldFailACommitThatAnAlarmBlocksWhenItsConnectionCloses() {
+        scheduleUntilBlocked(producer, "q");
+        var commit = commit(bystander, "q", 5);
+
+        bystander.closes();
+
+        assertThat(commit.error()).asString().contains("connection closed");
+        assertThat(broker.engine.context(0).memory.budget().transactionBytes().sum()).isZero();
     }
 
     @Test

@@ -10,9 +10,11 @@ import io.sluicemq.api.Completion;
 import io.sluicemq.api.consumer.Delivery.Outcome;
 import io.sluicemq.api.message.DuplicateId;
 import io.sluicemq.api.message.Message;
+import io.sluicemq.api.topology.TopologyOperations.BindingSpec;
 import io.sluicemq.broker.engine.JournaledTestBroker.Setup;
 import io.sluicemq.broker.engine.TestBroker.TestClient;
 import io.sluicemq.broker.engine.TestBroker.TestConsumer;
+import io.sluicemq.broker.settings.AddressConfigKeys;
 import io.sluicemq.broker.settings.AddressFullPolicy;
 import io.sluicemq.broker.settings.AddressRule;
 import io.sluicemq.broker.settings.AddressSettings;
@@ -25,6 +27,7 @@ import java.util.SplittableRandom;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.EnumSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** Blocked publishes that wait in the journal. */
@@ -192,6 +195,58 @@ class SpooledPublishTest {
 
         holder.closes();
         assertThat(numbers(acknowledging("q"))).isEqualTo(range(0, 200));
+        assertNothingIsLeft();
+    }
+
+    @ParameterizedTest
+    @EnumSource(names = {"FAIL", "DROP", "RING", "BLOCK"})
+    void shouldApplyNoFullPolicyWhileAnAlarmBlocksAPublish(AddressFullPolicy policy) {
+        limits(blocks("q", 1).with(AddressConfigKeys.ADDRESS_FULL_POLICY, policy));
+        client.declares("q", Map.of());
+        send(message("", "q", 0 + PADDING), 0);
+        TestClient holder = broker.connect(0);
+        holder.does(() -> holder.client.producers().addBufferedBytes(2L * MEMORY));
+
+        send(message("", "q", 1 + PADDING), 1);
+
+        assertThat(confirmed).containsExactly(0);
+        assertThat(producer.blockedReason().isAlarm()).isTrue();
+        var consumer = acknowledging("q");
+        assertThat(numbers(consumer)).containsExactly(0);
+        holder.closes();
+        assertThat(numbers(consumer)).containsExactly(0, 1);
+        assertNothingIsLeft();
+    }
+
+    @Test
+    void shouldNameTheFullAddressOnceTheAlarmHasCleared() {
+        limits(blocks("q", 1));
+        client.declares("q", Map.of());
+        TestClient holder = broker.connect(0);
+        holder.does(() -> holder.client.producers().addBufferedBytes(2L * MEMORY));
+        range(0, 200).forEach(i -> send(message("", "q", i + PADDING), i));
+
+        holder.closes();
+
+        assertThat(producer.blockedReason().address()).isEqualTo("q");
+    }
+
+    @Test
+    void shouldLetOnlyATopicOvertakeThatDoesNotNeedTheFullQueue() {
+        producer.ordersPerTopic = true;
+        limits(blocks("slow", 1));
+        for (String queue : List.of("slow", "logger")) {
+            client.declares(queue, Map.of());
+            var binding = new BindingSpec("amq.topic", queue, false, queue.equals("slow") ? "device.*" : "#", Map.of());
+            client.<Void>asks(reply -> client.client.topology().bind(binding, reply)).result();
+        }
+        var logger = acknowledging("logger");
+
+        range(0, 300).forEach(i -> send(message("amq.topic", "device." + i % 100, i + PADDING), i));
+        send(message("amq.topic", "status", 300 + PADDING), 300);
+
+        assertThat(numbers(logger)).containsExactly(0, 300);
+        assertThat(numbers(acknowledging("slow"))).isEqualTo(range(0, 300));
         assertNothingIsLeft();
     }
 

@@ -85,7 +85,7 @@ public final class PagingFault {
         }
     }
 
-    private static Object get(Object owner, String name) {
+    static Object get(Object owner, String name) {
         try {
             return field(owner, name).get(owner);
         } catch (IllegalAccessException e) {
@@ -93,7 +93,7 @@ public final class PagingFault {
         }
     }
 
-    private static Field field(Object owner, String name) {
+    static Field field(Object owner, String name) {
         for (Class<?> type = owner.getClass(); type != null; type = type.getSuperclass()) {
             for (Field field : type.getDeclaredFields()) {
                 if (field.getName().equals(name)) {

@@ -3,6 +3,8 @@ package io.sluicemq.protocol.amqp010;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.netty.buffer.ByteBufUtil;
+import io.sluicemq.api.auth.UserAccess;
+import io.sluicemq.api.auth.VirtualHostPermissions;
 import io.sluicemq.api.session.ConnectionDetails;
 import io.sluicemq.protocol.amqp010.codec.StructBuilder;
 import io.sluicemq.protocol.amqp010.codec.StructType;
@@ -294,6 +296,18 @@ class Amqp010SessionIT {
         assertThat(consumer.consume("q").getLast().equals(body)).isTrue();
         producer.publish("", "q", false, "x".repeat(HeldStoreBroker.MAX_MESSAGE_BYTES + 1));
         assertThat(producer.errorCode()).isEqualTo(506);
+    }
+
+    @Test
+    void shouldDenyALargeBodyOfUndeclaredLengthWithoutStoringIt() {
+        broker.access = new UserAccess(Map.of(), VirtualHostPermissions.NONE);
+        WirePeer denied = broker.connect();
+        broker.holdStore();
+
+        denied.publish("", "q", false, "x".repeat(1 << 20));
+
+        assertThat(denied.errorCode()).isEqualTo(403);
+        broker.releaseStore();
     }
 
     @Test

@@ -44,6 +44,8 @@ final class HeldStoreBroker implements Authenticator {
     final ManualLoopGroup loops = new ManualLoopGroup(2);
 
     final Protocol protocol;
+    /** The permissions of the next connection. */
+    UserAccess access = UserAccess.ALL;
 
     private final SimulatedDisk disk;
     private final ManualWorkerScheduler workers = new ManualWorkerScheduler(loops::nanoTime);
@@ -150,7 +152,7 @@ final class HeldStoreBroker implements Authenticator {
 
     @Override
     public SaslExchange begin(String mechanism, Peer peer, Loop on) {
-        return (_, reply) -> reply.onSuccess(new SaslStep.Success(UserPrincipal.named("guest", UserAccess.ALL), null));
+        return (_, reply) -> reply.onSuccess(new SaslStep.Success(UserPrincipal.named("guest", access), null));
     }
 
     @Override

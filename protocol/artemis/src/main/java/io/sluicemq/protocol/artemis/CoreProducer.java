@@ -99,6 +99,7 @@ final class CoreProducer extends ParkingProducer {
 
     /** HornetQ does not create a missing queue, and credit for it would not be limited by its capacity. */
     void requestCredit(int bytes) {
+        connection.inbound().onPublished(); // an alarm can block the client before its first message
         if (prefixed != null && !prefixed.topic() && !prefixed.temporary() && route(routingType) == null) {
             // The send reports a failure.
             openRoute(session.commands.request(_ -> ledger.onRequest(bytes), _ -> ledger.onRequest(bytes)));

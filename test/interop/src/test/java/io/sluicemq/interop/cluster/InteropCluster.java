@@ -35,7 +35,7 @@ import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 
 /** Configures and starts cluster nodes on loopback, and closes them and their clients. */
-final class InteropCluster {
+public final class InteropCluster {
 
     static final Duration TIMEOUT = Duration.ofSeconds(60);
 
@@ -59,7 +59,7 @@ final class InteropCluster {
     /** The node that reaches no other, and that no other reaches. */
     private String isolated = "";
 
-    InteropCluster(Path directory, String... names) {
+    public InteropCluster(Path directory, String... names) {
         this.directory = directory;
         for (String name : names) {
             firstPorts.put(name, IntStream.generate(() -> NEXT_PORT.getAndAdd(PORTS_PER_NODE))
@@ -129,7 +129,7 @@ final class InteropCluster {
     }
 
     /** Starts all nodes in this JVM and creates the cluster on the first. */
-    void startAll() throws IOException {
+    public void startAll() throws IOException {
         for (String name : firstPorts.keySet()) {
             start(name);
         }
@@ -159,7 +159,7 @@ final class InteropCluster {
         }
     }
 
-    SluiceMQ node(String name) {
+    public SluiceMQ node(String name) {
         return embedded.get(name);
     }
 
@@ -216,7 +216,7 @@ final class InteropCluster {
         return resource;
     }
 
-    void stop() throws Exception {
+    public void stop() throws Exception {
         if (!resources.isEmpty()) {
             try {
                 resources.pop().close();

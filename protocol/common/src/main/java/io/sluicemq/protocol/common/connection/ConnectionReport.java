@@ -91,10 +91,7 @@ public final class ConnectionReport {
 
     /** Describes a reason for {@link ConnectionDetails.Channel#blockedOn}; empty for null. */
     public static String blockedOn(@Nullable BlockedReason reason) {
-        if (reason == null || reason.isAlarm()) {
-            return reason == null ? "" : reason.limit();
-        }
-        return "capacity in '" + reason.address() + "' (" + reason.limit() + ")";
+        return reason == null ? "" : reason.description();
     }
 
     ConnectionDetails details(ProtocolConnection connection) {
@@ -116,10 +113,7 @@ public final class ConnectionReport {
         if (alarmed) {
             waits.put(WaitReason.ALARM, alarm);
         }
-        if (connection.parkedPublishes().waitsOnlyForAlarms()) {
-            waits.remove(WaitReason.FULL_ADDRESS); // the limit on parked publishes has one pause for both causes
-            waits.putIfAbsent(WaitReason.ALARM, blockedOn);
-        } else if (!blockedOn.isEmpty() && !blockedOn.equals(alarm)) {
+        if (!blockedOn.isEmpty() && !blockedOn.equals(alarm)) {
             waits.put(WaitReason.FULL_ADDRESS, blockedOn);
         }
         ConnectionDetails.State state;

@@ -237,12 +237,6 @@ public final class ParkedPublishLimiter {
 
     // ---- resource alarms
 
-    /** Returns whether publishes are parked, and none of their producers waits for a full address. */
-    boolean waitsOnlyForAlarms() {
-        return !isEmpty()
-                && producers.stream().allMatch(each -> each.blockedReason() instanceof BlockedReason r && r.isAlarm());
-    }
-
     /**
      * Pauses reading if an alarm would keep a body of this size in memory beyond the limit. Otherwise each blocked
      * connection would exceed its limit by a message. Other traffic must not wait, so a shared connection continues.

@@ -1,0 +1,290 @@
+package io.sluicemq.interop.full;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+
+import com.rabbitmq.client.AMQP;
+import com.rabbitmq.client.Channel;
+import com.rabbitmq.client.ConnectionFactory;
+import com.rabbitmq.client.MessageProperties;
+import io.sluicemq.api.session.WaitReason;
+import io.sluicemq.clients.RawMqttClient;
+import io.sluicemq.clients.StompClient;
+import io.sluicemq.interop.cluster.InteropCluster;
+import io.sluicemq.interop.lab.WhyCommand;
+import io.sluicemq.server.SluiceMQ;
+import io.sluicemq.server.config.StorageConfigKeys;
+import io.sluicemq.testkit.StallFault;
+import java.io.IOException;
+import java.net.InetAddress;
+import java.net.Socket;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayDeque;
+import java.util.Deque;
+import java.util.List;
+import java.util.Map;
+import org.apache.activemq.ActiveMQConnectionFactory;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.function.Executable;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.EnumSource;
+
+/** Provokes each {@link WaitReason} with clients of a running broker, and finds it in {@code sluicemq why}. */
+@Tag("full")
+@Timeout(120)
+class WaitReasonTest {
+
+    private static final Duration TIMEOUT = Duration.ofSeconds(30);
+    private static final String QUEUE = "q";
+    private static final String FULL = "address-settings: [{match: q, max-size-messages: 1, address-full-policy: block}]";
+
+    /** @param holder a part of what {@code why} must name as the holder */
+    private record Case(String holder, Executable provoke) {}
+
+    @TempDir
+    Path directory;
+
+    private final Deque<AutoCloseable> resources = new ArrayDeque<>();
+    private SluiceMQ broker;
+    private Channel channel;
+    private volatile Throwable loadFailure;
+
+    /** The switch has no default, so a new reason does not compile until it has a case. */
+    private Case caseOf(WaitReason reason) {
+        return switch (reason) {
+            case HANDSHAKE -> new Case("the login", this::createSessionOnHungDisk);
+            case PENDING_REQUESTS -> new Case("an earlier request", this::publishBehindBlockedCommit);
+            case CONGESTION -> new Case("in flight from event loop", this::floodSlowLoop);
+            case JOURNAL_CAPACITY -> new Case("the disk of the journal", this::uploadToHungDisk);
+            case JOURNAL_SYNC -> new Case("the disk of the journal", this::publishToHungDisk);
+            case REPLICATION -> new Case("the leader's disk", this::publishToHungLeader);
+            case YIELDING -> new Case("the other clients of event loop", this::floodFanOut);
+            case THROTTLED -> new Case("the consumers of queue 'q'", this::outrunConsumer);
+            case FULL_ADDRESS -> new Case("'q' (max-size-messages 1)", this::publishToFullAddress);
+            case CONVERSION -> new Case("the conversions", this::convertFromHungDisk);
+            case OUTPUT -> new Case("does not read its socket", this::ignoreResponses);
+            case ALARM -> new Case("disk", this::publishToFullDisk);
+            case INPUT_MEMORY -> new Case("of input that this virtual host holds", this::sendIncompleteFrames);
+        };
+    }
+
+    @ParameterizedTest
+    @EnumSource
+    void shouldReportTheReasonWithItsHolder(WaitReason reason) throws Throwable {
+        Case expected = caseOf(reason);
+
+        expected.provoke.execute();
+
+        Map<String, String> waits = await().atMost(TIMEOUT).pollInterval(Duration.ofMillis(10))
+                .failFast(() -> assertThat(loadFailure).isNull())
+                .until(() -> WhyCommand.waits(broker), found -> found.containsKey(reason.label()));
+        assertThat(waits.get(reason.label())).contains(expected.holder);
+    }
+
+    /** The same limit pauses reading for both causes. */
+    @Test
+    void shouldNotReportAFullAddressForAConnectionThatAnAlarmHasPaused() throws Exception {
+        start("storage: {disk-free-limit: 1000000GiB}");
+        Socket client = stomp();
+        repeat(() -> write(client, "SEND\ndestination:/queue/q\npersistent:true\n\n" + "x".repeat(50_000) + "\0"));
+        await().atMost(TIMEOUT).until(() -> broker.counters().parkedMessages() > 6);
+
+        assertThat(WhyCommand.waits(broker)).containsOnlyKeys(WaitReason.ALARM.label());
+    }
+
+    private void createSessionOnHungDisk() throws Exception {
+        start("");
+        fault().stallDisk();
+        closing(new RawMqttClient(broker.amqpPort(), 5, TIMEOUT))
+                .writeConnect("device", false, RawMqttClient.KEEP_SESSION, null, "guest", "guest");
+    }
+
+    private void publishBehindBlockedCommit() throws Exception {
+        start(FULL);
+        publish(1);
+        channel.txSelect();
+        publish(1);
+        channel.asyncRpc(new AMQP.Tx.Commit.Builder().build());
+        repeat(() -> publish(50_000));
+    }
+
+    /** Each loop has a producer and a queue, because connections alternate between the loops. */
+    private void floodSlowLoop() throws Exception {
+        start("");
+        for (Channel each : List.of(channel, connect())) {
+            bindEmptyQueue(each);
+            repeat(() -> each.basicPublish("amq.fanout", "", null, new byte[100_000]));
+        }
+        fault().slowDownLoop(1, Duration.ofMillis(500));
+    }
+
+    private void uploadToHungDisk() throws Exception {
+        start("");
+        fault().stallDisk();
+        repeat(() -> publish(1 << 20));
+    }
+
+    private void publishToHungDisk() throws Exception {
+        start("");
+        fault().stallDisk();
+        publishConfirmed();
+    }
+
+    private void publishToHungLeader() throws Exception {
+        InteropCluster cluster = new InteropCluster(directory, "a", "b", "c");
+        resources.push(cluster::stop);
+        cluster.startAll();
+        use(cluster.node("a"));
+        fault().stallDisk();
+        publishConfirmed();
+    }
+
+    private void floodFanOut() throws Exception {
+        start("");
+        for (int i = 0; i < 500; i++) {
+            bindEmptyQueue(channel);
+        }
+        repeat(() -> channel.basicPublish("amq.fanout", "", null, new byte[1]));
+    }
+
+    /** A queue soon stops throttling for a consumer that does not catch up, so each round has a new queue. */
+    private void outrunConsumer() throws Exception {
+        start("");
+        channel.basicQos(1);
+        repeat(() -> {
+            channel.queueDelete(QUEUE);
+            channel.queueDeclare(QUEUE, false, false, false, null);
+            channel.basicConsume(QUEUE, false, (_, _) -> {}, _ -> {});
+            for (int i = 0; i < 30; i++) {
+                publish(100_000);
+                channel.queueDeclarePassive(QUEUE);
+            }
+        });
+    }
+
+    private void publishToFullAddress() throws Exception {
+        start(FULL);
+        publish(1);
+        publish(1);
+    }
+
+    private void convertFromHungDisk() throws Exception {
+        start("");
+        channel.queueDeclare("large", false, false, false, null);
+        try (var jms = new ActiveMQConnectionFactory("tcp://127.0.0.1:" + broker.amqpPort()).createConnection("guest", "guest")) {
+            var session = jms.createSession(false, jakarta.jms.Session.AUTO_ACKNOWLEDGE);
+            session.createProducer(session.createQueue("large")).send(session.createTextMessage("é".repeat(1 << 20)));
+        }
+        fault().stallDisk();
+        channel.basicConsume("large", false, (_, _) -> {}, _ -> {});
+    }
+
+    private void ignoreResponses() throws Exception {
+        start("");
+        Socket client = stomp();
+        String frames = ("SEND\ndestination:/topic/t\nreceipt:" + "r".repeat(200) + "\n\n\0").repeat(100);
+        repeat(() -> write(client, frames));
+    }
+
+    private void publishToFullDisk() throws Exception {
+        start("storage: {disk-free-limit: 1000000GiB}");
+        publish(1);
+    }
+
+    private void sendIncompleteFrames() throws Exception {
+        start("limits: {message-memory: 8MiB}");
+        for (int i = 0; i < 30; i++) {
+            write(stomp(), "SEND\ndestination:/queue/q\nlong:" + "x".repeat(60_000));
+        }
+    }
+
+    // ---- the broker and its clients
+
+    private void start(String configuration) throws Exception {
+        Path file = Files.writeString(directory.resolve("sluicemq.yaml"), "io-threads: 2\n" + configuration);
+        use(closing(SluiceMQ.builder().config(file).port(0).data(directory.resolve("data"))
+                .storage(StorageConfigKeys.SEGMENT_SIZE, 4L << 20).start()));
+    }
+
+    private void use(SluiceMQ started) throws Exception {
+        broker = started;
+        channel = connect();
+        channel.queueDeclare(QUEUE, true, false, false, null);
+        assertThat(WhyCommand.waits(broker)).isEmpty();
+    }
+
+    /** The test closes the socket, because an orderly close would wait too. */
+    private Channel connect() throws Exception {
+        ConnectionFactory factory = new ConnectionFactory();
+        factory.setHost("127.0.0.1");
+        factory.setPort(broker.amqpPort());
+        factory.setAutomaticRecoveryEnabled(false);
+        factory.setSocketConfigurator(socket -> closing(socket).setTcpNoDelay(true));
+        return factory.newConnection().createChannel();
+    }
+
+    private Socket stomp() throws IOException {
+        Socket socket = closing(new Socket(InetAddress.getLoopbackAddress(), broker.amqpPort()));
+        write(socket, "CONNECT\naccept-version:1.2\nlogin:guest\npasscode:guest\n\n\0");
+        assertThat(StompClient.readFrame(socket.getInputStream()).command()).isEqualTo("CONNECTED");
+        return socket;
+    }
+
+    private static void write(Socket socket, String text) throws IOException {
+        socket.getOutputStream().write(text.getBytes(UTF_8));
+    }
+
+    private static void bindEmptyQueue(Channel owner) throws IOException {
+        String queue = owner.queueDeclare("", false, true, true, Map.of("x-max-length", 0)).getQueue();
+        owner.queueBind(queue, "amq.fanout", "");
+    }
+
+    private void publish(int bytes) throws IOException {
+        channel.basicPublish("", QUEUE, MessageProperties.PERSISTENT_BASIC, new byte[bytes]);
+    }
+
+    /** Repeats the publish, because the writer may have been in the middle of a step when it was stalled. */
+    private void publishConfirmed() throws IOException {
+        channel.confirmSelect();
+        repeat(() -> {
+            publish(1);
+            channel.waitForConfirmsOrDie();
+        });
+    }
+
+    /** Runs a client's step in the background until its socket is closed. */
+    private void repeat(Executable step) {
+        Thread.ofPlatform().daemon().start(() -> {
+            try {
+                while (true) {
+                    step.execute();
+                }
+            } catch (Throwable e) {
+                loadFailure = e;
+            }
+        });
+    }
+
+    private StallFault fault() {
+        return closing(new StallFault(broker));
+    }
+
+    private <T extends AutoCloseable> T closing(T resource) {
+        resources.push(resource);
+        return resource;
+    }
+
+    @AfterEach
+    void stop() throws Exception {
+        for (AutoCloseable resource : resources) {
+            resource.close();
+        }
+    }
+}
