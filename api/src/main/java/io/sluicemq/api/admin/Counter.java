@@ -88,7 +88,8 @@ public enum Counter {
 
     // ---- flow control
 
-    PRODUCERS_BLOCKED("sluicemq_producers_blocked", "Producers blocked waiting for address capacity or an alarm or credit."),
+    PRODUCERS_BLOCKED("sluicemq_producers_blocked",
+            "Producers blocked waiting for address capacity or an alarm or credit."),
     PRODUCER_BLOCKS("sluicemq_producer_blocks_total", "Number of times a producer became blocked."),
     PARKED_MESSAGES("sluicemq_messages_parked", "Received messages waiting for address capacity."),
     INPUT_BYTES("sluicemq_input_bytes", "Memory used by input that is not yet in a queue."),

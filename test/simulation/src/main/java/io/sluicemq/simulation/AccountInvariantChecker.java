@@ -216,7 +216,7 @@ final class AccountInvariantChecker {
                         "%s of %s waits for %s at the gate of %s", each.producer(), each.connection(), each.queues(),
                         gate);
             } else {
-                InvariantViolationError.unless(each.behind() || each.backingOff(),
+                InvariantViolationError.unless(each.behind() || each.awaitsAlarm() || each.backingOff(),
                         "%s of %s waits for %s without a ticket or predecessor",
                         each.producer(), each.connection(), each.queues());
                 statistics.backedOff(each.backingOff() ? 1 : 0);

@@ -34,10 +34,11 @@ public final class StallFault implements AutoCloseable {
         Field field = field(worker, "step");
         Object step = field.get(worker);
         Class<?> type = field.getType();
-        field.set(worker, Proxy.newProxyInstance(type.getClassLoader(), new Class<?>[] {type}, (_, method, arguments) -> {
-            ended.await();
-            return method.invoke(step, arguments);
-        }));
+        field.set(worker,
+                Proxy.newProxyInstance(type.getClassLoader(), new Class<?>[] {type}, (_, method, arguments) -> {
+                    ended.await();
+                    return method.invoke(step, arguments);
+                }));
     }
 
     /** Makes each iteration of an event loop take this much longer. */

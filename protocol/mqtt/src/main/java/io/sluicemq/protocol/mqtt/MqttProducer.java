@@ -171,7 +171,8 @@ final class MqttProducer extends ParkingProducer {
     void deny(Packet.Publish packet, BrokerError error) {
         if (packet.qos() == 0) {
             logDropped(error);
-        } else if (packet.qos() == 2 && (receiving.containsKey(packet.packetId()) || state.isReceived(packet.packetId()))) {
+        } else if (packet.qos() == 2
+                && (receiving.containsKey(packet.packetId()) || state.isReceived(packet.packetId()))) {
             publish(packet); // a repetition is only acknowledged
         } else {
             refuse(packet, ReasonCode.of(error), ClientError.of(error).description());

@@ -43,7 +43,8 @@ class WaitReasonTest {
 
     private static final Duration TIMEOUT = Duration.ofSeconds(30);
     private static final String QUEUE = "q";
-    private static final String FULL = "address-settings: [{match: q, max-size-messages: 1, address-full-policy: block}]";
+    private static final String FULL =
+            "address-settings: [{match: q, max-size-messages: 1, address-full-policy: block}]";
 
     /** @param holder a part of what {@code why} must name as the holder */
     private record Case(String holder, Executable provoke) {}
@@ -178,7 +179,8 @@ class WaitReasonTest {
     private void convertFromHungDisk() throws Exception {
         start("");
         channel.queueDeclare("large", false, false, false, null);
-        try (var jms = new ActiveMQConnectionFactory("tcp://127.0.0.1:" + broker.amqpPort()).createConnection("guest", "guest")) {
+        try (var jms = new ActiveMQConnectionFactory("tcp://127.0.0.1:" + broker.amqpPort()).createConnection("guest",
+                "guest")) {
             var session = jms.createSession(false, jakarta.jms.Session.AUTO_ACKNOWLEDGE);
             session.createProducer(session.createQueue("large")).send(session.createTextMessage("é".repeat(1 << 20)));
         }

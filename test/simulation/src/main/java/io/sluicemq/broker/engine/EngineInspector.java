@@ -7,6 +7,8 @@ import io.sluicemq.broker.admission.ProducerWaitQueue;
 import io.sluicemq.broker.capacity.CapacityAccount;
 import io.sluicemq.broker.capacity.CapacityRequest;
 import io.sluicemq.broker.eventloop.QueueProxy;
+import io.sluicemq.broker.eventloop.RoutingResult;
+import io.sluicemq.broker.memory.ResourceAlarmMonitor;
 import io.sluicemq.broker.metrics.BrokerCounters;
 import io.sluicemq.broker.queue.Queue;
 import io.sluicemq.broker.session.ServerSession;
@@ -103,6 +105,7 @@ public final class EngineInspector {
             long bytes,
             boolean behind,
             boolean mustBeBehind,
+            boolean awaitsAlarm,
             boolean backingOff) {
 
         public String connection() {
@@ -157,12 +160,21 @@ public final class EngineInspector {
                 }
                 mustBeBehind |= !taken.add(target);
             }
+            boolean awaitsAlarm = blocked.mayRetry() && !admission.isInternal() && mayAwaitAlarm(request);
             all.add(new BlockedRequestView(
                     blocked, admission.isInternal(), queues, accounts, request.publishes(), request.sizeBytes(),
                     blocked.hasPredecessor(),
                     mustBeBehind,
-                    blocked.mayRetry()));
+                    awaitsAlarm,
+                    blocked.mayRetry() && !awaitsAlarm));
         }
+    }
+
+    /** A request that waits without such an alarm has missed its wake-up, and counts as backing off. */
+    private boolean mayAwaitAlarm(AdmissionRequest request) {
+        ResourceAlarmMonitor alarms = engine.context(0).alarms;
+        return alarms.hasDiskAlarm() || alarms.blocksAllProducers()
+                || (alarms.hasMemoryAlarm() && RoutingResult.of(request.targets()).exceedsMemoryShare());
     }
 
     public BrokerCounters counters() {
