@@ -10,7 +10,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.TreeMap;
-import java.util.UUID;
 import java.util.function.Function;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -19,7 +18,9 @@ import org.jspecify.annotations.Nullable;
 final class ArtemisBridgeTranslator {
 
     private static final int DEFAULT_PORT = 5672;
-    private static final int MAX_SHARD_NAME = 63;
+    private static final int MAX_NODE_NAME = 63;
+    private static final int CLUSTER_PORT = 7672;
+    private static final int PORTS_PER_NODE = 3;
     private static final String WINDOW = "consumer-window-size";
     private static final Function<SourceNode, @Nullable Object> WINDOW_SIZE = node -> {
         if (node.bytes() < 0) {
@@ -57,7 +58,7 @@ final class ArtemisBridgeTranslator {
             federation.each("downstream", stream -> stream(federation, stream, BRIDGES));
         });
         broker.each("broker-connections", "amqp-connection", this::amqpConnection);
-        broker.each("cluster-connections", "cluster-connection", this::shards);
+        broker.each("cluster-connections", "cluster-connection", this::cluster);
         for (String name : List.of("connection-factory", "pooled-connection-factory")) {
             broker.each("connection-factories", name, factory -> config.clients.factory(factory, addressOf(factory)));
         }
@@ -108,47 +109,45 @@ final class ArtemisBridgeTranslator {
         return link;
     }
 
-    /** Shards are named after their addresses and sorted, so that the files of all brokers give the same list. */
-    private void shards(SourceNode cluster) {
-        cluster.refuse("discovery-group-ref", "shards are not discovered; list the other brokers in static-connectors");
-        if (config.root.has("shards")) {
-            throw cluster.unsupported("a broker belongs to one set of shards");
+    /** Nodes are named after their addresses and sorted, so that the files of all brokers give the same list. */
+    private void cluster(SourceNode source) {
+        source.refuse("discovery-group-ref", "nodes are not discovered; list the other brokers in static-connectors");
+        if (config.root.has("cluster")) {
+            throw source.unsupported("a broker belongs to one cluster");
         }
-        cluster.find("name").ifPresent(SourceNode::text);
-        Map<String, String> urls = new TreeMap<>();
-        String own = addShard(cluster.get("connector-ref"), urls);
-        cluster.all("static-connectors/connector-ref").forEach(reference -> addShard(reference, urls));
-        if (urls.size() < 2) {
-            throw cluster.unsupported("shards need the other brokers in static-connectors");
+        source.find("name").ifPresent(SourceNode::text);
+        Map<String, String> hosts = new TreeMap<>();
+        String own = addNode(source.get("connector-ref"), hosts);
+        source.all("static-connectors/connector-ref").forEach(reference -> addNode(reference, hosts));
+        if (hosts.size() < 2) {
+            throw source.unsupported("a cluster needs the other brokers in static-connectors");
         }
-        cluster.find("address").filter(address -> !address.text().matches("|jms|#"))
-                .ifPresent(address -> address.approximated("shards share all addresses"));
-        cluster.find("message-load-balancing", "forward-when-no-consumers")
-                .filter(mode -> !mode.text().equalsIgnoreCase("OFF_WITH_REDISTRIBUTION"))
-                .ifPresent(mode -> mode.approximated(
-                        "a message is stored on its producer's shard, and moves only to a consumer with capacity"));
-        cluster.find("max-hops").filter(hops -> hops.number() != 1)
-                .ifPresent(hops -> hops.approximated("every shard connects directly to all others"));
-        OutputNode shards = new OutputNode(cluster).put("name", own).put("secret", UUID.randomUUID().toString());
-        urls.forEach((name, url) -> shards.at("members")
-                .append(name, new OutputNode(cluster).put("name", name).put("urls", List.of(url))));
-        config.root.put("data", "data").add("shards", shards);
-        cluster.approximated("all shards must be SluiceMQ, with the same members and the same secret, which is"
-                + " generated here: copy it from one file to the others. Add the brokers that are not listed, and"
-                + " remove backup servers");
+        source.find("address").filter(address -> !address.text().matches("|jms|#"))
+                .ifPresent(address -> address.approximated("a cluster replicates all addresses"));
+        Stream.of("message-load-balancing", "forward-when-no-consumers", "max-hops")
+                .flatMap(name -> source.find(name).stream())
+                .forEach(node -> node.skip(ImportNote.Kind.NOT_NEEDED, "the clients of all nodes share each queue"));
+        OutputNode cluster = new OutputNode(source).put("node", own);
+        Map<String, Integer> ports = new HashMap<>();
+        hosts.forEach((name, host) -> cluster.at("nodes").at(name).put("host", host)
+                .put("port", ports.merge(host, CLUSTER_PORT, (used, _) -> used + PORTS_PER_NODE)));
+        config.root.put("data", "data").add("cluster", cluster);
+        source.approximated("the brokers become one replicated cluster, which needs three nodes to survive a failure."
+                + " Add cluster.host and cluster.tls for nodes on several machines, then run 'sluicemq cluster init'."
+                + " One leader does all the work; use shards only if the load exceeds one machine");
     }
 
-    /** Adds the shard at a connector, and returns its name. */
-    private String addShard(SourceNode reference, Map<String, String> urls) {
+    /** Adds the node at a connector, and returns its name. */
+    private String addNode(SourceNode reference, Map<String, String> hosts) {
         SourceNode connector = connectors.get(reference.text());
         if (connector == null || !ArtemisTranslator.transport(connector).scheme().equals("tcp")) {
-            throw reference.unsupported("a shard needs a TCP connector that is defined in these files");
+            throw reference.unsupported("a node needs a TCP connector that is defined in these files");
         }
         SourceUri uri = ArtemisTranslator.transport(connector);
         unused.remove(connector);
         String name = (uri.host() + "-" + uri.port()).replaceAll("[^A-Za-z0-9_-]", "-");
-        name = name.length() <= MAX_SHARD_NAME ? name : name.substring(0, 50) + "-%08x".formatted(name.hashCode());
-        urls.put(name, uri.linkUrl(ArtemisTranslator.isSet(connector, "sslEnabled", "ssl-enabled"), 61616));
+        name = name.length() <= MAX_NODE_NAME ? name : name.substring(0, 50) + "-%08x".formatted(name.hashCode());
+        hosts.put(name, uri.host());
         return name;
     }
 

@@ -47,7 +47,7 @@ class ArtemisTranslatorTest extends ImportFixture {
     }
 
     @Test
-    void shouldMapAClusterConnectionToShards() throws IOException {
+    void shouldMapAClusterConnectionToACluster() throws IOException {
         convert("broker.xml", """
                 <core>
                   <connectors>
@@ -71,14 +71,13 @@ class ArtemisTranslatorTest extends ImportFixture {
 
         assertOutput("""
                 data: data
-                shards:
-                  name: mq2-example-com-61616
-                  secret: %s
-                  members:
-                    - {name: mq1-example-com-61616, urls: ['amqp://mq1.example.com:61616']}
-                    - {name: mq2-example-com-61616, urls: ['amqp://mq2.example.com:61616']}
-                """.formatted(result.yaml().replaceAll("(?s).*secret: (\\S+).*", "$1")));
-        assertReported("broker.xml:7: approximated", "broker.xml:9: approximated");
+                cluster:
+                  node: mq2-example-com-61616
+                  nodes:
+                    mq1-example-com-61616: {host: mq1.example.com, port: 7672}
+                    mq2-example-com-61616: {host: mq2.example.com, port: 7672}
+                """);
+        assertReported("broker.xml:7: approximated");
         assertThat(report()).anyMatch(line -> line.contains("unsupported") && line.contains("not discovered"));
     }
 
@@ -101,7 +100,7 @@ class ArtemisTranslatorTest extends ImportFixture {
                 </configuration>
                 """.formatted(connector.formatted("netty", 5445), connector.formatted("second", 5446)));
 
-        assertThat(result.yaml()).contains("\nshards:", "name: localhost-5445", "amqp://localhost:5446");
+        assertThat(result.yaml()).contains("\ncluster:", "node: localhost-5445", "localhost-5446:", "port: 7675");
     }
 
     @Test
