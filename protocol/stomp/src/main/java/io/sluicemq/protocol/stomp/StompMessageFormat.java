@@ -43,6 +43,9 @@ final class StompMessageFormat extends JmsMessageFormat<StompHeader> {
     static final char TEXT = 'T';
     static final char BYTES = 'B';
 
+    /** RabbitMQ's header for the validated user, which its consumers trust. */
+    static final String USER_ID = "user-id";
+
     /** The headers that hold a standard property as text. */
     private static final Map<Property, String> TEXT_PROPERTIES = new EnumMap<>(Map.of(
             Property.SUBJECT, "type", Property.CONTENT_TYPE, "content-type",
@@ -51,7 +54,7 @@ final class StompMessageFormat extends JmsMessageFormat<StompHeader> {
     /** The headers that are not application headers. A message of another protocol cannot set them as such. */
     private static final Set<String> RESERVED = Set.of("type", "content-type", "content-encoding", "content-length",
             "correlation-id", "reply-to", "priority", "persistent", "expires", "timestamp", "message-id", "ack",
-            "amqp-message-id", "destination", "subscription", "redelivered", JmsRules.GROUP_ID,
+            "amqp-message-id", "destination", "subscription", "redelivered", USER_ID, JmsRules.GROUP_ID,
             JmsRules.GROUP_SEQUENCE);
 
     private static final ForeignMessageCache<StompHeader> FOREIGN =
@@ -191,6 +194,7 @@ final class StompMessageFormat extends JmsMessageFormat<StompHeader> {
         put(headers, "expires", source.get(Property.EXPIRY_TIME));
         put(headers, "timestamp", source.get(Property.CREATION_TIME));
         put(headers, JmsRules.USER_ID, JmsRules.userName(source.get(Property.USER_ID)));
+        put(headers, USER_ID, headers.get(JmsRules.USER_ID));
         if (source.get(Property.GROUP_SEQUENCE) instanceof UnsignedInteger sequence) {
             put(headers, JmsRules.GROUP_SEQUENCE, (int) sequence.value());
         }

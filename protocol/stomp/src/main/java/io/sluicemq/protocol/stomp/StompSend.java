@@ -66,6 +66,13 @@ final class StompSend {
         FRAME_HEADERS.forEach(headers::remove);
         JmsRules.USER_ID_HEADERS.forEach(name -> headers.computeIfPresent(
                 name, (_, claimed) -> connection.user().maySendAs(claimed) ? claimed : null));
+        if (headers.get(StompMessageFormat.USER_ID) instanceof String claimed) {
+            if (!connection.user().maySendAs(claimed)) {
+                throw new StompException(
+                        "the header 'user-id' is '" + claimed + "', but the sender is " + connection.user());
+            }
+            headers.put(JmsRules.USER_ID, claimed);
+        }
         if (delayMillis > 0) {
             headers.keySet().removeIf(name -> name.startsWith(ScheduledSend.PREFIX));
         }
