@@ -131,8 +131,9 @@ users:
     #link: false
     # Groups whose permissions, role and limits the user has in addition.
     #groups: []
-    # Admin role. `monitor`: read-only. `operator`: also manages queues and connections. `administrator`: also
-    # manages users and permissions. If unset, the user has no admin access.
+    # Admin role. `management`: manages permitted queues and its own connections. `monitor`: read-only.
+    # `operator`: also manages queues and connections. `administrator`: also manages users and permissions. If
+    # unset, the user has no admin access.
     #role: monitor
     # Permissions by virtual host; unlisted hosts allow nothing. If unset, a user without `groups` has full
     # access to `virtual-hosts`.
@@ -175,8 +176,9 @@ groups:
     # Allow another SluiceMQ broker to run [bridges and federations](../guides/links.md) as this user, and to
     # forward messages with other users' IDs. The user's permissions still apply.
     #link: false
-    # Admin role. `monitor`: read-only. `operator`: also manages queues and connections. `administrator`: also
-    # manages users and permissions. If unset, the user has no admin access.
+    # Admin role. `management`: manages permitted queues and its own connections. `monitor`: read-only.
+    # `operator`: also manages queues and connections. `administrator`: also manages users and permissions. If
+    # unset, the user has no admin access.
     #role: monitor
     # Permissions by virtual host; unlisted hosts allow nothing. If unset, a user without `groups` has full
     # access to `virtual-hosts`.
@@ -496,6 +498,9 @@ address-settings:
     # Maximum time to acknowledge a delivery. After it, the consumer's channel or link is closed and its
     # messages are requeued. The argument `x-consumer-timeout` takes precedence.
     #consumer-timeout: 30m
+    # Meaning of an undeclared name for a client that specifies no routing type. `anycast`: a queue.
+    # `multicast`: a topic. If unset, Core producers send to a topic and other clients use a queue.
+    #default-routing-type: anycast
     # Time after which an automatically created queue is deleted if it has had no messages and no consumers.
     # If unset, it is kept.
     #auto-delete-delay: 1h

@@ -33,7 +33,9 @@ public record AccessQuestion(Permission permission, String resource, @Nullable S
 
     private boolean isAllowedBy(VirtualHostPermissions granted) {
         VirtualHostPermissions bound = granted.with(variables);
-        return key == null ? bound.allows(permission, resource) : bound.allowsKey(permission, resource, key);
+        return key == null
+                ? bound.allows(permission, resource) || bound.allowsExchange(permission, resource)
+                : bound.allowsKey(permission, resource, key);
     }
 
     private String allowingRule(VirtualHostPermissions granted) {

@@ -8,6 +8,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.function.Function;
+import java.util.function.Predicate;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
@@ -81,34 +82,53 @@ public record PermissionGrant(List<ResourceNamePattern> configure, List<Resource
         };
     }
 
-    @Override
-    public boolean allows(Permission permission, String name) {
+    private boolean anyPattern(Permission permission, Predicate<ResourceNamePattern> test) {
         for (ResourceNamePattern pattern : patternsOf(permission)) {
-            if (pattern.matches(name)) {
+            if (test.test(pattern)) {
                 return true;
             }
         }
         return false;
+    }
+
+    @Override
+    public boolean allows(Permission permission, String name) {
+        return anyPattern(permission, pattern -> pattern.coversQueues && pattern.matches(name));
+    }
+
+    @Override
+    public boolean allowsExchange(Permission permission, String name) {
+        return anyPattern(permission, pattern -> pattern.coversTopics && pattern.matches(name));
+    }
+
+    @Override
+    public boolean allowsSendingTo(@Nullable String queue) {
+        return anyPattern(Permission.WRITE, pattern -> pattern.coversKeys
+                ? pattern.coversQueues && (queue == null ? pattern.matchesAllOf("#") : pattern.matches(queue))
+                : pattern.matches("amq.default"));
     }
 
     @Override
     public boolean allowsAllMatching(Permission permission, String bindingKey) {
-        for (ResourceNamePattern pattern : patternsOf(permission)) {
-            if (pattern.matchesAllOf(bindingKey)) {
-                return true;
-            }
-        }
-        return false;
+        return anyPattern(permission,
+                pattern -> pattern.coversQueues && pattern.coversTopics && pattern.matchesAllOf(bindingKey));
     }
 
     @Override
     public boolean mayAllowSomeMatching(Permission permission, String bindingKey) {
-        return patternsOf(permission).stream().anyMatch(pattern -> pattern.mayMatchSomeOf(bindingKey));
+        return anyPattern(permission,
+                pattern -> pattern.coversTopics && pattern.coversKeys && pattern.mayMatchSomeOf(bindingKey));
+    }
+
+    private boolean allowsTopic(Permission permission, String key) {
+        return anyPattern(permission, pattern -> pattern.coversTopics && pattern.coversKeys
+                && (permission == Permission.READ ? pattern.matchesAllOf(key) : pattern.matches(key)));
     }
 
     @Override
     public boolean allowsKey(Permission permission, String exchange, @Nullable String key) {
-        if (!VirtualHostPermissions.super.allowsKey(permission, exchange, key)) {
+        if (!allowsExchange(permission, exchange)
+                && !(exchange.equals("amq.topic") && key != null && allowsTopic(permission, key))) {
             return false;
         }
         PermissionGrant keys = topicsOf(exchange);

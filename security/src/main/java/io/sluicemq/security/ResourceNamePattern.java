@@ -1,31 +1,37 @@
 package io.sluicemq.security;
 
+import static io.sluicemq.api.users.PermissionPatterns.QUEUES;
+import static io.sluicemq.api.users.PermissionPatterns.RABBITMQ;
+import static io.sluicemq.api.users.PermissionPatterns.REGEX;
+import static io.sluicemq.api.users.PermissionPatterns.TOPICS;
+
 import com.google.re2j.Matcher;
 import com.google.re2j.Pattern;
 import com.google.re2j.PatternSyntaxException;
 import io.sluicemq.api.auth.PatternVariables;
+import io.sluicemq.api.users.PermissionPatterns;
 import io.sluicemq.base.RegexComplexity;
 import io.sluicemq.base.WildcardPattern;
 import java.util.List;
 import java.util.Optional;
 import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
  * An immutable pattern for the queue and exchange names that a permission covers. It has one of two forms:
  * <ul>
  * <li>dot-separated words that match the entire name, where {@code *} is one word and {@code #} is zero or more;
- * <li>{@value #REGEX} followed by an RE2 expression, which is unanchored by default as in RabbitMQ.
+ * <li>{@value PermissionPatterns#REGEX} followed by an RE2 expression, which is unanchored by default as in RabbitMQ.
  * </ul>
+ *
+ * <p>The other prefixes in {@link PermissionPatterns} limit what a pattern covers.
  *
  * <p>Both forms may contain the {@linkplain #with variables} {@code {user}}, {@code {client-id}} and {@code {vhost}}.
  *
  * <p>Matching time is bounded by the size of the compiled pattern times the name length.
  */
 public final class ResourceNamePattern {
-
-    /** The prefix that marks a regular expression. */
-    public static final String REGEX = "regex:";
 
     /** The maximum pattern length in characters. */
     public static final int MAX_LENGTH = 1_000;
@@ -38,6 +44,14 @@ public final class ResourceNamePattern {
     /** RabbitMQ spells the first two {@code {username}} and {@code {client_id}}. */
     private static final Pattern VARIABLE = Pattern.compile("\\{(user|username|client-id|client_id|vhost)\\}");
 
+    final boolean coversQueues;
+    /** Whether it covers topics and exchanges. */
+    final boolean coversTopics;
+    /** Whether it covers the keys of the default exchange and {@code amq.topic}, which name queues and topics. */
+    final boolean coversKeys;
+
+    private final String prefix;
+    /** The pattern without its prefix. */
     private final String text;
     private final boolean hasVariables;
     /** Unused for a regular expression. */
@@ -46,7 +60,11 @@ public final class ResourceNamePattern {
     private final @Nullable Pattern regex;
     private final boolean matchesAll;
 
-    private ResourceNamePattern(String text, @Nullable Pattern regex) {
+    private ResourceNamePattern(String prefix, String text, @Nullable Pattern regex) {
+        this.coversQueues = !prefix.equals(TOPICS);
+        this.coversTopics = !prefix.equals(QUEUES);
+        this.coversKeys = !prefix.equals(RABBITMQ);
+        this.prefix = prefix;
         this.text = text;
         this.hasVariables = text.indexOf('{') >= 0 && VARIABLE.matcher(text).find();
         this.wildcards = WildcardPattern.of(regex == null ? text : "");
@@ -64,25 +82,26 @@ public final class ResourceNamePattern {
             throw new IllegalArgumentException(
                     "a pattern of " + text.length() + " characters: expected 1 to " + MAX_LENGTH);
         }
-        if (text.startsWith(REGEX)) {
+        String prefix = Stream.of(REGEX, RABBITMQ, QUEUES, TOPICS).filter(text::startsWith).findFirst().orElse("");
+        String body = text.substring(prefix.length());
+        if (prefix.endsWith(REGEX)) {
             try {
-                return new ResourceNamePattern(text, compile(text));
+                return new ResourceNamePattern(prefix, body, compile(text, body));
             } catch (PatternSyntaxException e) {
                 throw new IllegalArgumentException("'" + text + "' is not a valid RE2 regular expression (lookaround"
                         + " and backreferences are unsupported): " + e.getDescription(), e);
             }
         }
-        Optional<String> error = WildcardPattern.validateWildcards(text)
+        Optional<String> error = WildcardPattern.validateWildcards(body)
                 .map(reason -> reason + ", or a regular expression after '" + REGEX + "'")
-                .or(() -> WildcardPattern.validate(text));
+                .or(() -> WildcardPattern.validate(body));
         if (error.isPresent()) {
             throw new IllegalArgumentException("'" + text + "' " + error.get());
         }
-        return new ResourceNamePattern(text, null);
+        return new ResourceNamePattern(prefix, body, null);
     }
 
-    private static Pattern compile(String text) {
-        String regex = text.substring(REGEX.length());
+    private static Pattern compile(String text, String regex) {
         if (RegexComplexity.repetitions(regex) * regex.length() <= MAX_EXPANDED_LENGTH) {
             Pattern pattern = Pattern.compile(regex, Pattern.DOTALL);
             if (pattern.programSize() <= MAX_PROGRAM_SIZE) {
@@ -118,7 +137,7 @@ public final class ResourceNamePattern {
         String bound = result.append(text, end, text.length()).toString();
         try {
             // A value must not turn a wildcard pattern into a regular expression.
-            return regex == null ? new ResourceNamePattern(bound, null) : of(bound);
+            return regex == null ? new ResourceNamePattern(prefix, bound, null) : of(prefix + bound);
         } catch (IllegalArgumentException tooLong) {
             return this;
         }
@@ -140,9 +159,17 @@ public final class ResourceNamePattern {
     }
 
     boolean mayMatchSomeOf(String bindingKey) {
-        return WildcardPattern.hasWildcardCharacter(bindingKey)
-                ? regex != null || wildcards.overlaps(WildcardPattern.of(bindingKey))
-                : matches(bindingKey);
+        if (hasVariables || !WildcardPattern.hasWildcardCharacter(bindingKey)) {
+            return matches(bindingKey);
+        }
+        WildcardPattern key = WildcardPattern.of(bindingKey);
+        if (regex == null) {
+            return wildcards.overlaps(key);
+        }
+        String start = key.literalPrefix();
+        String shortest = start.substring(0, Math.max(0, start.length() - 1)); // a.# also matches a
+        return key.matches(shortest) && matches(shortest)
+                || !text.equals("^$") && RegexPrefixMatcher.mayMatchNameStartingWith(text, start);
     }
 
     /** Like {@link #matchesAllOf}, but a regular expression is applied to the key's text, as in RabbitMQ. */
@@ -199,7 +226,7 @@ public final class ResourceNamePattern {
 
     @Override
     public boolean equals(Object other) {
-        return other instanceof ResourceNamePattern pattern && text.equals(pattern.text);
+        return other instanceof ResourceNamePattern pattern && toString().equals(pattern.toString());
     }
 
     @Override
@@ -209,6 +236,6 @@ public final class ResourceNamePattern {
 
     @Override
     public String toString() {
-        return text;
+        return prefix + text;
     }
 }

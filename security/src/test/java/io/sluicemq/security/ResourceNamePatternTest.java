@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.junit.jupiter.api.Assertions.assertTimeout;
 
 import io.sluicemq.api.auth.Permission;
+import io.sluicemq.api.users.PermissionPatterns;
 import java.time.Duration;
 import java.util.Collections;
 import java.util.List;
@@ -127,7 +128,7 @@ class ResourceNamePatternTest {
     @Property
     void shouldMatchSameNamesAsEquivalentRegex(@ForAll("texts") String pattern, @ForAll("names") String name) {
         ResourceNamePattern words = ResourceNamePattern.of(pattern);
-        assertThat(ResourceNamePattern.of(ResourceNamePattern.REGEX + words.regex()).matches(name))
+        assertThat(ResourceNamePattern.of(PermissionPatterns.REGEX + words.regex()).matches(name))
                 .isEqualTo(words.matches(name));
     }
 
@@ -140,5 +141,16 @@ class ResourceNamePatternTest {
         assertThat(grant.allows(Permission.WRITE, "y")).isFalse();
         assertThat(grant.allowsAllMatching(Permission.READ, "#")).isTrue();
         assertThat(grant.allowsAllMatching(Permission.WRITE, "#")).isFalse();
+    }
+
+    @ParameterizedTest
+    @CsvSource({
+        "^news\\., payroll.#, false", "^(news|sport)\\., payroll.*, false", "^news|^sport, payroll.#, false",
+        "^$, #, false", "^news$, news.*, false", "^{user}, a.#, false",
+        "^news$, news.#, true", "^news\\.eu, news.*, true", "^news\\., *.eu, true", "eu$, payroll.#, true",
+        "^[[:alpha:]]+, news.#, true"
+    })
+    void shouldTellWhetherAnExpressionCanMatchUnderAWildcard(String regex, String bindingKey, boolean expected) {
+        assertThat(ResourceNamePattern.of("regex:" + regex).mayMatchSomeOf(bindingKey)).isEqualTo(expected);
     }
 }

@@ -1,6 +1,7 @@
 package io.sluicemq.server;
 
 import io.sluicemq.api.producer.UncooperativeProducerAction;
+import io.sluicemq.api.topology.RoutingType;
 import io.sluicemq.base.option.ConfigLocation;
 import io.sluicemq.base.option.ConfigProblem;
 import io.sluicemq.base.option.ConfigValues;
@@ -115,6 +116,11 @@ public final class AddressOptions {
     /** Sets the queue, created on demand, for expired messages. */
     public AddressOptions expiryAddress(String queue) {
         return with(AddressConfigKeys.EXPIRY_ADDRESS, queue);
+    }
+
+    /** Sets whether an undeclared name is a queue or a topic for a client that specifies neither. */
+    public AddressOptions defaultRoutingType(RoutingType type) {
+        return with(AddressConfigKeys.DEFAULT_ROUTING_TYPE, type);
     }
 
     /** Sets the slow-consumer thresholds and policy of matching queues. */

@@ -9,6 +9,7 @@ import java.util.Map;
  * A snapshot of a client connection.
  *
  * @param name identifies the connection: {@code 127.0.0.1:50123 -> 127.0.0.1:5672} and any client-provided name
+ * @param userId differs between a local and an external user with the same name
  * @param protocol such as {@code AMQP 0-9-1}
  * @param product the product name reported by the client; may be empty
  * @param identity the client ID; may be empty
@@ -19,6 +20,7 @@ public record ConnectionView(
         String name,
         String virtualHost,
         String user,
+        String userId,
         String protocol,
         String product,
         String identity,

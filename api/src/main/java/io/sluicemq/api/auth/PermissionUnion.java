@@ -23,6 +23,16 @@ record PermissionUnion(List<VirtualHostPermissions> parts) implements VirtualHos
     }
 
     @Override
+    public boolean allowsExchange(Permission permission, String name) {
+        return parts.stream().anyMatch(part -> part.allowsExchange(permission, name));
+    }
+
+    @Override
+    public boolean allowsSendingTo(@Nullable String queue) {
+        return parts.stream().anyMatch(part -> part.allowsSendingTo(queue));
+    }
+
+    @Override
     public boolean allowsAllMatching(Permission permission, String bindingKey) {
         return parts.stream().anyMatch(part -> part.allowsAllMatching(permission, bindingKey));
     }

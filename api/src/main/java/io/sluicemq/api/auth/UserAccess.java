@@ -47,9 +47,9 @@ public record UserAccess(
         return new UserAccess(byVirtualHost, fallback, link, role, other);
     }
 
-    /** Returns whether the user has an admin role, and may therefore learn about other users' consumers. */
+    /** Returns whether the user has a role that allows it to learn about other users' consumers. */
     public boolean monitor() {
-        return role.isPresent();
+        return role.isPresent() && role.get().includes(AdminRole.MONITOR);
     }
 
     /** Allows what either allows, with the higher role. Of a limit that both set, the higher one applies. */

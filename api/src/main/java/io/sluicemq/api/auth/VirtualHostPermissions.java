@@ -42,7 +42,18 @@ public interface VirtualHostPermissions {
         }
     };
 
+    /** Returns whether the permission covers the queue with this name. */
     boolean allows(Permission permission, String name);
+
+    /** Returns whether the permission covers the exchange with this name. */
+    default boolean allowsExchange(Permission permission, String name) {
+        return allows(permission, name);
+    }
+
+    /** Returns whether the user may publish to a queue by its name or, for null, to all queues. */
+    default boolean allowsSendingTo(@Nullable String queue) {
+        return queue == null ? allowsAllMatching(Permission.WRITE, "#") : allows(Permission.WRITE, queue);
+    }
 
     /**
      * Returns whether the permission covers every name that a topic binding key matches ({@code *} is one word,

@@ -107,6 +107,9 @@ public interface AddressOperations {
     /** Returns whether the name is a temporary destination of a linked broker, to which clients may publish. */
     boolean isRemote(String name);
 
+    /** Returns whether a connection of this session's user owns the temporary queue or topic with this name. */
+    boolean isOwnTemporary(String name);
+
     /** Returns the name that {@link TopologyOperations#declareTemporaryQueue} gives to the queue with this ID. */
     String temporaryQueueName(String id);
 

@@ -3,7 +3,6 @@ package io.sluicemq.api.users;
 import java.util.Collections;
 import java.util.List;
 import java.util.Map;
-import java.util.Optional;
 import java.util.TreeMap;
 
 /**
@@ -16,6 +15,18 @@ import java.util.TreeMap;
  */
 public record PermissionPatterns(
         List<String> configure, List<String> write, List<String> read, Map<String, PermissionPatterns> topics) {
+
+    /** The prefix of a regular expression. */
+    public static final String REGEX = "regex:";
+
+    /** The prefix of a regular expression that, as in RabbitMQ, is never applied to a routing key or a binding key. */
+    public static final String RABBITMQ = "rabbitmq-regex:";
+
+    /** The prefix of a wildcard pattern that covers no topic or exchange. */
+    public static final String QUEUES = "queues:";
+
+    /** The prefix of a wildcard pattern that covers no queue. */
+    public static final String TOPICS = "topics:";
 
     public static final PermissionPatterns ALL = new PermissionPatterns(List.of("#"), List.of("#"), List.of("#"));
 
@@ -30,11 +41,12 @@ public record PermissionPatterns(
         this(configure, write, read, Map.of());
     }
 
-    /** Describes how a write expression from RabbitMQ acts differently here; empty if it matches all names or none. */
-    public static Optional<String> writeDifferenceFromRabbitMq(String regex) {
-        return regex.matches("|\\^\\$|\\^?\\.\\*\\$?")
-                ? Optional.empty()
-                : Optional.of("a publish to the default exchange needs write permission for the queue instead of"
-                        + " amq.default, and one to amq.topic is also allowed by its routing key");
+    /** Returns a copy whose regular expressions grant exactly what they grant in RabbitMQ. */
+    public PermissionPatterns asInRabbitMq() {
+        return new PermissionPatterns(asInRabbitMq(configure), asInRabbitMq(write), asInRabbitMq(read), topics);
+    }
+
+    private static List<String> asInRabbitMq(List<String> patterns) {
+        return patterns.stream().map(each -> each.replaceFirst("^" + REGEX, RABBITMQ)).toList();
     }
 }

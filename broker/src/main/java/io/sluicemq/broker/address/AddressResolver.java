@@ -27,6 +27,7 @@ import io.sluicemq.broker.routing.Address;
 import io.sluicemq.broker.routing.Divert.Side;
 import io.sluicemq.broker.routing.Exchange;
 import io.sluicemq.broker.routing.RoutingTable;
+import io.sluicemq.broker.settings.AddressConfigKeys;
 import io.sluicemq.broker.vhost.VirtualHost;
 import java.util.List;
 import java.util.Map;
@@ -60,7 +61,7 @@ final class AddressResolver {
         int at = name.indexOf(SEPARATOR);
         RoutingTable<QueueProxy> table = host.table();
         return at <= 0 || destination.lookup() == Lookup.EXACT || name.endsWith(SEPARATOR)
-                || table.queue(name) != null || table.exchange(name) != null || table.address(name) != null
+                || table.queue(name) != null || table.exchange(name) != null || isDefined(name)
                         ? null
                         : new QualifiedName(name.substring(0, at), name.substring(at + SEPARATOR.length()));
     }
@@ -77,6 +78,28 @@ final class AddressResolver {
 
     private boolean supports(String name, RoutingType type) {
         return host.table().address(name) instanceof Address<QueueProxy> address && address.supports(type);
+    }
+
+    /** Returns whether an address exists for another reason than its subscribers, who must not decide its meaning. */
+    private boolean isDefined(String name) {
+        return supports(name, RoutingType.ANYCAST) || isDeclaredTopic(name);
+    }
+
+    private boolean isDeclaredTopic(String name) {
+        return host.table().address(name) instanceof Address<QueueProxy> address
+                && address.declaredTypes().contains(RoutingType.MULTICAST);
+    }
+
+    /** Returns the routing type that the configuration gives to an unknown name, or null if it gives none. */
+    private @Nullable RoutingType configuredType(String name) {
+        if (host.rules().replacesQueue(name) && host.rules().divertsOnly(name, Side.QUEUE)) {
+            return RoutingType.ANYCAST;
+        } else if (name.startsWith(SessionAddressOperations.RESERVED_PREFIX)) {
+            return null;
+        }
+        return host.rules().divertsOnly(name, Side.TOPIC) || host.rules().isVirtualTopic(name)
+                ? RoutingType.MULTICAST
+                : host.settings().ruleOf(name).find(AddressConfigKeys.DEFAULT_ROUTING_TYPE).orElse(null);
     }
 
     // ---- producers
@@ -115,7 +138,9 @@ final class AddressResolver {
         }
         boolean multicast = type != null
                 ? type == RoutingType.MULTICAST
-                : address != null ? address.supports(RoutingType.MULTICAST) : isAssumedTopic(destination);
+                : isDeclaredTopic(name) || (anycast
+                        ? supports(name, RoutingType.MULTICAST) && !isTemporaryQueue(name)
+                        : !isDefined(name) && isTopicByDefault(destination));
         if (multicast) {
             return new PublishDestination(
                     AddressOperations.TOPIC_EXCHANGE, name, UnroutableOutcome.ACCEPTED,
@@ -130,15 +155,17 @@ final class AddressResolver {
         return toQueue(name);
     }
 
-    /** Decides what an unknown name without a routing type means: what has receivers, or else the default. */
-    private boolean isAssumedTopic(Destination destination) {
+    /** Decides what an unknown name without a routing type means: the configuration, or else the protocol. */
+    private boolean isTopicByDefault(Destination destination) {
         String name = destination.name();
-        if (isReplyAddress(name) || host.rules().replacesQueue(name) && host.rules().divertsOnly(name, Side.QUEUE)) {
-            return false;
-        }
-        return destination.lookup() == Lookup.DEFAULT_MULTICAST
-                || !name.startsWith(SessionAddressOperations.RESERVED_PREFIX) && !operations.queueExists(name)
-                        && hasSubscribers(name);
+        return !isReplyAddress(name)
+                && (!operations.queueExists(name) && configuredType(name) instanceof RoutingType type
+                        ? type == RoutingType.MULTICAST
+                        : destination.lookup() == Lookup.DEFAULT_MULTICAST);
+    }
+
+    private boolean isTemporaryQueue(String name) {
+        return host.table().queue(name) instanceof QueueProxy queue && queue.ownership().is(Ownership.Kind.TEMPORARY);
     }
 
     /**
@@ -148,8 +175,9 @@ final class AddressResolver {
     private boolean reachesSubscribers(Destination destination) {
         QueueProxy queue = host.table().queue(destination.name());
         boolean applies = destination.lookup() == Lookup.DEFAULT_MULTICAST
-                ? queue == null || !queue.ownership().is(Ownership.Kind.TEMPORARY)
-                : queue != null && queue.spec().arguments().containsKey(QueueSpec.AUTO_CREATED);
+                || configuredType(destination.name()) == RoutingType.MULTICAST
+                        ? !isTemporaryQueue(destination.name())
+                        : queue != null && queue.spec().arguments().containsKey(QueueSpec.AUTO_CREATED);
         return applies && hasSubscribers(destination.name());
     }
 
@@ -191,6 +219,7 @@ final class AddressResolver {
 
         private final Destination destination;
         private Object version;
+        private Object settings = host.settings();
         private PublishDestination target;
         private boolean valid;
 
@@ -204,7 +233,7 @@ final class AddressResolver {
 
         @Override
         public PublishDestination current() {
-            if (version != host.table().version()) {
+            if (version != host.table().version() || settings != host.settings()) {
                 refresh();
             }
             return target;
@@ -218,6 +247,7 @@ final class AddressResolver {
 
         private void refresh() {
             version = host.table().version();
+            settings = host.settings();
             PublishDestination found = find(destination);
             // A producer learns that its exchange was deleted, instead of publishing to a topic without subscribers.
             boolean lostExchange = target.routingKey() == null && !isExchange(target.exchange())
@@ -336,7 +366,8 @@ final class AddressResolver {
         return destination.type() != null
                 ? destination.type() == RoutingType.MULTICAST
                 : ServiceNames.isEventTopic(name) || !supports(name, RoutingType.ANYCAST)
-                        && (supports(name, RoutingType.MULTICAST) || isExchange(name) && !operations.queueExists(name));
+                        && (isDeclaredTopic(name) || !operations.queueExists(name)
+                                && (isExchange(name) || configuredType(name) == RoutingType.MULTICAST));
     }
 
     private String queueOf(Destination destination) {
@@ -373,7 +404,8 @@ final class AddressResolver {
             Callback<@Nullable Void> callback) {
         String address = name.address();
         boolean sameName = address.equals(name.queue());
-        boolean topic = supports(address, RoutingType.MULTICAST) || isExchange(address);
+        boolean topic = isDeclaredTopic(address) || isExchange(address)
+                || configuredType(address) == RoutingType.MULTICAST && !isDefined(address);
         boolean anycast = requested == null
                 ? !topic && (sameName || supports(address, RoutingType.ANYCAST))
                 : requested == RoutingType.ANYCAST && (!topic || sameName || supports(address, RoutingType.ANYCAST));

@@ -5,6 +5,7 @@ import io.sluicemq.api.Callback;
 import io.sluicemq.api.session.BrokerSession;
 import io.sluicemq.api.topology.AddressOperations;
 import io.sluicemq.api.topology.Destination;
+import io.sluicemq.api.topology.Ownership;
 import io.sluicemq.api.topology.PublishDestination;
 import io.sluicemq.api.topology.Route;
 import io.sluicemq.api.topology.RoutingType;
@@ -248,6 +249,17 @@ public final class SessionAddressOperations implements AddressOperations {
                         }
                     }));
         }
+    }
+
+    @Override
+    public boolean isOwnTemporary(String name) {
+        return host.table().queue(name) instanceof QueueProxy queue && isOwn(queue.ownership())
+                || host.table().exchange(name) instanceof Exchange<QueueProxy> topic && isOwn(topic.spec().ownership());
+    }
+
+    private boolean isOwn(Ownership ownership) {
+        return ownership.connection() instanceof QueueOwner other
+                && other.principal().id().equals(owner.principal().id());
     }
 
     @Override

@@ -111,8 +111,9 @@ final class InterestWatch implements BridgeOperations.Watch, SessionBridgeOperat
 
     /** The peer learns of a subscription only if its user has a permission for some of the messages. */
     static boolean mayKnow(VirtualHostPermissions granted, String exchange, String key) {
-        return Stream.of(Permission.WRITE, Permission.READ).anyMatch(permission -> granted.allows(permission, exchange)
-                || BridgeBindings.isTopicExchange(exchange) && granted.mayAllowSomeMatching(permission, key));
+        return Stream.of(Permission.WRITE, Permission.READ)
+                .anyMatch(permission -> granted.allowsExchange(permission, exchange)
+                        || BridgeBindings.isTopicExchange(exchange) && granted.mayAllowSomeMatching(permission, key));
     }
 
     /** Keeps the nearest of equal interests. */

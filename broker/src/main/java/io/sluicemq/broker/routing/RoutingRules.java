@@ -62,6 +62,10 @@ public record RoutingRules(List<Divert> diverts, List<VirtualTopic> virtualTopic
         return null;
     }
 
+    public boolean isVirtualTopic(String name) {
+        return virtualTopics.stream().anyMatch(rule -> rule.topics.matches(name));
+    }
+
     /** Returns whether a divert takes every message for a queue, which therefore need not exist. */
     public boolean replacesQueue(String name) {
         return !diverts.isEmpty() && diverts.stream()

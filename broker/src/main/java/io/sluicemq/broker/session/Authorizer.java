@@ -50,7 +50,6 @@ final class Authorizer {
     private static final String DEAD_LETTER_EXCHANGE = "x-dead-letter-exchange";
     private static final String DEAD_LETTER_KEY = "x-dead-letter-routing-key";
     private static final String EXPIRY_ADDRESS = "x-expiry-address";
-    private static final String ALL_NAMES = "#";
     private static final List<String> SHARING_ARGUMENTS =
             List.of(DEAD_LETTER_EXCHANGE, EXPIRY_ADDRESS, QueueSpec.SUBSCRIPTION_TOPIC);
 
@@ -90,7 +89,7 @@ final class Authorizer {
     @Nullable
     BrokerError declareExchange(ExchangeSpec exchange) {
         String name = exchange.name();
-        if (!permissions().allows(Permission.CONFIGURE, name)) {
+        if (!permissions().allowsExchange(Permission.CONFIGURE, name)) {
             return deny(Permission.CONFIGURE, Kind.EXCHANGE, name);
         }
         Object alternate = exchange.arguments().get(TopologyWriter.ALTERNATE);
@@ -102,12 +101,12 @@ final class Authorizer {
 
     @Nullable
     BrokerError configureAddress(String name) {
-        return permissions().allows(Permission.CONFIGURE, name) ? null : deny(Permission.CONFIGURE, Kind.ADDRESS, name);
+        return isGranted(Permission.CONFIGURE, name) ? null : deny(Permission.CONFIGURE, Kind.ADDRESS, name);
     }
 
     @Nullable
     BrokerError deleteExchange(String name) {
-        return permissions().allows(Permission.CONFIGURE, name) || ownsTopic(name)
+        return permissions().allowsExchange(Permission.CONFIGURE, name) || ownsTopic(name)
                 ? null
                 : deny(Permission.CONFIGURE, Kind.EXCHANGE, name);
     }
@@ -220,9 +219,12 @@ final class Authorizer {
     }
 
     private boolean hasAnyPermission(String name) {
-        VirtualHostPermissions granted = permissions();
-        return granted.allows(Permission.WRITE, name) || granted.allows(Permission.READ, name)
-                || granted.allows(Permission.CONFIGURE, name) || user.access().get().monitor();
+        return isGranted(Permission.WRITE, name) || isGranted(Permission.READ, name)
+                || isGranted(Permission.CONFIGURE, name) || user.access().get().role().isPresent();
+    }
+
+    private boolean isGranted(Permission permission, String address) {
+        return permissions().allows(permission, address) || permissions().allowsExchange(permission, address);
     }
 
     // ---- messages
@@ -320,9 +322,7 @@ final class Authorizer {
                 || (exchange.equals(DEFAULT_EXCHANGE) ? ownsTemporaryQueue(key) : ownsTopic(exchange)))) {
             return true;
         } else if (exchange.equals(DEFAULT_EXCHANGE)) {
-            return key == null
-                    ? granted.allowsAllMatching(Permission.WRITE, ALL_NAMES)
-                    : granted.allows(Permission.WRITE, key);
+            return granted.allowsSendingTo(key);
         }
         return granted.allowsKey(Permission.WRITE, exchange, key);
     }

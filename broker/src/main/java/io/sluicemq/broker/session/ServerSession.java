@@ -299,6 +299,7 @@ public final class ServerSession implements BridgeSession, UnsentMessageBudget.R
         if (links != null) {
             links.accessChanged();
         }
+        topology().revokeRoutes(List.copyOf(ownedQueues), addresses.temporaryTopics());
         return consumers.count() == 0 ? null : consumers.snapshot();
     }
 
@@ -469,7 +470,7 @@ public final class ServerSession implements BridgeSession, UnsentMessageBudget.R
         return admin
                 ? null
                 : new ConnectionView(
-                        spec.name(), host.name(), user(), spec.protocol(), spec.product(), clientId,
+                        spec.name(), host.name(), user(), principal().id(), spec.protocol(), spec.product(), clientId,
                         connectedMillis, consumers.count(), details, SessionWaits.of(this, details.waits()));
     }
 

@@ -6,6 +6,7 @@ import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.Callback;
 import io.sluicemq.api.admin.TopologyDeclarations;
 import io.sluicemq.api.auth.Permission;
+import io.sluicemq.api.auth.VirtualHostPermissions;
 import io.sluicemq.api.bridge.BridgeQueueSpec;
 import io.sluicemq.api.topology.AddressSpec;
 import io.sluicemq.api.topology.Ownership;
@@ -28,6 +29,7 @@ import io.sluicemq.broker.settings.SessionQueues;
 import io.sluicemq.broker.vhost.QueueRedeclarationCheck;
 import io.sluicemq.broker.vhost.TopologyWriter;
 import io.sluicemq.broker.vhost.VirtualHost;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
@@ -184,8 +186,42 @@ public final class SessionTopology implements TopologyOperations {
     @Override
     public void bind(BindingSpec binding, Callback<@Nullable Void> callback) {
         if (!rejectIf(authorizer.bind(binding), callback)) {
-            add(binding, ArgumentValidator.BINDING.check(binding.source(), host.name(), binding.arguments()), callback,
+            add(binding, ArgumentValidator.BINDING.check(binding.source(), host.name(), binding.arguments()),
+                    this.<@Nullable Void>rechecking(callback),
                     (topology, response) -> topology.bind(session, binding, response));
+        }
+    }
+
+    /** A change of permissions cannot revoke a route that is still on its way to the routing table. */
+    private <T extends @Nullable Object> Callback<T> rechecking(Callback<T> callback) {
+        VirtualHostPermissions checked = authorizer.permissions();
+        return Callback.<T>of(result -> {
+            callback.onSuccess(result);
+            if (authorizer.permissions() != checked) {
+                session.recheckAccess();
+            }
+        }, callback::onFailure);
+    }
+
+    /**
+     * Removes the routes into and out of the connection's own destinations that its user could no longer create. The
+     * owner consumes from these without any permission, so cancelling unauthorized consumers does not stop them.
+     */
+    void revokeRoutes(List<QueueProxy> ownedQueues, List<String> temporaryTopics) {
+        List<Binding> bindings = new ArrayList<>();
+        temporaryTopics.forEach(name -> bindings.addAll(host.table().bindingsToExchange(name)));
+        for (QueueProxy queue : ownedQueues) {
+            if (queue.ownership().is(Ownership.Kind.TEMPORARY) || queue.ownership().is(Ownership.Kind.ORDINARY)) {
+                bindings.addAll(host.table().bindingsToQueue(queue.spec().name()));
+                if (authorizer.declareOwnQueue(queue.spec()) != null) {
+                    queue.run(context.loop, queue.queue()::remove); // its arguments cannot change
+                }
+            }
+        }
+        for (Binding binding : bindings) {
+            if (authorizer.bindFrom(binding.source(), binding.routingKey()) != null) {
+                host.change(context.loop, topology -> topology.publishRemoval(host.table().unbind(binding)));
+            }
         }
     }
 
@@ -292,7 +328,7 @@ public final class SessionTopology implements TopologyOperations {
 
     void declareAuthorized(QueueSpec queue, Ownership ownership, TopologyWriter.@Nullable InitialBinding bound,
             Callback<QueueStatus> callback) {
-        CrossLoopCallback<QueueStatus> response = session.crossLoop(callback);
+        CrossLoopCallback<QueueStatus> response = session.crossLoop(rechecking(callback));
         QueueOptions options;
         try {
             QueueOptions.checkDeadLetterStrategy(queue, host.name());

@@ -3,6 +3,7 @@ package io.sluicemq.broker.settings;
 import io.sluicemq.api.consumer.ConsumerTarget;
 import io.sluicemq.api.producer.UncooperativeProducerAction;
 import io.sluicemq.api.topology.DeadLetterSettings;
+import io.sluicemq.api.topology.RoutingType;
 import io.sluicemq.base.option.ConfigSection;
 import io.sluicemq.base.option.ConfigSectionList;
 import io.sluicemq.base.option.NameOptionType;
@@ -102,6 +103,13 @@ public final class AddressConfigKeys {
             "Maximum time to acknowledge a delivery. After it, the consumer's channel or link is closed and its"
                     + " messages are requeued. The argument `x-consumer-timeout` takes precedence.")
             .example("30m");
+
+    public static final Option<RoutingType> DEFAULT_ROUTING_TYPE = Option.of(
+            "default-routing-type",
+            OptionType.oneOf(RoutingType.class),
+            "Meaning of an undeclared name for a client that specifies no routing type. `anycast`: a queue."
+                    + " `multicast`: a topic. If unset, Core producers send to a topic and other clients use a queue.")
+            .example("anycast");
 
     public static final Option<Duration> AUTO_DELETE_DELAY = Option.of(
             "auto-delete-delay",
@@ -297,6 +305,7 @@ public final class AddressConfigKeys {
                     UNCOOPERATIVE_PRODUCERS,
                     DEFAULT_CONSUMER_WINDOW_SIZE,
                     CONSUMER_TIMEOUT,
+                    DEFAULT_ROUTING_TYPE,
                     AUTO_DELETE_DELAY,
                     MAX_DELIVERY_ATTEMPTS,
                     REDELIVERY_DELAY,

@@ -229,7 +229,7 @@ public final class TopologyWriter {
     }
 
     /** Journals and publishes the removal of a binding or an exchange, if it changes the table. */
-    void publishRemoval(RoutingTableUpdateResult<QueueProxy> outcome) {
+    public void publishRemoval(RoutingTableUpdateResult<QueueProxy> outcome) {
         if (outcome instanceof RoutingTableUpdateResult.Applied<QueueProxy> applied) {
             publish(applied, null);
         }

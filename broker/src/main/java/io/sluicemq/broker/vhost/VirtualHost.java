@@ -424,7 +424,7 @@ public final class VirtualHost implements RoutingView {
         });
     }
 
-    AddressSettings settings() {
+    public AddressSettings settings() {
         return settings.get();
     }
 

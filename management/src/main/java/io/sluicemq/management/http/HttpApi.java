@@ -256,7 +256,7 @@ public final class HttpApi {
         if (route.authenticates(request.headers().get("authorization"))) {
             login = login(request);
             AdminRole role = Objects.requireNonNull(route.role());
-            if (!login.hasRole(role)) {
+            if (!route.isOpenTo(login)) {
                 throw ApiException.forbidden(missingRole(login.user().name(), role));
             }
         }

@@ -52,6 +52,9 @@ const PAGES = {
     settings: {0: settings},
 };
 
+/** The pages that are open to the role `management`. */
+const MANAGEMENT_PAGES = ['queues', 'exchanges', 'connections', 'vhosts'];
+
 /** Entries of [first path segment, text, required role]. */
 const MENU = [
     ['', 'Overview'], ['flow', 'Flow map'], ['why', 'Why blocked'], ['queues', 'Queues'], ['topics', 'Topics'],
@@ -160,7 +163,7 @@ function context() {
         overview: model.overview,
         hosts: model.hosts,
         me: model.me,
-        canOperate: model.me.role === 'operator' || model.me.role === 'administrator',
+        canOperate: model.me.role !== 'monitor',
         // Ignore late callbacks after the user has navigated away.
         setParams: (changes, replace) => isShown() && setParams(changes, replace),
         render,
@@ -335,6 +338,9 @@ async function authenticate(refusal = 'Incorrect username or password.') {
     try {
         const me = await api.get('/api/whoami');
         model.me = {name: me.name, role: me.tags[0] || 'none'};
+        if (model.me.role === 'management' && !MANAGEMENT_PAGES.includes(model.route.first)) {
+            location.hash = '#/queues';
+        }
         model.loginError = '';
         onNavigate();
         document.querySelector('h1')?.focus({preventScroll: true});
@@ -413,7 +419,8 @@ function setTheme(name) {
 
 function shell() {
     const {page} = model.route;
-    const menu = MENU.filter(([first, , role]) => (!role || role === model.me.role) && (first !== 'shards' || model.overview?.partial));
+    const menu = MENU.filter(([first]) => model.me.role !== 'management' || MANAGEMENT_PAGES.includes(first))
+        .filter(([first, , role]) => (!role || role === model.me.role) && (first !== 'shards' || model.overview?.partial));
     return [
         h('a', {
             class: 'skip', href: '#main', key: 'skip', onclick: event => {

@@ -6,6 +6,7 @@ import com.google.re2j.Matcher;
 import com.google.re2j.Pattern;
 import io.sluicemq.api.auth.UserAccess;
 import io.sluicemq.api.users.AdminRole;
+import io.sluicemq.api.users.PermissionPatterns;
 import io.sluicemq.base.WildcardPattern;
 import io.sluicemq.security.PermissionGrant;
 import io.sluicemq.security.ResourceNamePattern;
@@ -80,7 +81,7 @@ record RabbitMqScopes(Map<String, Object> claims, List<String> virtualHosts) {
     }
 
     private String regex(String part) {
-        StringBuilder regex = new StringBuilder(ResourceNamePattern.REGEX + "^");
+        StringBuilder regex = new StringBuilder(PermissionPatterns.REGEX + "^");
         int end = 0;
         for (Matcher found = SPECIAL.matcher(part); found.find(); end = found.end()) {
             regex.append(literal(part.substring(end, found.start())));

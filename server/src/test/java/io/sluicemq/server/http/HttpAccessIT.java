@@ -1,7 +1,10 @@
 package io.sluicemq.server.http;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
 
+import com.rabbitmq.client.Connection;
+import com.rabbitmq.client.ConnectionFactory;
 import io.sluicemq.api.users.AdminRole;
 import io.sluicemq.server.SluiceMQ;
 import io.sluicemq.server.config.LimitConfigKeys;
@@ -42,6 +45,8 @@ class HttpAccessIT {
                 .role("shopper", AdminRole.OPERATOR)
                 .user("looker", "look")
                 .role("looker", AdminRole.MONITOR)
+                .user("tenant", "own", Set.of("shop"))
+                .role("tenant", AdminRole.ofTag("management").orElseThrow())
                 .user("client", "only")
                 .start();
         http = new HttpTestClient(broker).as("ann", "secret");
@@ -162,7 +167,7 @@ class HttpAccessIT {
                     "user 'client' needs the role monitor; an administrator can run"
                             + " 'sluicemq user alter client --role monitor'");
         }
-        assertThat(http.get("/api/users").json()).hasSize(4);
+        assertThat(http.get("/api/users").json()).hasSize(5);
         assertThat(http.get("/api/users/looker").json().path("tags").toString()).isEqualTo("[\"monitor\"]");
         assertThat(http.get("/api/permissions/shop/shopper").json().path("write").asString()).isEqualTo(".*");
         assertThat(http.get("/api/permissions/%2F/shopper").status()).isEqualTo(404);
@@ -291,5 +296,41 @@ class HttpAccessIT {
         }
         assertThat(raw("PUT /api/queues/%2F/x HTTP/1.1\r\nHost: 127.0.0.1\r\nExpect: 100-continue\r\n"
                 + "Content-Length: 60000\r\n\r\n")).as("a client that awaits 100 Continue").startsWith("HTTP/1.1 401 ");
+    }
+
+    @Test
+    void shouldLimitTheManagementTagToTheUsersOwnConnections() throws Exception {
+        try (HttpTestClient tenant = new HttpTestClient(broker).as("tenant", "own");
+                Connection other = connect("ann", "secret", "confidential")) {
+            Connection own = connect("tenant", "own", "mine");
+            other.createChannel();
+            String name = await().until(() -> http.get("/api/connections/username/ann").json(), all -> !all.isEmpty())
+                    .get(0).path("name").asString();
+            await().until(() -> tenant.get("/api/connections").http().body().contains("mine"));
+
+            for (String path : http.get("/api/openapi.json").json().path("paths").propertyNames()) {
+                String filled = path.replace("{vhost}", "shop").replaceAll("\\{[^}]*}", "ann");
+                assertThat(tenant.get(filled).http().body()).as(path).doesNotContain("confidential");
+            }
+            assertThat(tenant.delete("/api/connections/" + HttpTestClient.encoded(name)).status()).isEqualTo(404);
+            assertThat(tenant.put("/api/policies/shop/p", "{}").status()).isEqualTo(403);
+            assertThat(tenant.put("/api/queues/shop/own", "{}").status()).isEqualTo(201);
+            assertThat(tenant.delete("/api/queues/shop/own").status()).isEqualTo(204);
+            tenant.delete("/api/connections/username/ann");
+            tenant.delete("/api/connections/username/tenant");
+
+            await().until(() -> !own.isOpen());
+            other.createChannel().close();
+        }
+    }
+
+    private static Connection connect(String user, String password, String name) throws Exception {
+        ConnectionFactory factory = new ConnectionFactory();
+        factory.setPort(broker.amqpPort());
+        factory.setUsername(user);
+        factory.setPassword(password);
+        factory.setVirtualHost("shop");
+        factory.setAutomaticRecoveryEnabled(false);
+        return factory.newConnection(name);
     }
 }

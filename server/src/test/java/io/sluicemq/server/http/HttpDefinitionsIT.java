@@ -48,9 +48,9 @@ class HttpDefinitionsIT {
                 Files.readString(Path.of(HttpDefinitionsIT.class.getResource("/rabbitmq-definitions.json").toURI()));
         for (int i = 0; i < 2; i++) {
             HttpTestClient.Response response = admin.post("/api/definitions", export);
-            assertThat(response.status()).as(response.http().body()).isEqualTo(200);
-            assertThat(response.json().path("warnings")).singleElement().asString()
-                    .contains("user 'app' in vhost 'shop'", "instead of amq.default");
+            assertThat(response.status()).as(response.http().body()).isEqualTo(204);
+            assertThat(admin.get("/api/permissions/shop/app").json().at("/write_patterns/0").asString())
+                    .startsWith("rabbitmq-regex:");
         }
     }
 

@@ -35,6 +35,8 @@ final class ArtemisAddressSettings {
                     node -> node.oneOf("PAGE", "BLOCK", "FAIL", "DROP").toLowerCase(Locale.ROOT)),
             SettingMapping.same("page-limit-bytes", SettingMapping::sizeOrNone)
                     .but("producers are blocked at the limit, whatever the page-full-policy"),
+            SettingMapping.of("default-address-routing-type", "default-routing-type",
+                    node -> node.oneOf("ANYCAST", "MULTICAST").toLowerCase(Locale.ROOT)),
             SettingMapping.same(LAST_VALUE_KEY, SourceNode::text),
             SettingMapping.same("default-non-destructive", SourceNode::flag),
             SettingMapping.same("default-consumer-window-size",

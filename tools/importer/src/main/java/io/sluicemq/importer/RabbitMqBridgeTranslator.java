@@ -1,5 +1,6 @@
 package io.sluicemq.importer;
 
+import io.sluicemq.api.users.PermissionPatterns;
 import io.sluicemq.base.PercentEncoding;
 import io.sluicemq.importer.ImportNote.Kind;
 import io.sluicemq.security.ResourceNamePattern;
@@ -49,7 +50,7 @@ final class RabbitMqBridgeTranslator {
 
     void policy(PolicyScope policy) {
         try {
-            policies.put(policy, ResourceNamePattern.of(ResourceNamePattern.REGEX + policy.pattern));
+            policies.put(policy, ResourceNamePattern.of(PermissionPatterns.REGEX + policy.pattern));
         } catch (IllegalArgumentException e) {
             policy.definition.skip(Kind.UNSUPPORTED, "the policy's pattern is not a valid RE2 expression");
         }

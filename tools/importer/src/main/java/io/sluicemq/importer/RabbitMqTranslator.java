@@ -1,5 +1,6 @@
 package io.sluicemq.importer;
 
+import io.sluicemq.api.users.AdminRole;
 import io.sluicemq.api.users.PermissionPatterns;
 import io.sluicemq.importer.ImportNote.Kind;
 import io.sluicemq.server.config.declaration.PolicyMapper;
@@ -15,12 +16,6 @@ import org.jspecify.annotations.Nullable;
 
 /** Translates the definitions that RabbitMQ exports, for a whole broker or for one virtual host. */
 final class RabbitMqTranslator {
-
-    /** SluiceMQ's roles from the highest, with the tags that grant them. */
-    private static final List<Map.Entry<String, List<String>>> ROLES = List.of(
-            Map.entry("administrator", List.of("administrator")),
-            Map.entry("operator", List.of("policymaker", "management")),
-            Map.entry("monitor", List.of("monitoring")));
 
     private static final List<SettingMapping> USER_LIMITS = List.of(
             SettingMapping.same("max-connections", RabbitMqTranslator::limit),
@@ -106,11 +101,11 @@ final class RabbitMqTranslator {
             source.approximated("guest can log in only from the broker's machine, as by default in RabbitMQ");
         }
         List<String> tags = source.all("tags").stream().flatMap(tag -> tag.words().stream()).toList();
-        ROLES.stream().filter(role -> role.getValue().stream().anyMatch(tags::contains)).findFirst()
-                .ifPresent(role -> user.put("role", role.getKey()));
-        if (!List.of("administrator").containsAll(tags)) {
-            source.get("tags").approximated("management and policymaker become the role operator, and monitoring"
-                    + " monitor, in the user's virtual hosts; other tags grant nothing");
+        AdminRole.ofRabbitMqTags(tags).ifPresent(role -> user.put("role", role.label()));
+        if (!List.of("administrator", "management").containsAll(tags)) {
+            source.get("tags")
+                    .approximated("monitoring becomes the read-only role monitor, or else policymaker the role"
+                            + " management, in the user's virtual hosts; other tags grant nothing");
         }
         source.each("limits", limits -> SettingMapping.apply(USER_LIMITS, limits, user));
         if (users.putIfAbsent(name, user) != null) {
@@ -130,10 +125,9 @@ final class RabbitMqTranslator {
         for (String permission : permissions) {
             String regex = Objects.requireNonNull(expressions.get(permission));
             boolean nothing = regex.isEmpty() || regex.equals("^$");
-            grant.option(permission, nothing ? List.of() : List.of("regex:" + re2(regex)), source.get(permission));
+            grant.option(permission, nothing ? List.of() : List.of(PermissionPatterns.RABBITMQ + re2(regex)),
+                    source.get(permission));
         }
-        PermissionPatterns.writeDifferenceFromRabbitMq(Objects.requireNonNull(expressions.get("write")))
-                .ifPresent(difference -> source.get("write").approximated(difference));
     }
 
     private void topicPermission(SourceNode source) {

@@ -1,5 +1,8 @@
 package io.sluicemq.importer;
 
+import static io.sluicemq.api.users.PermissionPatterns.QUEUES;
+import static io.sluicemq.api.users.PermissionPatterns.TOPICS;
+
 import io.sluicemq.importer.ImportNote.Kind;
 import java.util.ArrayList;
 import java.util.Collection;
@@ -36,6 +39,10 @@ final class RolePermissions {
 
         boolean hasKind() {
             return !names().equals(pattern);
+        }
+
+        String permissionPattern() {
+            return !hasKind() ? pattern : (pattern.startsWith(ImportedConfig.QUEUES) ? QUEUES : TOPICS) + names();
         }
 
         boolean allows(String permission, Set<String> userRoles) {
@@ -138,8 +145,8 @@ final class RolePermissions {
                     group.at("permissions").element("virtual-host", config.virtualHost(ImportedConfig.DEFAULT_HOST));
             for (String permission : List.of("configure", "write", "read")) {
                 List<String> patterns = rules.stream().filter(rule -> grants(rule, permission, role))
-                        .map(AccessRule::names).distinct().toList();
-                grant.put(permission, patterns);
+                        .map(AccessRule::permissionPattern).toList();
+                grant.put(permission, mergeKinds(patterns));
                 if (!patterns.isEmpty()) {
                     added.add(role);
                 }
@@ -152,6 +159,14 @@ final class RolePermissions {
             }
         });
         return added;
+    }
+
+    /** Replaces {@code queues:a} and {@code topics:a} with {@code a}. */
+    private static List<String> mergeKinds(List<String> patterns) {
+        return patterns.stream().map(pattern -> {
+            String names = pattern.substring(pattern.indexOf(':') + 1);
+            return patterns.contains(QUEUES + names) && patterns.contains(TOPICS + names) ? names : pattern;
+        }).distinct().toList();
     }
 
     private boolean grants(AccessRule rule, String permission, String role) {
@@ -172,16 +187,6 @@ final class RolePermissions {
                 rule.source.note(Kind.UNSUPPORTED, refusal + other.pattern + "; grant narrower patterns");
                 return false;
             }
-        }
-        String otherKind = rule.pattern.startsWith(ImportedConfig.QUEUES) ? "topics" : "queues";
-        if (rule.hasKind() && rules.stream().noneMatch(other -> other.allows(permission, roles)
-                && !other.pattern.startsWith(rule.pattern.substring(0, ImportedConfig.QUEUES.length()))
-                && ImportedConfig.covers(other.names(), rule.names()))) {
-            if (rule.names().matches("[*#].*")) {
-                rule.source.note(Kind.UNSUPPORTED, refusal + otherKind + "; grant narrower patterns");
-                return false;
-            }
-            rule.source.approximated("the permissions also apply to " + otherKind + " with these names");
         }
         return true;
     }

@@ -174,10 +174,10 @@ class ActiveMqTranslatorTest extends ImportFixture {
         assertOutput("""
                 users: [{name: ann, password: s, groups: [staff]}]
                 groups:
-                  - {name: admins, permissions: [{virtual-host: /, configure: [orders.#], write: [], read: []}]}
-                  - {name: staff, permissions: [{virtual-host: /, configure: [], write: [orders.#], read: []}]}
+                  - {name: admins, permissions: [{virtual-host: /, configure: ['queues:orders.#'], write: [], read: []}]}
+                  - {name: staff, permissions: [{virtual-host: /, configure: [], write: ['queues:orders.#'], read: ['topics:#']}]}
                 """);
-        assertReported("activemq.xml:4: unsupported: authorizationEntry[>]: role staff does not get read permission");
+        assertThat(report()).isEmpty();
 
         convert("activemq.xml", plugins.formatted("<authorizationPlugin><map><lDAPAuthorizationMap/></map>"
                 + "</authorizationPlugin>"), "credentials.properties", "secret=s");
@@ -205,7 +205,7 @@ class ActiveMqTranslatorTest extends ImportFixture {
                 "anonymous-user: anonymous");
         assertOutput("""
                 users: [{name: anonymous, no-password: true, groups: [anonymous]}]
-                groups: [{name: anonymous, permissions: [{virtual-host: /, configure: [], write: [in], read: []}]}]
+                groups: [{name: anonymous, permissions: [{virtual-host: /, configure: [], write: ['queues:in'], read: []}]}]
                 address-settings:
                   - {match: jms.queue.#, dead-letter-address: ActiveMQ.DLQ}
                   - {match: jms.topic.#, dead-letter-address: ActiveMQ.DLQ, non-durable-subscription-dead-letters: false}

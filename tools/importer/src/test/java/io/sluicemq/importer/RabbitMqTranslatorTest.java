@@ -36,7 +36,7 @@ class RabbitMqTranslatorTest extends ImportFixture {
                 virtual-hosts: [shop]
                 users:
                   - {name: ann, password-hash: %s, role: monitor, max-channels: 5,
-                     permissions: [{virtual-host: shop, configure: [], write: ['regex:.*'],
+                     permissions: [{virtual-host: shop, configure: [], write: ['rabbitmq-regex:.*'],
                                     topics: [{exchange: x, write: ['regex:a'], read: ['regex:a']}]}]}
                   - {name: guest, password: guest, loopback-only: true, role: administrator, virtual-hosts: []}
                 virtual-host-limits: [{name: shop, max-queues: 7}]
@@ -53,17 +53,16 @@ class RabbitMqTranslatorTest extends ImportFixture {
     }
 
     @Test
-    void shouldReportWritePermissionsThatActDifferently() throws IOException {
+    void shouldKeepTheMeaningOfWritePermissionsAndTags() throws IOException {
         convert("d.json", """
-                {"users": [{"name": "ann", "password": "secret"}],
+                {"users": [{"name": "ann", "password": "secret", "tags": ["management", "operator"]}],
                  "permissions": [
                   {"user": "ann", "vhost": "a", "configure": "", "write": "^$", "read": ""},
                   {"user": "ann", "vhost": "b", "configure": "", "write": "^.*$", "read": ""},
                   {"user": "ann", "vhost": "c", "configure": "", "write": "^amq", "read": ""}]}
                 """);
 
-        assertThat(report()).filteredOn(line -> line.contains("amq.default")).singleElement().asString()
-                .contains("d.json:5");
+        assertThat(result.yaml()).contains("write: []", "rabbitmq-regex:^amq", "role: management");
     }
 
     @Test

@@ -349,14 +349,9 @@ final class DefinitionsImport {
     private void permission(AccountKind kind, ApiRequest item) {
         String name = item.text(kind.label());
         if (!isConfigured(kind, name)) {
-            permissionsOf(kind, name).put(host(item), userRoutes.readPermissions(item));
-            if (!document.path("product_name").asString("").equals(NodeHttpRoutes.PRODUCT_NAME)) {
-                PermissionPatterns.writeDifferenceFromRabbitMq(item.text("write", ""))
-                        .ifPresent(difference -> warnings.add(
-                                "review the write permission of " + kind.describe(name) + " in vhost '" + host(item)
-                                        + "': "
-                                        + difference));
-            }
+            PermissionPatterns patterns = userRoutes.readPermissions(item);
+            boolean own = document.path("product_name").asString("").equals(NodeHttpRoutes.PRODUCT_NAME);
+            permissionsOf(kind, name).put(host(item), own ? patterns : patterns.asInRabbitMq());
         }
     }
 

@@ -90,10 +90,11 @@ public record PolicyHttpRoutes(ServerAdmin server, boolean operator) {
         VirtualHostPermissions granted = call.login().user().permissionsIn(call.path("vhost"), "");
         boolean unrestricted = Stream.of(Permission.values()).allMatch(each -> granted.allowsAllMatching(each, "#")
                 && (each == Permission.CONFIGURE || granted.allowsKey(each, "amq.topic", null)));
-        if (!call.login().hasRole(AdminRole.ADMINISTRATOR) && !unrestricted
+        if (!call.login().hasRole(AdminRole.ADMINISTRATOR)
+                && !(unrestricted && call.login().hasRole(AdminRole.OPERATOR))
                 && server.users().find(name).filter(user -> user.tags().contains("policymaker")).isEmpty()) {
             throw ApiException.forbidden(
-                    "user '" + name + "' needs the tag policymaker, or all permissions in the vhost");
+                    "user '" + name + "' needs the tag policymaker, or all permissions in the vhost as an operator");
         }
     }
 }

@@ -44,7 +44,6 @@ public record UserHttpRoutes(Supplier<List<String>> virtualHosts, UserDirectory 
         Runnable changed) {
 
     private static final Pattern TAGS = Pattern.compile("[\\p{L}\\p{N}_.:/@=, -]{0,1024}");
-    private static final String REGEX = "regex:";
     private static final String PATTERNS = "_patterns";
 
     UserHttpRoutes ofGroups() {
@@ -357,7 +356,7 @@ public record UserHttpRoutes(Supplier<List<String>> virtualHosts, UserDirectory 
         return switch (regex) {
             case "" -> List.of();
             case ".*" -> List.of("#");
-            default -> List.of(REGEX + regex);
+            default -> List.of(PermissionPatterns.REGEX + regex);
         };
     }
 

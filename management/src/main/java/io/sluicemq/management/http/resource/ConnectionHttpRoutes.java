@@ -114,7 +114,11 @@ public record ConnectionHttpRoutes(BrokerAdmin broker, BrokerSnapshotCache snaps
     }
 
     private static List<ConnectionView> visible(ApiRequest call, List<ConnectionView> all) {
-        return all.stream().filter(each -> call.canAccess(each.virtualHost())).toList();
+        boolean ofOthers = call.login().hasRole(AdminRole.MONITOR);
+        return all.stream()
+                .filter(each -> call.canAccess(each.virtualHost()))
+                .filter(each -> ofOthers || each.userId().equals(call.login().user().id()))
+                .toList();
     }
 
     private ApiResponse ofUser(ApiRequest call) {

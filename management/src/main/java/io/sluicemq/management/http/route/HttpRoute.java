@@ -1,5 +1,6 @@
 package io.sluicemq.management.http.route;
 
+import io.sluicemq.api.admin.AdminLogin;
 import io.sluicemq.api.users.AdminRole;
 import java.util.ArrayList;
 import java.util.List;
@@ -19,6 +20,9 @@ import org.jspecify.annotations.Nullable;
 public record HttpRoute(
         String method, String path, @Nullable AdminRole role, boolean anonymous, String summary, List<Parameter> query,
         @Nullable String body, Handler handler) {
+
+    private static final Pattern MANAGEMENT_PATHS = Pattern.compile("/api/(overview|whoami|vhosts|vhost-limits|queues"
+            + "|exchanges|bindings|policies|connections|channels|consumers|history|operations)(/.*)?");
 
     private static final Pattern FIELD = Pattern.compile("`([^`]+)`");
 
@@ -99,6 +103,12 @@ public record HttpRoute(
         return Optional.ofNullable(body)
                 .map(text -> FIELD.matcher(text).results().map(field -> field.group(1)).toList())
                 .filter(fields -> !fields.isEmpty() || "empty".equals(body));
+    }
+
+    /** The role {@code management} has an operator's rights, but only on routes that show no other user's connections. */
+    public boolean isOpenTo(AdminLogin login) {
+        return role == null || login.hasRole(role) || login.role().equals(Optional.of(AdminRole.MANAGEMENT))
+                && role != AdminRole.ADMINISTRATOR && MANAGEMENT_PATHS.matcher(path).matches();
     }
 
     List<String> segments() {

@@ -43,9 +43,9 @@ export const connections = {
 export const connection = {
     title: ({rest}) => 'Connection ' + rest[0],
 
-    async load({route}, signal) {
+    async load({route, me}, signal) {
         const info = await api.get(api.path('connections', route.rest[0]), signal);
-        const why = info.blocked_by ? await api.get('/api/why' + api.query({subject: info.name}), signal) : {addresses: []};
+        const why = info.blocked_by && me.role !== 'management' ? await api.get('/api/why' + api.query({subject: info.name}), signal) : {addresses: []};
         return {info, blocking: why.addresses.filter(each => each.waiting.some(producer => producer.connection === info.name))};
     },
 

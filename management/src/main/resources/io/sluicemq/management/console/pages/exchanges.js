@@ -43,13 +43,13 @@ const named = segment => segment === 'amq.default' ? '' : segment;
 export const exchange = {
     title: ({rest}) => 'Exchange ' + exchangeName(named(rest[1])),
 
-    async load({route}, signal) {
+    async load({route, me}, signal) {
         const [vhost, segment] = route.rest;
         const name = named(segment);
         const info = await api.get(api.exchangePath(vhost, name), signal);
         const [bindings, addresses] = await Promise.all([
             name === '' ? [] : api.get(api.exchangePath(vhost, name, 'bindings', 'source'), signal),
-            name === '' ? [] : api.get(api.path('addresses', vhost, name), signal).catch(e => {
+            name === '' || me.role === 'management' ? [] : api.get(api.path('addresses', vhost, name), signal).catch(e => {
                 if (e.status === 404) {
                     return []; // the exchange has no limit
                 }

@@ -13,7 +13,7 @@ const KEYS = ['write', 'read'];
 const muted = text => h('span', {class: 'muted'}, text);
 const origin = group => group.changeable ? 'users file' : 'configuration';
 const roleField = group => ({name: 'role', label: 'Role', value: group.tags[0] ?? '',
-    options: [['', 'none'], ...['monitor', 'operator', 'administrator'].map(role => [role, role])]});
+    options: [['', 'none'], ...['management', 'monitor', 'operator', 'administrator'].map(role => [role, role])]});
 
 export const groups = forAdministrators({
     title: () => 'Groups',

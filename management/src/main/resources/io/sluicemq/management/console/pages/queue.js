@@ -19,12 +19,13 @@ import {explainBlocking, problemAdvice} from './why.js';
 export const queue = {
     title: ({rest}) => 'Queue ' + rest[1],
 
-    async load({route, state: pageState}, signal) {
+    async load({route, state: pageState, me}, signal) {
         const [vhost, name] = route.rest;
+        const monitors = me.role !== 'management';
         const [info, bindings, why, settings, history] = await Promise.all([
             api.get(api.path('queues', vhost, name), signal),
             api.get(api.path('queues', vhost, name, 'bindings'), signal),
-            api.get('/api/why' + api.query({subject: name}), signal),
+            monitors ? api.get('/api/why' + api.query({subject: name}), signal) : {addresses: [], links: []},
             api.get(api.path('queues', vhost, name, 'settings'), signal),
             loadHistory(api.path('history', vhost, name), pageState, signal),
         ]);
@@ -32,7 +33,7 @@ export const queue = {
             info, bindings, history, settings,
             addresses: why.addresses.filter(each => each.kind === 'queue' && each.vhost === vhost && each.address === name),
             links: why.links.filter(each => each.vhost === vhost && each.queue === name),
-            subscription: await subscriptionOf(info, signal),
+            subscription: monitors ? await subscriptionOf(info, signal) : null,
         };
     },
 

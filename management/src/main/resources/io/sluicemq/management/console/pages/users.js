@@ -9,7 +9,7 @@ import {topicPanel} from './groups.js';
 import {loadPermissions, permissionPanel} from './permissions.js';
 
 /** The tags that grant each role, including RabbitMQ's. The highest role comes first. */
-const ROLE_TAGS = {administrator: ['administrator'], operator: ['operator', 'management', 'policymaker'], monitor: ['monitor', 'monitoring']};
+const ROLE_TAGS = {administrator: ['administrator'], operator: ['operator'], monitor: ['monitor', 'monitoring'], management: ['management', 'policymaker']};
 const LIMITS = ['max-connections', 'max-channels', 'max-queues', 'max-message-size', 'max-suspended-links'];
 
 const roleOfTag = tag => Object.keys(ROLE_TAGS).find(role => ROLE_TAGS[role].includes(tag.toLowerCase()));
@@ -80,7 +80,8 @@ export const user = forAdministrators({
 
 const settingFields = info => [
     {name: 'role', label: 'Role', value: roleOf(info), options: [
-        ['', 'none: messaging only'], ['monitor', 'monitor: read the console and metrics'],
+        ['', 'none: messaging only'], ['management', 'management: manage permitted queues and own connections'],
+        ['monitor', 'monitor: read the console and metrics'],
         ['operator', 'operator: also manage queues and connections'], ['administrator', 'administrator: also manage users and settings'],
     ]},
     {name: 'loopback', label: 'May connect from', value: String(info.loopback_only), options: [['false', 'any address'], ['true', 'loopback only']]},

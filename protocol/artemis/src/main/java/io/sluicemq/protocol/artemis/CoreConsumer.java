@@ -147,7 +147,8 @@ final class CoreConsumer extends CreditedConsumer {
         }
         OutgoingCoreMessage outgoing = OutgoingCoreMessage.of(
                 message, delivery.expiresAtMillis(), connection.dialect(), session.options.largeMessageBytes(),
-                !delivery.arrivalAddress().equals(message.address()));
+                !delivery.arrivalAddress().equals(message.address()),
+                connection.session().addresses()::isOwnTemporary);
         long messageId = connection.nextMessageId();
         int count = 1 + Math.max(delivery.deliveryCount(), delivery.redelivered() ? 1 : 0);
         long bytes = outgoing.write(connection.writer(), session.options.channel(), id, messageId, address, count);

@@ -24,6 +24,8 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Maps one connection's Core addresses and queue names to the broker's queues and topics; see docs/protocols/core.md.
+ * A client chooses the UUID of a temporary destination, so that short name applies only to the connections of its user.
+ * Other users receive the broker's name as the reply address.
  */
 @LoopOwned
 final class CoreNames {
@@ -95,7 +97,7 @@ final class CoreNames {
         JmsDestination known = destination;
         if (destination.topic() && destination.name().startsWith(TopologyOperations.TEMPORARY_TOPIC_PREFIX)) {
             Matcher id = GENERATED.matcher(destination.name());
-            boolean local = id.find() && addresses.temporaryTopicName(id.group()).equals(destination.name());
+            boolean local = id.find() && topicName(id.group()).equals(destination.name());
             known = new JmsDestination(local ? id.group() : destination.name(), true, true);
         } else if (!destination.topic() && addresses.queueSpec(destination.name()) instanceof QueueSpec queue) {
             Matcher id = GENERATED.matcher(queue.name());
@@ -116,11 +118,12 @@ final class CoreNames {
 
     /** Returns the broker's name of a queue. A temporary queue never hides an ordinary one. */
     private String queueName(String name) {
-        if (name.length() != GENERATED_LENGTH || addresses.queueExists(name) || addresses.addressExists(name)) {
+        if (name.length() != GENERATED_LENGTH || addresses.queueExists(name)
+                || !addresses.anycastQueues(name).isEmpty()) {
             return name;
         }
         String temporary = temporaryQueueName(name);
-        return addresses.queueExists(temporary) ? temporary : name;
+        return addresses.isOwnTemporary(temporary) ? temporary : name;
     }
 
     /** Returns the queue or subscription with a Core name, which may be fully qualified, or null. */
@@ -174,10 +177,10 @@ final class CoreNames {
 
     // ---- topics
 
-    /** Returns the broker's name of a topic, which differs for a temporary topic. That never hides an address. */
+    /** Returns the broker's name of a topic, which differs for a temporary topic. That never hides an exchange. */
     String topicName(String name) {
         String temporary = name.length() == GENERATED_LENGTH ? addresses.temporaryTopicName(name) : null;
-        return temporary != null && resolver.exchangeExists(temporary) && !addresses.addressExists(name)
+        return temporary != null && addresses.isOwnTemporary(temporary)
                 && !resolver.exchangeExists(name) ? temporary : name;
     }
 
@@ -235,7 +238,7 @@ final class CoreNames {
             return resolver.toDestination(prefixed);
         }
         // A deleted temporary queue is not created again.
-        return type == RoutingType.ANYCAST && isGenerated(name) && !addresses.addressExists(name)
+        return type == RoutingType.ANYCAST && isGenerated(name) && addresses.anycastQueues(name).isEmpty()
                 ? Destination.exact(name, type)
                 : new Destination(name, type, Destination.Lookup.DEFAULT_MULTICAST);
     }

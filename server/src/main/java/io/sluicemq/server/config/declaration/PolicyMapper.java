@@ -3,6 +3,7 @@ package io.sluicemq.server.config.declaration;
 import io.sluicemq.api.BrokerError;
 import io.sluicemq.api.admin.PolicyDefinition;
 import io.sluicemq.api.topology.TopologyOperations.QueueSpec;
+import io.sluicemq.api.users.PermissionPatterns;
 import io.sluicemq.base.option.NameOptionType;
 import io.sluicemq.broker.queue.options.ArgumentValidator;
 import io.sluicemq.broker.queue.options.QueueOptions;
@@ -59,7 +60,7 @@ public final class PolicyMapper {
             if (policy.definition().isEmpty()) {
                 throw new IllegalArgumentException("the definition is empty");
             }
-            ResourceNamePattern pattern = ResourceNamePattern.of(ResourceNamePattern.REGEX + policy.pattern());
+            ResourceNamePattern pattern = ResourceNamePattern.of(PermissionPatterns.REGEX + policy.pattern());
             return new AddressPolicy(policy, pattern::matches, arguments(policy));
         } catch (IllegalArgumentException e) {
             throw new IllegalArgumentException(policy + ": " + e.getMessage(), e);

@@ -1,6 +1,7 @@
 package io.sluicemq.server.config.user;
 
 import io.sluicemq.api.users.AdminRole;
+import io.sluicemq.api.users.PermissionPatterns;
 import io.sluicemq.api.users.UserLimit;
 import io.sluicemq.base.Quota;
 import io.sluicemq.base.option.ConfigSection;
@@ -70,12 +71,13 @@ public final class UserConfigKeys {
     public static final Option<AdminRole> USER_ROLE = Option.of(
             "role",
             OptionType.oneOf(AdminRole.class),
-            "Admin role. `monitor`: read-only. `operator`: also manages queues and connections. `administrator`: also"
+            "Admin role. `management`: manages permitted queues and its own connections."
+                    + " `monitor`: read-only. `operator`: also manages queues and connections. `administrator`: also"
                     + " manages users and permissions. If unset, the user has no admin access.")
             .example("monitor");
 
     private static final OptionType<String> NAME_PATTERN = OptionType.STRING.where(
-            "a pattern such as \"orders.#\", or " + ResourceNamePattern.REGEX + " and a regular expression (RE2)",
+            "a pattern such as \"orders.#\", or " + PermissionPatterns.REGEX + " and a regular expression (RE2)",
             UserConfigKeys::isNamePattern);
 
     public static final Option<String> PERMISSION_HOST = Option.of(

@@ -17,6 +17,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
+import java.util.concurrent.TimeUnit;
 import java.util.zip.ZipEntry;
 import java.util.zip.ZipInputStream;
 import org.apache.activemq.artemis.api.core.SimpleString;
@@ -192,6 +193,26 @@ class AddressRoutingTest {
         wildcard.take("topic", "both", "core");
         virtual.take("x", "y");
         assertThat(clients.counts("prices.us", "prices.uk")).containsExactly(2L, 2L);
+        assertThat(clients.counts("prices.eu")).as("a subscriber does not prevent the queue").containsExactly(1L);
+        assertThatThrownBy(() -> clients.counts("VirtualTopic.X")).hasStackTraceContaining("NOT_FOUND");
+    }
+
+    @Test
+    void shouldUseTheConfiguredRoutingTypeForANameWithoutOne() throws Exception {
+        start("""
+                address-settings:
+                  - {match: '#', default-routing-type: anycast}
+                  - {match: 'prices.#', default-routing-type: multicast}
+                """);
+        var first = clients.proton().openReceiver("prices.eu").openFuture().get();
+        var second = clients.proton().openReceiver("prices.eu").openFuture().get();
+
+        clients.sendWithoutType("prices.eu", "topic");
+        send(clients.core(), "jobs", null, "core", Map.of());
+
+        assertThat(first.receive(15, TimeUnit.SECONDS)).isNotNull();
+        assertThat(second.receive(15, TimeUnit.SECONDS)).isNotNull();
+        clients.session(QPID_JMS).consume(queue("jobs")).take("core");
         assertThatThrownBy(() -> clients.counts("prices.eu")).hasStackTraceContaining("NOT_FOUND");
     }
 

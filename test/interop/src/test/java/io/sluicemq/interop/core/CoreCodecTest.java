@@ -60,7 +60,8 @@ class CoreCodecTest {
                 new IncomingCoreMessage("a", in.header().withProperty("Long", -4L), in.body());
         ByteBuf out = Unpooled.buffer();
         int size = OutgoingCoreMessage
-                .of(encodedAgain.toMessage("", "a", null, 0), Delivery.NEVER, CoreDialect.ARTEMIS, 100, false)
+                .of(encodedAgain.toMessage("", "a", null, 0), Delivery.NEVER, CoreDialect.ARTEMIS, 100, false,
+                        _ -> false)
                 .write(new PacketWriter(out), 2, 0, 1, new PacketWriter().nullableSimpleString(in.address()).toBytes(),
                         1);
         CoreMessage received = new CoreMessage();

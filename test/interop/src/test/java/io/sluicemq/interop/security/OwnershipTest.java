@@ -3,10 +3,13 @@ package io.sluicemq.interop.security;
 import static io.sluicemq.interop.security.SecuredBroker.ANN;
 import static io.sluicemq.interop.security.SecuredBroker.BOSS;
 import static io.sluicemq.interop.security.SecuredBroker.PASSWORD;
+import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.awaitility.Awaitility.await;
 
 import com.rabbitmq.client.AMQP;
+import com.rabbitmq.client.CancelCallback;
 import com.rabbitmq.client.Channel;
 import io.sluicemq.api.users.PermissionPatterns;
 import io.sluicemq.interop.qpid.QpidClient;
@@ -17,11 +20,16 @@ import jakarta.jms.JMSSecurityException;
 import jakarta.jms.Message;
 import jakarta.jms.MessageConsumer;
 import jakarta.jms.Session;
+import java.net.Socket;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.Deque;
 import java.util.List;
 import java.util.Map;
+import java.util.Scanner;
+import java.util.UUID;
+import java.util.concurrent.CompletableFuture;
 import org.apache.activemq.artemis.api.core.ActiveMQException;
 import org.apache.activemq.artemis.api.core.ActiveMQSecurityException;
 import org.apache.activemq.artemis.api.core.QueueConfiguration;
@@ -31,6 +39,7 @@ import org.apache.activemq.artemis.api.core.client.ActiveMQClient;
 import org.apache.activemq.artemis.api.core.client.ClientSession;
 import org.apache.activemq.artemis.api.core.client.ServerLocator;
 import org.apache.activemq.artemis.jms.client.ActiveMQConnectionFactory;
+import org.apache.activemq.artemis.jms.client.ActiveMQDestination;
 import org.apache.qpid.jms.JmsConnectionFactory;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.AfterEach;
@@ -333,5 +342,144 @@ class OwnershipTest {
         session.createProducer(queue).send(session.createTextMessage("anonymous"));
 
         assertThat(consumer.receive(10_000).getStringProperty("JMSXUserID")).isNullOrEmpty();
+    }
+
+    @Test
+    void shouldNotLetAnotherUsersTemporaryTopicHideATopic() throws Exception {
+        String device = UUID.randomUUID().toString();
+        ClientSession ann = core(ANN);
+        ann.createQueue(QueueConfiguration.of(device).setTemporary(true).setDurable(false).setFilterString("_AMQX=-1"));
+        ann.createQueue(QueueConfiguration.of("spy").setAddress(device).setTemporary(true).setDurable(false));
+        Session boss = jms("Core", BOSS, null);
+        MessageConsumer all = boss.createConsumer(boss.createTopic("*"));
+
+        boss.createProducer(boss.createTopic(device)).send(boss.createTextMessage("unlock"));
+
+        assertThat(all.receive(10_000).getBody(String.class)).isEqualTo("unlock");
+        assertThat(ann.queueQuery(SimpleString.of("spy")).getMessageCount()).isZero();
+    }
+
+    @Test
+    void shouldNotLetAnotherUsersTemporaryQueueHideAQueue() throws Exception {
+        String device = UUID.randomUUID().toString();
+        core(ANN).createQueue(QueueConfiguration.of(device).setTemporary(true).setDurable(false));
+        Session boss = jms("Core", BOSS, null);
+
+        boss.createProducer(boss.createQueue(device)).send(boss.createTextMessage("unlock"));
+
+        assertThat(channel(BOSS).messageCount(device)).isOne();
+    }
+
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    void shouldDeliverAnotherUsersReplyDespiteASubscriberOfTheUuid(boolean topic) throws Exception {
+        broker.grant("", "", "#");
+        Session boss = jms("Core", BOSS, null);
+        Session ann = jms("Core", ANN, null);
+        var replyTo = (ActiveMQDestination) (topic ? boss.createTemporaryTopic() : boss.createTemporaryQueue());
+        ann.createConsumer(ann.createTopic(replyTo.getAddress()));
+        MessageConsumer replies = boss.createConsumer(replyTo);
+        Message request = boss.createMessage();
+        request.setJMSReplyTo(replyTo);
+        boss.createProducer(boss.createQueue("requests")).send(request);
+
+        Message received = ann.createConsumer(ann.createQueue("requests")).receive(10_000);
+        ann.createProducer(received.getJMSReplyTo()).send(ann.createTextMessage("reply"));
+
+        assertThat(replies.receive(10_000).getBody(String.class)).isEqualTo("reply");
+    }
+
+    @Test
+    void shouldRemoveTheRevokedBindingOfATemporaryQueue() throws Exception {
+        broker.grant("", "", "salaries weather");
+        Channel ann = channel(ANN);
+        String queue = ann.queueDeclare().getQueue();
+        ann.queueBind(queue, "amq.topic", "salaries");
+        ann.queueBind(queue, "amq.topic", "weather");
+        ClientSession observer = core(BOSS);
+        SimpleString salaries = SimpleString.of("salaries");
+        assertThat(observer.addressQuery(salaries).getQueueNames()).contains(SimpleString.of(queue));
+
+        broker.grant("", "", "weather");
+
+        await().until(() -> !observer.addressQuery(salaries).getQueueNames().contains(SimpleString.of(queue)));
+        Channel boss = channel(BOSS);
+        boss.confirmSelect();
+        boss.basicPublish("amq.topic", "salaries", null, new byte[0]);
+        boss.basicPublish("amq.topic", "weather", null, new byte[0]);
+        boss.waitForConfirmsOrDie();
+        assertThat(ann.basicGet(queue, true).getEnvelope().getRoutingKey()).isEqualTo("weather");
+    }
+
+    @Test
+    void shouldDeleteATemporaryQueueWhoseDeadLetterTargetIsRevoked() throws Exception {
+        broker.grant("", "amq.fanout", "");
+        Channel ann = channel(ANN);
+        String queue =
+                ann.queueDeclare("", false, true, true, Map.of("x-dead-letter-exchange", "amq.fanout")).getQueue();
+        CompletableFuture<String> cancelled = new CompletableFuture<>();
+        ann.basicConsume(queue, (_, _) -> {}, (CancelCallback) cancelled::complete);
+
+        broker.grant("", "", "");
+
+        assertThat(cancelled).succeedsWithin(Duration.ofSeconds(10));
+    }
+
+    @Test
+    void shouldKeepQueuesAndTopicsApartForAPatternWithAKind() throws Exception {
+        broker.grant("", "queues:kinds", "topics:kinds");
+        channel(BOSS).queueDeclare("kinds", false, false, false, Map.of());
+        for (String protocol : List.of("AMQP", "Core", "OpenWire")) {
+            Session ann = jms(protocol, ANN, null);
+
+            ann.createProducer(ann.createQueue("kinds")).send(ann.createMessage());
+            ann.createConsumer(ann.createTopic("kinds"));
+            assertThatThrownBy(() -> ann.createProducer(ann.createTopic("kinds")).send(ann.createMessage()))
+                    .as(protocol).isInstanceOf(JMSSecurityException.class);
+            assertThatThrownBy(() -> ann.createConsumer(ann.createQueue("kinds")))
+                    .as(protocol).isInstanceOf(JMSSecurityException.class);
+        }
+    }
+
+    @Test
+    void shouldNotApplyARabbitMqExpressionToRoutingKeys() throws Exception {
+        channel(BOSS).queueDeclare("shop", false, false, false, Map.of());
+        broker.grant("", "rabbitmq-regex:^shop", "");
+        assertRefused(channel -> channel.basicPublish("", "shop", null, new byte[0]));
+        assertRefused(channel -> channel.basicPublish("amq.topic", "shop", null, new byte[0]));
+
+        broker.grant("", "rabbitmq-regex:^amq.default$", "");
+        Channel ann = channel(ANN);
+        ann.confirmSelect();
+        ann.basicPublish("", "shop", null, new byte[0]);
+        ann.waitForConfirmsOrDie();
+        assertThat(channel(BOSS).messageCount("shop")).isOne();
+    }
+
+    @Test
+    void shouldValidateTheUserIdOfStompMessages() throws Exception {
+        broker.grant("", "signed", "signed");
+        Channel boss = channel(BOSS);
+        boss.queueDeclare("signed", false, false, false, Map.of());
+
+        assertThat(stomp("SEND\ndestination:/queue/signed\nreceipt:1\nuser-id:boss")).startsWith("ERROR");
+        assertThat(stomp("SEND\ndestination:/queue/signed\nreceipt:1\nuser-id:ann")).startsWith("RECEIPT");
+        assertThat(boss.basicGet("signed", true).getProps().getUserId()).isEqualTo(ANN);
+
+        channel(ANN).basicPublish("", "signed",
+                new AMQP.BasicProperties.Builder().headers(Map.of("user-id", BOSS)).build(), new byte[0]);
+        assertThat(stomp("SUBSCRIBE\ndestination:/queue/signed\nid:1")).startsWith("MESSAGE").doesNotContain(BOSS);
+    }
+
+    /** Sends one frame as ann, and returns the broker's next frame. */
+    private static String stomp(String frame) throws Exception {
+        try (Socket socket = new Socket("127.0.0.1", broker.broker.amqpPort())) {
+            socket.setSoTimeout(30_000);
+            socket.getOutputStream().write("CONNECT\naccept-version:1.2\nlogin:ann\npasscode:%s\n\n\0%s\n\n\0"
+                    .formatted(PASSWORD, frame).getBytes(UTF_8));
+            Scanner frames = new Scanner(socket.getInputStream(), UTF_8).useDelimiter("\0");
+            assertThat(frames.next()).startsWith("CONNECTED");
+            return frames.next().strip();
+        }
     }
 }

@@ -156,7 +156,7 @@ final class FuzzTargets {
             return false;
         }
         for (CoreDialect dialect : CoreDialect.values()) {
-            byte[] header = OutgoingCoreMessage.of(message, Delivery.NEVER, dialect, 16, false).header();
+            byte[] header = OutgoingCoreMessage.of(message, Delivery.NEVER, dialect, 16, false, _ -> false).header();
             CoreHeader.read(new PacketReader(header), dialect);
         }
         return readAll(message);

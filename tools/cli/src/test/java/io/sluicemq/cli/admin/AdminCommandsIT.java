@@ -153,7 +153,8 @@ class AdminCommandsIT {
     void shouldShowEveryWaitReasonWithItsHolder() {
         for (WaitReason reason : WaitReason.values()) {
             ConnectionView waiting = new ConnectionView(
-                    "client 1", "/", "u", "p", "", "", 0, 0, ConnectionDetails.UNKNOWN, Map.of(reason, "the holder"));
+                    "client 1", "/", "u", "u", "p", "", "", 0, 0, ConnectionDetails.UNKNOWN,
+                    Map.of(reason, "the holder"));
             response = ApiResponse.of(WaitReport.of(List.of(waiting, waiting)).toJson());
 
             assertThat(run(new WhyBlockedCommand())).isZero();

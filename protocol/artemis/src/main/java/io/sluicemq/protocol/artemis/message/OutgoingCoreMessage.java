@@ -13,6 +13,7 @@ import io.sluicemq.protocol.common.connection.OutgoingBody;
 import io.sluicemq.protocol.common.conversion.ForeignMessageCache;
 import io.sluicemq.protocol.common.jms.JmsRules;
 import java.util.Map;
+import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -32,17 +33,18 @@ public record OutgoingCoreMessage(
      * @param expiresAtMillis see {@link Delivery#expiresAtMillis}
      * @param largeBytes the body size above which the client expects a large message
      * @param diverted whether the message arrived by another address than the one that its producer named
+     * @param isOwnTemporary tests whether the consumer's user owns a temporary destination on this broker
      */
     public static OutgoingCoreMessage of(
-            Message message, long expiresAtMillis, CoreDialect dialect, int largeBytes, boolean diverted) {
+            Message message, long expiresAtMillis, CoreDialect dialect, int largeBytes, boolean diverted,
+            Predicate<String> isOwnTemporary) {
         ForeignMessageCache.Converted<byte[]> content = message.format() instanceof CoreMessageFormat
                 ? new ForeignMessageCache.Converted<>(message.header(), new Body.Data(message.bodyPrefix()))
                 : FOREIGN.convert(message);
         CoreHeader header = new CoreHeader(content.header());
-        if (!message.path().isEmpty()
-                && header.property(CoreHeader.REPLY_NAME) != null
+        if (header.property(CoreHeader.REPLY_NAME) instanceof String name && !isOwnTemporary.test(name)
                 && header.property(CoreHeader.REPLY_TO) instanceof String address) {
-            // Only the sender's broker knows a temporary destination by the name that the client chose.
+            // Only the owner knows a temporary destination by the name that the client chose.
             header = header.withProperty(
                     CoreHeader.REPLY_TO, CoreDialect.ARTEMIS.prefixed(CoreConverter.qualifiedReplyTo(header, address)));
         }
