@@ -1,5 +1,6 @@
 package io.sluicemq.server;
 
+import static io.sluicemq.testkit.BrokerAssertions.assertReaches;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
@@ -224,7 +225,7 @@ class ConfigReloadIT {
             deep = deep.resolve("a-rather-long-name");
         }
         try (SluiceMQ broker = SluiceMQ.builder().port(0).data(deep).start()) {
-            assertThat(broker.counters().connections()).isZero();
+            assertReaches(() -> broker.counters().connections(), 0);
             assertThat(deep.resolve(AdminSocket.FILE)).doesNotExist();
             assertThat(deep.resolve(".admin")).doesNotExist();
         }

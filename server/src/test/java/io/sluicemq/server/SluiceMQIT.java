@@ -1,5 +1,6 @@
 package io.sluicemq.server;
 
+import static io.sluicemq.testkit.BrokerAssertions.assertReaches;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -44,8 +45,8 @@ class SluiceMQIT {
             assertThat(broker.amqpUri()).isEqualTo("amqp://127.0.0.1:" + broker.amqpPort());
             assertThat(broker.port("amqp")).isEqualTo(broker.amqpPort());
             assertThat(broker.data()).isEmpty();
-            assertThat(broker.counters().connections()).isEqualTo(1);
-            assertThat(broker.counters().published()).isEqualTo(1);
+            assertReaches(() -> broker.counters().connections(), 1);
+            assertReaches(() -> broker.counters().published(), 1);
             assertThat(broker.listenerCounters()).containsOnlyKeys("amqp");
             assertThat(broker.listenerCounters().get("amqp").open()).isEqualTo(1);
             assertThat(broker.listenerCounters().get("amqp").unauthenticated()).isZero();
@@ -63,7 +64,7 @@ class SluiceMQIT {
             one.stop();
             roundTrip(toTwo, "two again");
 
-            assertThat(two.counters().published()).isEqualTo(2);
+            assertReaches(() -> two.counters().published(), 2);
         }
     }
 

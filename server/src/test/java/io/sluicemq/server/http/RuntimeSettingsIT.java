@@ -1,5 +1,6 @@
 package io.sluicemq.server.http;
 
+import static io.sluicemq.testkit.BrokerAssertions.assertReaches;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
@@ -220,7 +221,7 @@ class RuntimeSettingsIT {
         assertThat(channel.getCloseReason()).hasMessageContaining("vhost 'shop' was deleted");
         assertThatThrownBy(() -> connect("shop")).isInstanceOf(IOException.class);
         assertThat(broker.users().find("ann").orElseThrow().permissions()).contains(Map.of());
-        assertThat(broker.counters().queues()).isZero();
+        assertReaches(() -> broker.counters().queues(), 0);
         await().untilAsserted(
                 () -> assertThat(http.get("/api/overview").json().at("/memory/message_bytes").asLong()).isZero());
         assertThat(http.delete("/api/vhosts/shop").status()).isEqualTo(404);

@@ -1,5 +1,6 @@
 package io.sluicemq.hostile;
 
+import static io.sluicemq.testkit.BrokerAssertions.assertReaches;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
@@ -87,7 +88,7 @@ class ResourceExhaustionTest {
             }
             await().untilAsserted(
                     () -> assertThat(broker.broker().counters().get(Counter.DROPPED_IN_CYCLES)).isEqualTo(20));
-            assertThat(broker.broker().counters().get(Counter.DEAD_LETTERED)).isEqualTo(20L * (queues - 1));
+            assertReaches(() -> broker.broker().counters().get(Counter.DEAD_LETTERED), 20L * (queues - 1));
             peer.closeGracefully();
         }
     }
@@ -110,7 +111,7 @@ class ResourceExhaustionTest {
             await().untilAsserted(() -> assertThat(broker.broker().counters().readyMessages()).isEqualTo(100));
             peer.send(RawFrames.message(1, "", "q", new byte[1], 100));
             consumer.expect(1, 60, 60);
-            assertThat(broker.broker().counters().get(Counter.DEAD_LETTERED)).isZero();
+            assertReaches(() -> broker.broker().counters().get(Counter.DEAD_LETTERED), 0);
             consumer.reset();
             peer.send(RawFrames.queueDelete(1, "q"));
             peer.expect(1, 50, 41);

@@ -4,6 +4,7 @@ import static io.sluicemq.interop.amqp10.QpidJmsClient.receive;
 import static io.sluicemq.interop.amqp10.QpidJmsClient.send;
 import static io.sluicemq.interop.amqp10.QpidJmsClient.shouldBeEmpty;
 import static io.sluicemq.interop.amqp10.QpidJmsClient.text;
+import static io.sluicemq.testkit.BrokerAssertions.assertReaches;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -76,16 +77,16 @@ class JmsTemporaryDestinationTest {
         TemporaryQueue deleted = session.createTemporaryQueue();
         TemporaryQueue left = session.createTemporaryQueue();
         send(session, left, "m");
-        assertThat(lab.counters().queues()).isEqualTo(before + 2);
+        assertReaches(() -> lab.counters().queues(), before + 2);
         deleted.delete();
-        assertThat(lab.counters().queues()).isEqualTo(before + 1);
+        assertReaches(() -> lab.counters().queues(), before + 1);
         assertThatThrownBy(() -> send(session, deleted, "m")).isInstanceOf(JMSException.class);
         session.close();
         assertThat(lab.counters().queues()).as("owned by the connection").isEqualTo(before + 1);
         TemporaryTopic topic = connection.createSession().createTemporaryTopic();
         assertThat(lab.exchangeExists(topic.getTopicName())).isTrue();
         connection.close();
-        assertThat(lab.counters().queues()).isEqualTo(before);
+        assertReaches(() -> lab.counters().queues(), before);
         assertThat(lab.exchangeExists(topic.getTopicName())).isFalse();
     }
 

@@ -6,6 +6,7 @@ import static io.sluicemq.interop.amqp10.QpidJmsClient.shouldBeEmpty;
 import static io.sluicemq.interop.amqp10.QpidJmsClient.text;
 import static io.sluicemq.interop.amqp10.QpidJmsClient.texts;
 import static io.sluicemq.interop.lab.InteropFixture.numbers;
+import static io.sluicemq.testkit.BrokerAssertions.assertReaches;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -319,7 +320,7 @@ class JmsTopicsTest {
             session.unsubscribe("one");
             session.unsubscribe("two");
             connection.close();
-            assertThat(lab.counters().queues()).isZero();
+            assertReaches(() -> lab.counters().queues(), 0);
             lab.cleanUp();
         }
     }

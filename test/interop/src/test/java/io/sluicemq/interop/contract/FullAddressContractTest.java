@@ -1,6 +1,7 @@
 package io.sluicemq.interop.contract;
 
 import static io.sluicemq.interop.lab.InteropFixture.numbers;
+import static io.sluicemq.testkit.BrokerAssertions.assertReaches;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -60,7 +61,7 @@ class FullAddressContractTest {
 
         Future<?> sending = sendUntilBlocked(fixture, fixture.session(), destination);
 
-        assertThat(fixture.counters().readyMessages()).isEqualTo(LIMIT);
+        assertReaches(() -> fixture.counters().readyMessages(), LIMIT);
         fixture.consumeRetained(destination).take(numbers(1, SENT));
         sending.get();
         fixture.awaitStored(0);
@@ -92,7 +93,7 @@ class FullAddressContractTest {
         })
                 .hasStackTraceContaining(full.name());
 
-        assertThat(fixture.counters().readyMessages()).isZero();
+        assertReaches(() -> fixture.counters().readyMessages(), 0);
     }
 
     @Contract(ContractFeature.FULL_POLICIES)
@@ -104,7 +105,7 @@ class FullAddressContractTest {
 
         fixture.consumeRetained(destination).take(overflow.kept);
         fixture.awaitStored(0);
-        assertThat(fixture.counters().get(Counter.DROPPED_BY_POLICY) - dropped).isEqualTo(SENT - overflow.kept.length);
+        assertReaches(() -> fixture.counters().get(Counter.DROPPED_BY_POLICY) - dropped, SENT - overflow.kept.length);
     }
 
     @Contract(ContractFeature.CONSUME_WHILE_BLOCKED)

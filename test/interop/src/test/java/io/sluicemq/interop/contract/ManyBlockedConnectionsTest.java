@@ -1,5 +1,6 @@
 package io.sluicemq.interop.contract;
 
+import static io.sluicemq.testkit.BrokerAssertions.assertReaches;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
@@ -90,7 +91,7 @@ class ManyBlockedConnectionsTest {
         sender.send("other", body(0, 0, 10));
 
         assertThat(receiver(client, "other").call()).isEqualTo(body(0, 0, 10));
-        assertThat(metric("sluicemq_messages_parked")).isEqualTo(messages);
+        assertReaches(() -> metric("sluicemq_messages_parked"), messages);
         assertThat(metric("sluicemq_input_bytes")).isLessThan(3 << 20);
         drain(client, 1, messages, 20_000);
     }
@@ -117,7 +118,7 @@ class ManyBlockedConnectionsTest {
         passThrough("tenant");
         passThrough("/");
         assertThat(broker.httpGet("/api/why")).contains("\"full_address\"", "\"count\":" + count);
-        assertThat(metric("sluicemq_resource_alarm_seconds_total")).isZero();
+        assertReaches(() -> metric("sluicemq_resource_alarm_seconds_total"), 0);
 
         drain(client, count, messages, bytes);
         for (Future<?> send : sends) {

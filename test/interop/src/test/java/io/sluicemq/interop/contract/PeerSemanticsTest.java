@@ -1,6 +1,7 @@
 package io.sluicemq.interop.contract;
 
 import static io.sluicemq.interop.contract.ContractFixture.eventually;
+import static io.sluicemq.testkit.BrokerAssertions.assertReaches;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -406,7 +407,7 @@ class PeerSemanticsTest {
 
         assertThat(admin.basicGet("q", true)).isNotNull();
         assertThat(admin.messageCount("q")).isEqualTo(3);
-        assertThat(server.counters().parkedMessages()).isOne();
+        assertReaches(() -> server.counters().parkedMessages(), 1);
         admin.basicGet("q", true);
 
         sending.get(TIMEOUT_MILLIS, TimeUnit.MILLISECONDS);
@@ -464,6 +465,6 @@ class PeerSemanticsTest {
         assertThatThrownBy(() -> session.consume(
                 new ContractDestination(ContractDestination.Kind.TOPIC, "hornetq.notifications", null)))
                 .hasStackTraceContaining("'hornetq.notifications' is not supported");
-        assertThat(server.counters().queues()).isZero();
+        assertReaches(() -> server.counters().queues(), 0);
     }
 }

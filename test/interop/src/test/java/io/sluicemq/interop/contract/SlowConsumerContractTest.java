@@ -1,6 +1,7 @@
 package io.sluicemq.interop.contract;
 
 import static io.sluicemq.interop.lab.InteropFixture.numbers;
+import static io.sluicemq.testkit.BrokerAssertions.assertReaches;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -126,6 +127,6 @@ class SlowConsumerContractTest {
 
         fixture.consumeRetained(topic).take(numbers(SENT - THRESHOLD + 1, SENT));
         fixture.awaitStored(0);
-        assertThat(fixture.counters().get(Counter.DROPPED_BY_POLICY) - dropped).isEqualTo(SENT - THRESHOLD);
+        assertReaches(() -> fixture.counters().get(Counter.DROPPED_BY_POLICY) - dropped, SENT - THRESHOLD);
     }
 }

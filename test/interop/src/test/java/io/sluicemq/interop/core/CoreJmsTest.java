@@ -1,5 +1,6 @@
 package io.sluicemq.interop.core;
 
+import static io.sluicemq.testkit.BrokerAssertions.assertReaches;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
@@ -286,7 +287,7 @@ class CoreJmsTest extends CoreTestBase {
         Session session = session(client, Map.of());
         Destination replyTo = session.createConsumer(session.createQueue("q")).receive(TIMEOUT_MILLIS).getJMSReplyTo();
         assertThatThrownBy(() -> send(session, replyTo, "late")).isInstanceOf(InvalidDestinationException.class);
-        assertThat(server.counters().queues()).isOne();
+        assertReaches(() -> server.counters().queues(), 1);
     }
 
     @Test

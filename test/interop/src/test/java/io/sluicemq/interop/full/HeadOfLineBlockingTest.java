@@ -1,5 +1,6 @@
 package io.sluicemq.interop.full;
 
+import static io.sluicemq.testkit.BrokerAssertions.assertReaches;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
@@ -104,8 +105,8 @@ class HeadOfLineBlockingTest {
         drain(connection.createChannel(), full, 0, MESSAGES);
 
         sender.shouldFinish();
-        assertThat(lab.counters().parkedMessages()).isZero();
-        assertThat(lab.counters().get(Counter.PARKED_BYTES)).isZero();
+        assertReaches(() -> lab.counters().parkedMessages(), 0);
+        assertReaches(() -> lab.counters().get(Counter.PARKED_BYTES), 0);
     }
 
     @Test

@@ -1,5 +1,6 @@
 package io.sluicemq.interop.full;
 
+import static io.sluicemq.testkit.BrokerAssertions.assertReaches;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -72,7 +73,7 @@ class ResourceHolderInteropTest {
                 producer.send(session.createTextMessage(BODY));
             }
             session.commit();
-            assertThat(broker.counters().readyMessages()).isEqualTo(150);
+            assertReaches(() -> broker.counters().readyMessages(), 150);
         }
     }
 

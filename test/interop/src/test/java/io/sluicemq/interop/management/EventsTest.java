@@ -1,5 +1,6 @@
 package io.sluicemq.interop.management;
 
+import static io.sluicemq.testkit.BrokerAssertions.assertReaches;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
@@ -187,7 +188,7 @@ class EventsTest extends ManagedBroker {
 
         await().atMost(TIMEOUT).until(() -> broker.counters().get(Counter.EVENTS_DROPPED) == 3);
         assertThat(monitor.basicGet("small", true).getBody()).containsExactly(7);
-        assertThat(broker.counters().get(Counter.EVENTS_PUBLISHED)).isZero();
+        assertReaches(() -> broker.counters().get(Counter.EVENTS_PUBLISHED), 0);
     }
 
     @Test

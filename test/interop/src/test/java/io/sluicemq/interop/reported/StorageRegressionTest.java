@@ -1,6 +1,7 @@
 package io.sluicemq.interop.reported;
 
 import static io.sluicemq.interop.lab.InteropFixture.table;
+import static io.sluicemq.testkit.BrokerAssertions.assertReaches;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
@@ -119,7 +120,7 @@ class StorageRegressionTest {
 
             // The space must be reclaimed without further client activity.
             await().atMost(Duration.ofSeconds(20)).until(() -> segments().size() < 4);
-            assertThat(broker.counters().messageBytes()).isZero();
+            assertReaches(() -> broker.counters().messageBytes(), 0);
             channel.queueDelete("one");
             channel.queueDelete("two");
             channel.exchangeDelete("news");

@@ -1,5 +1,6 @@
 package io.sluicemq.interop.security;
 
+import static io.sluicemq.testkit.BrokerAssertions.assertReaches;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -131,7 +132,7 @@ class UserLimitsInteropTest {
         producer.send(bytes(session, 1_000));
         assertThatThrownBy(() -> producer.send(bytes(session, 2_001))).isInstanceOf(JMSException.class)
                 .hasMessageContaining("message exceeds the size limit of 2000 bytes");
-        assertThat(broker.broker.counters().get(Counter.REFUSED_BY_USER_LIMIT)).isEqualTo(refused + 2);
+        assertReaches(() -> broker.broker.counters().get(Counter.REFUSED_BY_USER_LIMIT), refused + 2);
         try (Connection boss = broker.rabbit(SecuredBroker.BOSS)) {
             boss.createChannel().basicPublish("", "sizes", null, new byte[2_001]);
         }

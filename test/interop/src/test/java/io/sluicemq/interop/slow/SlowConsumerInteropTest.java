@@ -1,5 +1,6 @@
 package io.sluicemq.interop.slow;
 
+import static io.sluicemq.testkit.BrokerAssertions.assertReaches;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
@@ -121,7 +122,7 @@ class SlowConsumerInteropTest {
             await().atMost(SOON).untilAsserted(() -> assertThat(received).hasSize(COUNT + 1));
             publish(publisher, 10);
             await().atMost(SOON).untilAsserted(() -> assertThat(received).hasSize(COUNT + 11));
-            assertThat(broker.counters().get(Counter.CONSUMERS_DISCONNECTED)).isEqualTo(1);
+            assertReaches(() -> broker.counters().get(Counter.CONSUMERS_DISCONNECTED), 1);
             await().atMost(SOON).untilAsserted(() -> assertThat(broker.counters().messageBytes()).isZero());
             connection.close();
             assertThat(broker.failedTasks()).isZero();

@@ -1,5 +1,6 @@
 package io.sluicemq.interop.slow;
 
+import static io.sluicemq.testkit.BrokerAssertions.assertReaches;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.sluicemq.api.admin.Counter;
@@ -194,8 +195,8 @@ class SlowConsumerMatrixTest {
         } while (got.getLast() < feed.published() - 1);
         assertThat(got).isSorted().doesNotHaveDuplicates().hasSizeBetween(RING - 1, RING)
                 .endsWith(feed.published() - 2, feed.published() - 1);
-        assertThat(broker.counters().get(Counter.DROPPED_BY_POLICY)).isEqualTo(feed.published() - 1 - got.size());
-        assertThat(broker.counters().get(Counter.CONSUMERS_DISCONNECTED)).isZero();
+        assertReaches(() -> broker.counters().get(Counter.DROPPED_BY_POLICY), feed.published() - 1 - got.size());
+        assertReaches(() -> broker.counters().get(Counter.CONSUMERS_DISCONNECTED), 0);
         slow.shouldBeConnected();
         endSubscription(slow, durable);
     }
@@ -235,7 +236,7 @@ class SlowConsumerMatrixTest {
         }
         assertThat(got).containsExactlyElementsOf(numbers(0, feed.published()));
         feed.shouldHaveArrived();
-        assertThat(broker.counters().get(Counter.CONSUMERS_DISCONNECTED)).isZero();
+        assertReaches(() -> broker.counters().get(Counter.CONSUMERS_DISCONNECTED), 0);
         slow.shouldBeConnected();
         endSubscription(slow, durable);
     }
@@ -251,14 +252,14 @@ class SlowConsumerMatrixTest {
         feed.step(1);
         List<Integer> got = new ArrayList<>(slow.take(1));
         feed.until("the consumer is detected as slow", () -> broker.counters().get(Counter.SLOW_CONSUMERS_FOUND) > 0);
-        assertThat(broker.counters().get(Counter.SLOW_CONSUMERS)).isEqualTo(1);
+        assertReaches(() -> broker.counters().get(Counter.SLOW_CONSUMERS), 1);
         slow.shouldBeConnected();
 
         while (got.size() < feed.published()) {
             got.addAll(slow.take(Math.min(feed.published() - got.size(), TestTopicSubscriber.PREFETCH)));
         }
         assertThat(got).containsExactlyElementsOf(numbers(0, feed.published()));
-        assertThat(broker.counters().get(Counter.CONSUMERS_DISCONNECTED)).isZero();
+        assertReaches(() -> broker.counters().get(Counter.CONSUMERS_DISCONNECTED), 0);
         slow.shouldBeConnected();
         endSubscription(slow, durable);
         InteropFixture.until("it is not slow any more", () -> broker.counters().get(Counter.SLOW_CONSUMERS) == 0);

@@ -1,5 +1,6 @@
 package io.sluicemq.interop.slow;
 
+import static io.sluicemq.testkit.BrokerAssertions.assertReaches;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import ch.qos.logback.classic.Level;
@@ -127,7 +128,7 @@ class SlowConsumerRegressionTest {
                 }
             } while (marker.isOpen());
         }
-        assertThat(broker.counters().get(Counter.SLOW_CONSUMERS_FOUND)).isEqualTo(sentinels.cut());
+        assertReaches(() -> broker.counters().get(Counter.SLOW_CONSUMERS_FOUND), sentinels.cut());
 
         sendLarge(queue, 300);
         InteropFixture.until("the consumer is disconnected",
@@ -168,7 +169,7 @@ class SlowConsumerRegressionTest {
                 }
             } while (marker.isOpen());
         }
-        assertThat(broker.counters().get(Counter.SLOW_CONSUMERS_FOUND)).isEqualTo(sentinels.cut());
+        assertReaches(() -> broker.counters().get(Counter.SLOW_CONSUMERS_FOUND), sentinels.cut());
 
         sendLarge(queue, 300);
         InteropFixture.until("the consumer is disconnected",

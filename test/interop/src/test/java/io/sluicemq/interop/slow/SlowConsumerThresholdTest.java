@@ -1,5 +1,6 @@
 package io.sluicemq.interop.slow;
 
+import static io.sluicemq.testkit.BrokerAssertions.assertReaches;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.rabbitmq.client.AMQP;
@@ -82,7 +83,7 @@ class SlowConsumerThresholdTest {
         Channel channel = stalledConsumer(queue);
         sentinels.awaitChecks();
         assertThat(channel.isOpen()).as("exactly at the threshold").isTrue();
-        assertThat(broker.counters().get(Counter.SLOW_CONSUMERS_FOUND)).isEqualTo(sentinels.cut());
+        assertReaches(() -> broker.counters().get(Counter.SLOW_CONSUMERS_FOUND), sentinels.cut());
 
         AmqpCloseReason.of(channel, () -> lab.send(queue, "0")).shouldBe(TOO_SLOW);
         InteropFixture.until("its deliveries are requeued", () -> lab.depth(queue) == THRESHOLD + 1);
@@ -161,7 +162,7 @@ class SlowConsumerThresholdTest {
         }
         channel.exchangeDeclarePassive("amq.direct");
         assertThat(rounds).isGreaterThan(1);
-        assertThat(broker.counters().get(Counter.CONSUMERS_DISCONNECTED)).isEqualTo(sentinels.cut());
+        assertReaches(() -> broker.counters().get(Counter.CONSUMERS_DISCONNECTED), sentinels.cut());
     }
 
     // ---- many
@@ -222,9 +223,9 @@ class SlowConsumerThresholdTest {
         InteropFixture.until("the slow consumers are notified",
                 () -> all.stream().noneMatch(each -> each.slow && each.getChannel().isOpen()));
 
-        assertThat(broker.counters().get(Counter.CONSUMERS_DISCONNECTED)).isEqualTo(10);
-        assertThat(broker.counters().get(Counter.SLOW_CONSUMERS_FOUND)).isEqualTo(10);
-        assertThat(broker.counters().queues()).isEqualTo(990);
+        assertReaches(() -> broker.counters().get(Counter.CONSUMERS_DISCONNECTED), 10);
+        assertReaches(() -> broker.counters().get(Counter.SLOW_CONSUMERS_FOUND), 10);
+        assertReaches(() -> broker.counters().queues(), 990);
         assertThat(fast).hasSize(990).allMatch(each -> each.getChannel().isOpen() && !each.disordered);
         assertThat(all).filteredOn(each -> each.slow).hasSize(10)
                 .allMatch(each -> each.got.get() == PREFETCH)

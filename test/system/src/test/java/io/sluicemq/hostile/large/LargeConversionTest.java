@@ -1,5 +1,6 @@
 package io.sluicemq.hostile.large;
 
+import static io.sluicemq.testkit.BrokerAssertions.assertReaches;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatCode;
@@ -298,7 +299,7 @@ class LargeConversionTest {
             }
             await().atMost(TIMEOUT).until(() -> !broker.httpGet("/api/why").contains("conversion")
                     && metric("sluicemq_partial_bodies") == 0 && metric("sluicemq_chunked_bodies") > 1);
-            assertThat(metric("sluicemq_chunked_bodies")).isEqualTo(2);
+            assertReaches(() -> metric("sluicemq_chunked_bodies"), 2);
         }
         await().atMost(TIMEOUT).until(() -> metric("sluicemq_chunked_bodies") == 1);
     }

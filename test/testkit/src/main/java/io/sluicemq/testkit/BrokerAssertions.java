@@ -1,0 +1,37 @@
+package io.sluicemq.testkit;
+
+import java.time.Duration;
+import java.util.concurrent.Callable;
+import java.util.concurrent.locks.LockSupport;
+
+/**
+ * Assertions for the queue depths, memory and metrics of a running broker. They always wait, because another event loop
+ * may update such a value after the client has its response. What a protocol guarantees to a client is asserted directly.
+ */
+public final class BrokerAssertions {
+
+    private static final Duration TIMEOUT = Duration.ofSeconds(30);
+    private static final Duration POLL_INTERVAL = Duration.ofMillis(5);
+
+    private BrokerAssertions() {}
+
+    /** Reads a value on the calling thread until it is as expected. Fails after 30 seconds, or if a read fails. */
+    public static void assertReaches(Callable<? extends Number> value, double expected) {
+        long deadline = System.nanoTime() + TIMEOUT.toNanos();
+        for (Number actual = read(value); actual.doubleValue() != expected; actual = read(value)) {
+            if (System.nanoTime() - deadline > 0) {
+                throw new AssertionError(
+                        "expected " + expected + " within " + TIMEOUT + ", but the value is " + actual);
+            }
+            LockSupport.parkNanos(POLL_INTERVAL.toNanos());
+        }
+    }
+
+    private static Number read(Callable<? extends Number> value) {
+        try {
+            return value.call();
+        } catch (Exception e) {
+            throw new AssertionError("the value could not be read", e);
+        }
+    }
+}
