@@ -97,6 +97,7 @@ final class ShardRuntime implements CatalogReplica.Host {
                 new CatalogDirectory(() -> Objects.requireNonNullElse(catalog().applied(), catalog().state()),
                         network()),
                 network(), runtime.users().authenticator(), () -> config);
+        node.enableMoves(virtualHosts, partitions::drainObstacles);
         node.warnIfDifferent(config.list());
         node.start();
     }
@@ -258,6 +259,11 @@ final class ShardRuntime implements CatalogReplica.Host {
         LocalShard state = catalog().state();
         if (isPartitioned(state.catalog(), virtualHost) && !engine.engine().partitions().isConfigured(virtualHost)) {
             return Objects.requireNonNullElse(state.refusal(virtualHost), "vhost '" + virtualHost + "' is starting");
+        }
+        if (state.confirmed() && state.catalog().placements().get(virtualHost) instanceof Placement placement
+                && placement.move() != null && placement.shard().equals(state.name())
+                && state.copies().get(virtualHost) instanceof VirtualHostCopy copy && placement.refersTo(copy)) {
+            return null; // the freeze closes the clients, once that can no longer delete an auto-delete queue
         }
         return state.catalog().placements().containsKey(virtualHost)
                 || engine.engine().virtualHosts().contains(virtualHost) ? state.refusal(virtualHost) : state.refusal();

@@ -4,6 +4,8 @@ import static java.util.Objects.requireNonNull;
 
 import io.sluicemq.api.bridge.BridgeTlsConfig;
 import io.sluicemq.api.bridge.OutboundConnector;
+import io.sluicemq.api.placement.VirtualHostStore;
+import io.sluicemq.api.shard.MoveAdmin;
 import io.sluicemq.api.shard.Placement;
 import io.sluicemq.api.shard.PlacementView;
 import io.sluicemq.api.shard.ShardAdmin;
@@ -18,6 +20,8 @@ import io.sluicemq.shard.catalog.CatalogReplica;
 import io.sluicemq.shard.catalog.LocalShard;
 import io.sluicemq.shard.catalog.ShardStatus;
 import io.sluicemq.shard.control.ShardMesh;
+import io.sluicemq.shard.move.MoveCoordinator;
+import io.sluicemq.shard.move.MoveOperations;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -25,11 +29,13 @@ import java.util.Set;
 import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
+import java.util.concurrent.Executor;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.ThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
+import java.util.function.Function;
 import java.util.function.Predicate;
 import java.util.function.Supplier;
 import java.util.stream.Collectors;
@@ -51,6 +57,7 @@ public final class ShardNode implements ShardAdmin, ShardMesh.Verifier {
     private final ExecutorService executor = serialExecutor("sluicemq-catalog");
     private final ShardMesh network;
     private final CatalogReplica catalog;
+    private volatile @Nullable MoveAdmin moves;
     /** Used only on the executor, as is the next field. */
     private List<String> loggedProblems = List.of();
     private ShardList list;
@@ -69,6 +76,21 @@ public final class ShardNode implements ShardAdmin, ShardMesh.Verifier {
     public static ExecutorService serialExecutor(String name) {
         return new ThreadPoolExecutor(1, 1, 0, TimeUnit.SECONDS, new LinkedBlockingQueue<>(),
                 Thread.ofPlatform().daemon().name(name).factory(), new ThreadPoolExecutor.DiscardPolicy());
+    }
+
+    /**
+     * Takes part in moves and drains. Call before {@link #start}.
+     *
+     * @param partitions describes what the partitions of a draining shard still hold
+     */
+    public void enableMoves(VirtualHostStore store, Function<String, CompletableFuture<List<String>>> partitions) {
+        Executor delayed = CompletableFuture.delayedExecutor(1, TimeUnit.SECONDS, Runnable::run);
+        moves = new MoveOperations(new MoveCoordinator(catalog, network, store, executor, delayed), partitions);
+    }
+
+    @Override
+    public MoveAdmin moves() {
+        return requireNonNull(moves);
     }
 
     public ShardMesh network() {

@@ -12,10 +12,19 @@ import org.jspecify.annotations.Nullable;
  * @param pending those of {@code shards} that have not created the virtual host yet. No other shard may create it.
  * @param declarations the resources of a partitioned virtual host that were declared at run time; otherwise empty
  * @param move null unless the virtual host is being moved, during which no shard serves it
+ * @param moveFailure why the latest move did not take place; otherwise empty
  */
 public record Placement(
         long epoch, List<String> shards, boolean partitioned, List<String> pending, String declarations,
-        @Nullable Move move) {
+        @Nullable Move move, Drain drain, String moveFailure) {
+
+    /** Whether the drain of its shard is going to move a virtual host. */
+    public enum Drain {
+        NONE,
+        QUEUED,
+        /** The move may discard non-persistent messages. */
+        QUEUED_DISCARDING
+    }
 
     /** @param epoch identifies the move, and becomes the epoch of the placement if the move is committed */
     public record Move(String target, long epoch, boolean discardNonPersistent) {}
@@ -27,12 +36,12 @@ public record Placement(
 
     /** Returns the placement of a virtual host that the shards have yet to create. */
     public static Placement create(long epoch, List<String> shards, boolean partitioned) {
-        return new Placement(epoch, shards, partitioned, shards, "", null);
+        return new Placement(epoch, shards, partitioned, shards, "", null, Drain.NONE, "");
     }
 
     /** Returns the placement of an ordinary virtual host that a shard already holds. */
     public static Placement heldBy(String shard, long epoch) {
-        return new Placement(epoch, List.of(shard), false, List.of(), "", null);
+        return new Placement(epoch, List.of(shard), false, List.of(), "", null, Drain.NONE, "");
     }
 
     /** Returns the holder of an ordinary virtual host, or the shard of the first partition. */
@@ -51,7 +60,7 @@ public record Placement(
     }
 
     public Placement withPending(List<String> next) {
-        return new Placement(epoch, shards, partitioned, next, declarations, move);
+        return new Placement(epoch, shards, partitioned, next, declarations, move, drain, moveFailure);
     }
 
     /** Changes the partitions. The added shards have yet to create theirs. */
@@ -61,10 +70,18 @@ public record Placement(
     }
 
     public Placement withDeclarations(String next) {
-        return new Placement(epoch, shards, partitioned, pending, next, move);
+        return new Placement(epoch, shards, partitioned, pending, next, move, drain, moveFailure);
     }
 
     public Placement withMove(@Nullable Move next) {
-        return new Placement(epoch, shards, partitioned, pending, declarations, next);
+        return new Placement(epoch, shards, partitioned, pending, declarations, next, drain, moveFailure);
+    }
+
+    public Placement withDrain(Drain next) {
+        return new Placement(epoch, shards, partitioned, pending, declarations, move, next, moveFailure);
+    }
+
+    public Placement withMoveFailure(String next) {
+        return new Placement(epoch, shards, partitioned, pending, declarations, move, drain, next);
     }
 }

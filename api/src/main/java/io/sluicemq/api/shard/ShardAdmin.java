@@ -13,6 +13,8 @@ public interface ShardAdmin {
 
     PlacementView view();
 
+    MoveAdmin moves();
+
     /** Returns what an operator must know about this shard, as phrases; empty if it is healthy. */
     List<String> problems();
 

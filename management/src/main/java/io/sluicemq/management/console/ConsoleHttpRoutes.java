@@ -49,6 +49,7 @@ public final class ConsoleHttpRoutes {
             "pages/queue.js",
             "pages/queues.js",
             "pages/settings.js",
+            "pages/moves.js",
             "pages/shards.js",
             "pages/topics.js",
             "pages/groups.js",

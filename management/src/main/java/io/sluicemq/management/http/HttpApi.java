@@ -43,6 +43,7 @@ import io.sluicemq.management.http.route.HttpRouter;
 import io.sluicemq.management.http.route.OpenApiGenerator;
 import io.sluicemq.management.http.route.ShardPart;
 import io.sluicemq.management.http.route.ShardRequests;
+import io.sluicemq.management.http.shard.MoveHttpRoutes;
 import io.sluicemq.management.http.shard.ShardHttpRoutes;
 import io.sluicemq.management.http.shard.ShardRules;
 import io.sluicemq.management.http.snapshot.BrokerSnapshotCache;
@@ -138,6 +139,7 @@ public final class HttpApi {
         routes.addAll(new HistoryHttpRoutes(broker, server).routes());
         routes.addAll(new ClusterHttpRoutes(server).routes());
         routes.addAll(new ShardHttpRoutes(broker, snapshots, server).routes());
+        routes.addAll(new MoveHttpRoutes(broker, server).routes());
         if (sharded) {
             routes.replaceAll(ShardRules::withParameter);
         }

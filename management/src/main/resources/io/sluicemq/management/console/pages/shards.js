@@ -4,6 +4,8 @@ import {h} from '../dom.js';
 import * as api from '../api.js';
 import * as f from '../format.js';
 import {chip, panel, table, title} from '../components.js';
+import {isAdministrator} from './administration.js';
+import {loadMoves, moveActions, movePanels} from './moves.js';
 
 const SEVERITIES = {running: 'good', degraded: 'bad', draining: 'warn', drained: 'neutral', unavailable: 'bad'};
 
@@ -12,10 +14,14 @@ const count = (name, field) => ({name, number: true, cell: each => each[field] =
 export const shards = {
     title: () => 'Shards',
 
-    load: (context, signal) => api.get('/api/shards', signal),
+    async load({me}, signal) {
+        const rows = await api.get('/api/shards', signal);
+        return {rows, work: isAdministrator(me) && await loadMoves(rows, signal)};
+    },
 
-    view: rows => [
-        title('Shards'),
+    view: ({rows, work}, context) => [
+        title('Shards', work && moveActions(rows, context)),
+        ...work ? movePanels(work, context) : [],
         panel('All shards', table({
             caption: 'Shards', rows, key: each => each.name,
             columns: [

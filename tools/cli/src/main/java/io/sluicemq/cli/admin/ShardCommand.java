@@ -13,9 +13,10 @@ import tools.jackson.databind.JsonNode;
 /** {@code sluicemq shard}: shows and changes the state of shards. */
 @Command(
         name = "shard",
-        description = "Inspect shards, or repair them after a loss of data.",
+        description = "Inspect, drain or repair shards, or move a virtual host.",
         subcommands = {
-            ShardCommand.Status.class, ShardCommand.TransferCatalog.class, ShardCommand.Accept.class,
+            ShardCommand.Status.class, ShardMoveCommand.Move.class, ShardMoveCommand.Drain.class,
+            ShardCommand.TransferCatalog.class, ShardCommand.Accept.class,
             ShardCommand.Recover.class
         },
         footer = {

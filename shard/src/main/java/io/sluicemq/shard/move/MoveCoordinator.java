@@ -1,0 +1,251 @@
+package io.sluicemq.shard.move;
+
+import static java.util.concurrent.CompletableFuture.completedFuture;
+
+import io.sluicemq.api.placement.VirtualHostCopy;
+import io.sluicemq.api.placement.VirtualHostCopy.State;
+import io.sluicemq.api.placement.VirtualHostSize;
+import io.sluicemq.api.placement.VirtualHostStore;
+import io.sluicemq.api.shard.Placement;
+import io.sluicemq.api.shard.ShardNetwork;
+import io.sluicemq.api.shard.ShardRequestException;
+import io.sluicemq.base.LogEvent;
+import io.sluicemq.shard.catalog.Catalog;
+import io.sluicemq.shard.catalog.CatalogJson;
+import io.sluicemq.shard.catalog.CatalogOperations;
+import io.sluicemq.shard.catalog.CatalogReplica;
+import io.sluicemq.shard.catalog.LocalShard;
+import io.sluicemq.shard.catalog.ShardStatus;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Executor;
+import java.util.function.Consumer;
+import java.util.function.Supplier;
+import java.util.function.UnaryOperator;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Does one shard's part of every move and of its own drain. After each event it compares the catalog with the copies in
+ * the journal and takes the next step, so it continues in the same way after a crash. It has no clock.
+ *
+ * <p>Invariants: the target commits a move only when its copy is durable, and the source exports only a copy that is
+ * durably frozen. A frozen copy is activated only after the catalog has ended the move in its favor, and is deleted
+ * only after the holder has reported its own copy.
+ */
+public final class MoveCoordinator {
+    private static final Logger LOG = LoggerFactory.getLogger(MoveCoordinator.class);
+    /** The key of the drain's steps. No virtual host has this name. */
+    private static final String DRAIN = "";
+
+    private final String self;
+    private final CatalogReplica replica;
+    private final ShardNetwork network;
+    private final VirtualHostStore store;
+    private final Executor executor;
+    private final Executor delayed;
+    private final Map<String, MoveSide> sides = new TreeMap<>();
+    /** The virtual hosts with a step in progress. */
+    private final Set<String> busy = new HashSet<>();
+    private String loggedFailure = "";
+
+    /**
+     * Registers with the network and the catalog, which must not have started.
+     *
+     * @param executor runs one task at a time, in order, and never within the call
+     * @param delayed runs a task after a pause; it paces the repetition of a step that has failed
+     */
+    public MoveCoordinator(
+            CatalogReplica replica, ShardNetwork network, VirtualHostStore store, Executor executor, Executor delayed) {
+        this.self = replica.state().name();
+        this.replica = replica;
+        this.network = network;
+        this.store = store;
+        this.executor = executor;
+        this.delayed = delayed;
+        for (String service : List.of(MoveRequest.SIZE, MoveRequest.OPEN, MoveRequest.READ, MoveRequest.PROGRESS)) {
+            network.serve(service, (_, body) -> serve(service, CatalogJson.decode(body, MoveRequest.class)));
+        }
+        replica.addListener(() -> executor.execute(this::advance));
+    }
+
+    CatalogReplica replica() {
+        return replica;
+    }
+
+    /** Sends a request to any shard, including this one. Thread-safe. */
+    <T extends Record> CompletableFuture<T> request(String shard, String service, MoveRequest request, Class<T> type) {
+        return (shard.equals(self) ? serve(service, request) : network.request(shard, service, CatalogJson.encode(request)))
+                .thenApply(body -> CatalogJson.decode(body, type));
+    }
+
+    private CompletableFuture<byte[]> serve(String service, MoveRequest request) {
+        return completedFuture(request.virtualHost()).thenComposeAsync(name -> {
+            MoveSide side = sides.get(name) instanceof MoveSide found && found.move.epoch() == request.move() ? found : null;
+            if (service.equals(MoveRequest.SIZE)) {
+                return store.measure(name).thenApply(CatalogJson::encode);
+            } else if (service.equals(MoveRequest.PROGRESS)) {
+                return completedFuture(
+                        CatalogJson.encode(side instanceof MoveTarget target ? target.progress() : MoveTarget.Progress.NONE));
+            } else if (side instanceof MoveSource source && isFrozenFor(store.copies().get(name), source.move)) {
+                return service.equals(MoveRequest.OPEN) ? source.open() : source.read(request.piece());
+            }
+            throw new ShardRequestException("shard " + self + " is not exporting vhost '" + name + "'");
+        }, executor);
+    }
+
+    private static boolean isFrozenFor(@Nullable VirtualHostCopy copy, Placement.Move move) {
+        return copy != null && copy.state() == State.FROZEN && copy.move() == move.epoch();
+    }
+
+    private boolean reportsFrozen(String shard, MoveSide side) {
+        return replica.statuses().get(shard) instanceof ShardStatus status && isFrozenFor(status.copies().get(side.name), side.move);
+    }
+
+    private void runAndAdvance(Runnable task) {
+        executor.execute(() -> {
+            task.run();
+            advance();
+        });
+    }
+
+    private void advance() {
+        LocalShard state = replica.state();
+        if (!state.confirmed()) {
+            return;
+        }
+        Catalog catalog = state.catalog();
+        for (MoveSide side : List.copyOf(sides.values())) {
+            if (!MoveRules.isOpen(catalog, side.name, side.move)) {
+                sides.remove(side.name);
+                side.close();
+            }
+        }
+        Map<String, VirtualHostCopy> copies = store.copies();
+        catalog.placements().forEach((name, placement) -> {
+            VirtualHostCopy copy = copies.get(name);
+            if (busy.contains(name)) {
+                return;
+            } else if (placement.move() instanceof Placement.Move move && placement.shard().equals(self)) {
+                advanceSource(
+                        sides.computeIfAbsent(name, _ -> new MoveSource(self, name, move, store, this::runAndAdvance)),
+                        placement, copy);
+            } else if (placement.move() instanceof Placement.Move move && move.target().equals(self)) {
+                advanceTarget((MoveTarget) sides.computeIfAbsent(
+                        name, _ -> new MoveTarget(placement.shard(), name, move, network, executor)), placement, copy);
+            } else if (copy != null && copy.state() != State.ACTIVE && copy.move() <= catalog.revision().number()) {
+                resolve(name, placement, copy);
+            }
+        });
+        if (state.list().isDraining(self) && !busy.contains(DRAIN) && replica.unavailable() == null) {
+            advanceDrain(catalog);
+        }
+    }
+
+    private void advanceSource(MoveSide side, Placement placement, @Nullable VirtualHostCopy copy) {
+        String target = side.move.target();
+        if (side.failure instanceof MoveFailure failure) {
+            cancel(side, failure);
+        } else if (copy == null || !placement.refersTo(copy)) {
+            if (!reportsFrozen(target, side)) {
+                cancel(side, new MoveFailure("shard " + self + " does not have its data", true));
+            }
+        } else if (!isFrozenFor(copy, side.move)) {
+            LogEvent.MOVE_STARTED.log(LOG, "Moving vhost '{}' to shard {}", side.name, target);
+            step(side.name, () -> store.freeze(side.name, side.move.epoch()));
+        } else if (!replica.statuses().containsKey(target)) {
+            // The clients must not wait for the target to return. The write fails if the target has committed.
+            cancel(side, new MoveFailure("shard " + self + " is not connected to shard " + target, true));
+        }
+    }
+
+    private void advanceTarget(MoveTarget side, Placement placement, @Nullable VirtualHostCopy copy) {
+        if (isFrozenFor(copy, side.move)) {
+            write(side.name, catalog -> MoveRules.commit(catalog, side.name, side.move), catalog -> {
+                if (catalog.placements().get(side.name) instanceof Placement now && now.epoch() == side.move.epoch()) {
+                    LogEvent.MOVE_COMPLETED.log(LOG, "Moved vhost '{}' here from shard {}", side.name, placement.shard());
+                }
+            });
+        } else if (side.failure instanceof MoveFailure failure) {
+            cancel(side, failure);
+        } else if (copy != null && copy.state() == State.ACTIVE) {
+            cancel(side, new MoveFailure("shard " + self + " has an unused copy of it", false));
+        } else if (reportsFrozen(placement.shard(), side)) {
+            step(side.name, () -> copy == null ? side.copyTo(store) : store.delete(side.name));
+        }
+    }
+
+    /** Activates or deletes a copy whose move has ended. */
+    private void resolve(String name, Placement placement, VirtualHostCopy copy) {
+        if (placement.shards().contains(self)) {
+            if (placement.refersTo(copy)) {
+                step(name, () -> store.activate(name, placement.epoch()));
+            }
+        } else if (copy.state() == State.PARTIAL
+                || (replica.statuses().get(placement.shard()) instanceof ShardStatus holder && holder.holds(name, placement))) {
+            step(name, () -> store.delete(name));
+        }
+    }
+
+    private void cancel(MoveSide side, MoveFailure failure) {
+        write(side.name, catalog -> MoveRules.cancel(catalog, side.name, side.move, failure), catalog -> {
+            if (catalog.placements().get(side.name) instanceof Placement now && now.moveFailure().equals(failure.reason())) {
+                LogEvent.MOVE_FAILED.log(LOG, "Cancelled the move of vhost '{}': {}", side.name, failure.reason());
+            }
+        });
+    }
+
+    /** Starts one move at a time, so that the clients of the other virtual hosts stay connected. */
+    private void advanceDrain(Catalog catalog) {
+        List<String> remaining = catalog.virtualHostsOn(self);
+        Map<String, ShardStatus> statuses = replica.statuses();
+        if (remaining.isEmpty() && catalog.shard().equals(self)) {
+            catalog.leastLoaded(shard -> statuses.get(shard) instanceof ShardStatus status && status.confirmed())
+                    .ifPresent(shard -> step(DRAIN, () -> new CatalogOperations(replica).transfer(shard)));
+        } else if (remaining.stream().allMatch(name -> MoveRules.placement(catalog, name).move() == null)) {
+            remaining.stream().filter(name -> drainTarget(catalog, name).isPresent()).findFirst().ifPresent(name -> step(
+                    DRAIN, () -> store.measure(name).thenCompose(size -> replica.update(now -> beginQueued(now, name, size)))));
+        }
+    }
+
+    private Optional<String> drainTarget(Catalog catalog, String name) {
+        return catalog.placements().get(name) instanceof Placement placement && placement.drain() != Placement.Drain.NONE
+                && placement.shard().equals(self) ? MoveRules.chooseTarget(catalog, name, replica.statuses()) : Optional.empty();
+    }
+
+    private Catalog beginQueued(Catalog catalog, String name, VirtualHostSize size) {
+        return drainTarget(catalog, name).map(target -> {
+            boolean discard = MoveRules.placement(catalog, name).drain() == Placement.Drain.QUEUED_DISCARDING;
+            return MoveRules.refusal(size, discard) instanceof String refusal
+                    ? MoveRules.withFailure(catalog, name, new MoveFailure(refusal, false))
+                    : MoveRules.begin(catalog, name, target, discard);
+        }).orElse(catalog);
+    }
+
+    /** Does nothing while the catalog is unavailable; its return is an event. */
+    private void write(String name, UnaryOperator<Catalog> change, Consumer<Catalog> onWritten) {
+        if (replica.unavailable() == null) {
+            step(name, () -> replica.update(change).thenAccept(onWritten));
+        }
+    }
+
+    private void step(String name, Supplier<CompletableFuture<?>> step) {
+        busy.add(name);
+        var _ = completedFuture(step).thenCompose(Supplier::get).whenCompleteAsync((_, error) -> {
+            replica.onCopiesChanged();
+            String failure = error == null ? "" : MoveFailure.of(self, error).reason();
+            if (error != null && !failure.equals(loggedFailure)) {
+                LogEvent.MOVE_FAILED.log(LOG, "Repeating a step of {}: {}",
+                        name.equals(DRAIN) ? "the drain" : "the move of vhost '" + name + "'", failure);
+            }
+            loggedFailure = failure;
+            (error == null ? executor : delayed).execute(() -> runAndAdvance(() -> busy.remove(name)));
+        }, executor);
+    }
+}

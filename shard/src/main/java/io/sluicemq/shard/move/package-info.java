@@ -1,0 +1,5 @@
+/** Moves virtual hosts between shards, and drains shards. docs/internals/shards.md describes the protocol. */
+@NullMarked
+package io.sluicemq.shard.move;
+
+import org.jspecify.annotations.NullMarked;
