@@ -137,7 +137,7 @@ public final class SimulatedBroker {
         return done.getAsBoolean();
     }
 
-    BrokerCounters counters() {
+    public BrokerCounters counters() {
         CompletableFuture<BrokerCounters> counters = engine.counters();
         drive();
         return counters.join();

@@ -107,7 +107,7 @@ final class SimulatedNode {
                 random.nextLong(),
                 Duration.ZERO));
         if (list != null) {
-            shards = new SimulatedShardNetwork(simulation, engine.homeLoop(), list);
+            shards = new SimulatedShardNetwork(random, simulation::onActivity, engine.homeLoop(), list);
             configurePartition(list);
             simulation.expectSuccess(links.applyShards(
                     shards, Map.of("/", list.shards().stream().map(ShardList.Shard::name).toList()), "secret",

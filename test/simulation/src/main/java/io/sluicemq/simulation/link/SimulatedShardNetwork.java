@@ -15,12 +15,13 @@ import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.function.Predicate;
+import java.util.random.RandomGenerator;
 
 /**
  * One shard's control connections, until it crashes. Requests and responses arrive in order, whenever the simulation
  * transmits them, and the two ends of a connection learn of its failure at different times.
  */
-final class SimulatedShardNetwork implements ShardNetwork {
+public final class SimulatedShardNetwork implements ShardNetwork {
 
     /** One end of a connection. */
     private final class Connection {
@@ -35,7 +36,7 @@ final class SimulatedShardNetwork implements ShardNetwork {
         }
 
         void send(byte[] body, Runnable arrival) {
-            simulation.onActivity();
+            onActivity.run();
             frames++;
             bytes += body.length;
             if (!broken) {
@@ -69,21 +70,23 @@ final class SimulatedShardNetwork implements ShardNetwork {
     long frames;
     long bytes;
 
-    private final SimulatedBrokers simulation;
+    private final RandomGenerator random;
+    private final Runnable onActivity;
     private final Loop home;
     private final Map<String, Connection> connections = new LinkedHashMap<>();
     private final Map<String, Service> services = new HashMap<>();
     private final List<Listener> listeners = new ArrayList<>();
     private ShardList list;
 
-    SimulatedShardNetwork(SimulatedBrokers simulation, Loop home, ShardList list) {
-        this.simulation = simulation;
+    public SimulatedShardNetwork(RandomGenerator random, Runnable onActivity, Loop home, ShardList list) {
+        this.random = random;
+        this.onActivity = onActivity;
         this.home = home;
         this.list = list;
     }
 
     /** Connects two shards, unless either still has a connection to the other. */
-    void connect(SimulatedShardNetwork other) {
+    public void connect(SimulatedShardNetwork other) {
         if (!connections.containsKey(other.list.self()) && !other.connections.containsKey(list.self())) {
             Connection near = open(other.list.self());
             Connection far = other.open(list.self());
@@ -100,7 +103,7 @@ final class SimulatedShardNetwork implements ShardNetwork {
     }
 
     /** Breaks the connections that the filter selects by their peer. */
-    void cut(Predicate<String> peers) {
+    public void cut(Predicate<String> peers) {
         for (Connection near : connections.values()) {
             if (peers.test(near.peer) && !near.broken) {
                 for (Connection end : List.of(near, near.remote)) {
@@ -112,13 +115,13 @@ final class SimulatedShardNetwork implements ShardNetwork {
     }
 
     /** Passes the next frames of some connections to the home loop; returns whether there was any. */
-    boolean transmit(double probability) {
+    public boolean transmit(double probability) {
         boolean worked = false;
         for (Connection each : connections.values()) {
-            if (!each.inTransit.isEmpty() && simulation.random.nextDouble() < probability) {
+            if (!each.inTransit.isEmpty() && random.nextDouble() < probability) {
                 do {
                     home.execute(each.inTransit.poll());
-                } while (!each.inTransit.isEmpty() && (probability == 1 || simulation.random.nextInt(64) > 0));
+                } while (!each.inTransit.isEmpty() && (probability == 1 || random.nextInt(64) > 0));
                 worked = true;
             }
         }

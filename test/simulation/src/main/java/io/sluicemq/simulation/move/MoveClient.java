@@ -1,0 +1,103 @@
+package io.sluicemq.simulation.move;
+
+import static java.util.Objects.requireNonNull;
+
+import io.sluicemq.api.Callback;
+import io.sluicemq.api.Completion;
+import io.sluicemq.api.auth.UserAccess;
+import io.sluicemq.api.auth.UserPrincipal;
+import io.sluicemq.api.message.Message;
+import io.sluicemq.api.session.Broker;
+import io.sluicemq.api.session.BrokerSession;
+import io.sluicemq.api.session.SessionListener;
+import io.sluicemq.api.topology.TopologyOperations;
+import io.sluicemq.base.Loop;
+import io.sluicemq.simulation.InvariantViolationError;
+import io.sluicemq.simulation.SimulatedBodies;
+import io.sluicemq.simulation.SimulatedBroker;
+import io.sluicemq.simulation.SimulatedMessageFormat;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.CompletableFuture;
+import java.util.function.LongConsumer;
+import java.util.random.RandomGenerator;
+import org.jspecify.annotations.Nullable;
+
+/** One connection. It ignores the catalog, as a client with stale routing would, so only the journal can refuse it. */
+final class MoveClient implements SessionListener {
+    static final String QUEUE = "orders";
+    private static final int MAX_UNCONFIRMED = 4;
+
+    final SimulatedBroker broker;
+    /** Null until the queue is declared. */
+    @Nullable BrokerSession session;
+    boolean closed;
+
+    private final Loop loop;
+    private Runnable close = () -> {};
+    private int unconfirmed;
+
+    MoveClient(SimulatedBroker broker, RandomGenerator random) {
+        this.broker = broker;
+        this.loop = broker.loops.get(random.nextInt(broker.loops.size()));
+        Broker.SessionSpec spec = new Broker.SessionSpec(
+                SimulatedShard.VHOST, UserPrincipal.named("client", UserAccess.ALL), "client", "test", "test", this);
+        loop.execute(() -> broker.engine.connect(spec, loop, Callback.of(opened -> {
+            close = () -> opened.close(Callback.always(() -> {}));
+            opened.topology().declareQueue(new TopologyOperations.QueueSpec(QUEUE, true, false, false, Map.of()),
+                    Callback.of(_ -> session = opened, error -> onCloseRequested(error.toString())));
+        }, _ -> closed = true)));
+    }
+
+    boolean isOpen() {
+        return session != null && !closed;
+    }
+
+    void publish(long id, int bytes, LongConsumer onConfirmed) {
+        loop.execute(() -> {
+            if (isOpen() && unconfirmed < MAX_UNCONFIRMED) {
+                unconfirmed++;
+                Completion completion = Completion.of(loop, error -> {
+                    unconfirmed--;
+                    if (error == null && !closed) {
+                        onConfirmed.accept(id);
+                    }
+                });
+                Message message = new Message(SimulatedMessageFormat.FORMAT, "", QUEUE, List.of(),
+                        SimulatedMessageFormat.header(id, -1), SimulatedMessageFormat.body(id, bytes), true, 0,
+                        Message.NO_TTL, null);
+                BrokerSession open = requireNonNull(session);
+                var _ = open.producers().publish(SimulatedBodies.chunkSome(open, message), completion, null);
+                completion.seal();
+            }
+        });
+    }
+
+    /** Completes with the ID of the next message, or with -1 if the queue is empty. */
+    CompletableFuture<Long> take() {
+        CompletableFuture<Long> id = new CompletableFuture<>();
+        BrokerSession open = requireNonNull(session);
+        loop.execute(() -> open.consumers().get(QUEUE, true, Callback.of(
+                delivery -> id.complete(delivery == null ? -1 : SimulatedBodies.verify(open, delivery.message())),
+                error -> id.completeExceptionally(new InvariantViolationError("a get failed: " + error)))));
+        return id;
+    }
+
+    @Override
+    public void onCloseRequested(String reason) {
+        if (!closed) {
+            closed = true;
+            loop.execute(close);
+        }
+    }
+
+    @Override
+    public void onResourceAlarm(String reason) {
+        // The unconfirmed publishes are bounded.
+    }
+
+    @Override
+    public void onResourceAlarmCleared() {
+        // The client has not paused.
+    }
+}
