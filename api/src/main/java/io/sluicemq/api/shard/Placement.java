@@ -66,7 +66,7 @@ public record Placement(
     /** Changes the partitions. The added shards have yet to create theirs. */
     public Placement withShards(List<String> next) {
         List<String> missing = next.stream().filter(each -> pending.contains(each) || !shards.contains(each)).toList();
-        return new Placement(epoch, next, partitioned, missing, declarations, move);
+        return new Placement(epoch, next, partitioned, missing, declarations, move, drain, moveFailure);
     }
 
     public Placement withDeclarations(String next) {
